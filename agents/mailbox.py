@@ -169,7 +169,7 @@ class Mailbox:
         """
         with self._lock:
             for name, count in (("passed", len(new.batch)), ("failed", len(old.batch) - len(new.batch))):
-                self.counts[name] = self.counts.get(name, 0) + count
+                self.count(name, count)
             held = self._received.get(sender, ())
             self._received[sender] = tuple(new if other is old else other for other in held)
 
@@ -194,6 +194,10 @@ class Mailbox:
                 if self._former:
                     self._received |= dict.fromkeys(self._former & held.keys(), ())
             return held
+
+    def count(self, name: str, amount: int = 1) -> None:
+        """Increases an entry of `counts`, which starts at 0. It is recorded if `metrics.recorded` declares it."""
+        self.counts[name] = self.counts.get(name, 0) + amount
 
     def ages(self, move: int) -> dict[Hashable, int]:
         """Returns the age of the newest stored message from each sender.

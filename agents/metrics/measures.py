@@ -3,36 +3,27 @@
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from functools import partial
-from typing import Final
+from typing import Final, final
 
 from ...games import Batch
 from ..models.protocol import ModelError, Request
 from ..player import Player
 from ..plugins import is_number
 from .context import MetricContext, PlayerMetric
+from .declaration import Declaration
 from .scores import mean_log_density
 
 
+@final
 @dataclass(frozen=True)
-class Measure:
-    """A built-in player metric, with the labels that tables and plots show for it.
+class Measure(Declaration):
+    """A built-in player metric that is computed at each measurement.
 
     Arguments:
-        name: the name of its column.
-        meaning: a description in a few words.
         read: the function that computes the metric.
-        unit: the unit of its value; empty for a plain number.
     """
 
-    name: str
-    meaning: str
     read: PlayerMetric
-    unit: str = ""
-
-    @property
-    def title(self) -> str:
-        """The description of the metric, followed by its unit in parentheses if it has a unit."""
-        return f"{self.meaning} ({self.unit})" if self.unit else self.meaning
 
 
 def held_out_density(context: MetricContext) -> float | None:
@@ -54,7 +45,15 @@ def held_out_density(context: MetricContext) -> float | None:
     return sum(shares) if parts and len(shares) == len(parts) else None
 
 
-MEASURES: Final = (Measure("held_out", "held-out log-density", held_out_density, "nats per row"),)
+HELD_OUT: Final = Measure(
+    "held_out",
+    "held-out log-density",
+    held_out_density,
+    unit="nats per row",
+    terminal=("held-out", "log-density of its own held-out rows (nats per row)"),
+)
+
+MEASURES: Final = (HELD_OUT,)
 """The built-in metrics, in the order of their columns."""
 
 

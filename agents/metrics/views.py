@@ -15,6 +15,9 @@ from ..models.protocol import (
     accountant_of,
 )
 from ..player import Player
+from .recorded import COUNTERS
+
+_UNCOUNTED = {counter.name: 0 for counter in COUNTERS}
 
 
 @dataclass(frozen=True, eq=False)
@@ -24,7 +27,8 @@ class PlayerView:
     Arguments:
         moves: the number of moves made.
         mean: the mean parameters, `[size]`, or None. They are ignored while the player is absent from the graph.
-        received: the number of valid messages that were `accepted`, `duplicate`, `outdated` and `replaced`.
+        received: the player's counters by name; see `COUNTERS`. They include the number of valid messages that were
+            `accepted`, `duplicate`, `outdated` and `replaced`.
         rejected: the number of rejected messages by reason.
         staleness: the mean age of each sender's newest stored message. The age is the number of moves that the player
             has made since the message arrived.
@@ -88,7 +92,7 @@ def view_player(
     return PlayerView(
         player.moves,
         mean(player),
-        player.mailbox.counts.copy(),
+        _UNCOUNTED | player.mailbox.counts,
         dict(player.rejected),
         player.mailbox.staleness(player.moves + moving),
         shares=shares(player),

@@ -4,6 +4,7 @@ from ...topology._compat.adapters import Adapter, old_members, takes_old
 from ...topology._compat.fields import old_dataclass, old_field
 
 MOVED: dict[str, dict[str, str]] = {
+    "runners.evaluation.table_metrics": {"runners.evaluation.quality.table_metrics": "tstr_auc=pooled_tstr_auc"},
     "runners": {
         "games.phases": "Change Stages=Phases present_game",
         "runners": "Looks=Measurements RunDirectory=Run RunView=Run",
@@ -117,7 +118,9 @@ MODULES: dict[str, str] = {
     "runners.evaluation.signatures": "runners.evaluation.diagnosis.signatures",
     "runners.evaluation.stratified_collapse": "runners.evaluation.diagnosis.stratified_collapse",
     "runners.evaluation.stubs": "runners.evaluation.reference.stubs",
-    "runners.evaluation.table_metrics": "runners.evaluation.quality.table_metrics",
+    "runners.evaluation.table_metrics": (
+        "runners.evaluation.quality.table_metrics runners.evaluation.quality.table_quality"
+    ),
     "runners.evaluation.table_quality": "runners.evaluation.quality.table_quality",
     "runners.evaluation.table_rows": "runners.evaluation.quality.table_rows",
     "runners.evaluation.unused_edges": "runners.evaluation.diagnosis.unused_edges",
@@ -221,7 +224,7 @@ MODULES: dict[str, str] = {
     "runners.studies.papers": "runners.studies.page",
     "runners.studies.run": "runners.studies.compare runners.studies.trials",
     "runners.studies.run_columns": "runners.studies.columns.run_columns",
-    "runners.studies.titles": "runners.studies.columns.titles",
+    "runners.studies.titles": "runners.studies.columns.titles runners.studies.columns.declarations",
     "runners.studies.unit_axis": "runners.studies.plots.unit_axis",
 }
 

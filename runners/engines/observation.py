@@ -136,7 +136,7 @@ class PlayerArrays(Sequence[PlayerView]):
     Arguments:
         moves: the number of moves made, `[N]`.
         mean: the mean parameters, `[N, size]`, or None if they are unknown.
-        received: message counts by name, each `[N]`. Counts that are not tracked are missing.
+        received: the counters by name, each `[N]`. Counts that are not tracked are missing.
         staleness: the mean age of the messages that each player holds. It is an array of shape `[N]`, or one number for
             all players. It is NaN if the engine does not track it.
         rejected: the number of messages rejected for any reason, `[N]`, or None if there are none.

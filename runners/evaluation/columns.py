@@ -1,64 +1,68 @@
 """The catalogue of the metrics of a run and of its players."""
 
-from collections.abc import Callable, Iterator, Sequence
-from dataclasses import asdict, dataclass, fields
+from collections.abc import Callable, Sequence
+from dataclasses import KW_ONLY, asdict, dataclass, fields, replace
 from functools import partial
-from typing import TYPE_CHECKING, Any, Generic, TypeAlias, TypeVar, cast
+from operator import attrgetter
+from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast, final
 
 import numpy as np
 from numpy.typing import NDArray
 
+from ...agents.metrics.declaration import (
+    AGGREGATES,
+    AT_MOST_ONE,
+    FRACTION,
+    FRACTION_DIFFERENCE,
+    NON_NEGATIVE,
+    Count,
+    Declaration,
+    Number,
+)
 from ...agents.metrics.gains import Metric, Rows
 from ...agents.metrics.measures import MEASURES, own_metrics
+from ...agents.metrics.recorded import COUNTERS, PRIVACY, STALENESS
 from ...agents.metrics.scores import Scores
 from ...games import FleetGame, Game
 from ..engines.observation import LazySequence, total_moves
 from .quality.examiner import Variety
 from .quality.gain_summary import ROWS, gains_as_json
+from .trace import RECORD_METRICS
 
 if TYPE_CHECKING:
     from .outcome import Outcome, PlayerOutcome
 
 
-Number: TypeAlias = float | None
-Count: TypeAlias = int | None
-"""The type of an integer metric. The value is None where the metric does not apply."""
-
-
 Subject = TypeVar("Subject")
 
 
+@final
 @dataclass(frozen=True)
-class Column(Generic[Subject]):
-    """One metric of a run or of a player.
+class Column(Declaration, Generic[Subject]):
+    """A metric of a finished run or of one of its players.
 
     The result files, their validation and all tables take their metrics from `PLAYER_COLUMNS` and `RUN_COLUMNS`.
 
     Arguments:
-        name: the key of the metric in `summary.json` or `players.json`. A dotted name `a.b` means key `b` in section
-            `a`.
-        kind: the type of the value in that file.
-        meaning: a short description, with the unit.
         read: the function that extracts the value from an outcome.
         written: whether `players.json` stores the metric under this name. Other metrics appear only in tables.
     """
 
-    name: str
-    kind: Any
-    meaning: str
     read: Callable[[Subject], Any]
+    _: KW_ONLY
     written: bool = True
 
-    @property
-    def single(self) -> bool:
-        """Whether the value is a single number or string, which fits into a table cell."""
-        return self.kind in (str, str | None, int, Count, float, Number)
+    @staticmethod
+    def of(declared: Declaration, read: Callable[[Any], Any]) -> "Column[Any]":
+        """Returns the column of a metric that is declared elsewhere."""
+        return Column(**{one.name: getattr(declared, one.name) for one in fields(Declaration)}, read=read)
 
 
 def player_columns(players: Sequence["PlayerOutcome"]) -> list["Column[PlayerOutcome]"]:
     """Returns `PLAYER_COLUMNS`, followed by a column for each of the user's own metrics that these players have."""
     names = own_metrics(player.figures for player in players)
-    return [*PLAYER_COLUMNS, *(Column(name, Number, name, _measure(name)) for name in names)]
+    own = [Column(name, name, partial(_figure, name), terminal=(name, "your own metric")) for name in names]
+    return [*PLAYER_COLUMNS, *own]
 
 
 def outcome_rows(players: Sequence["PlayerOutcome"]) -> list[dict[str, Any]]:
@@ -106,32 +110,50 @@ def _listed(shares: NDArray[np.float64] | None) -> list[float] | None:
     return None if shares is None else shares.tolist()
 
 
-def _frechet(classes: str) -> Callable[["PlayerOutcome"], Number]:
-    return lambda p: None if p.quality is None else p.quality.frechet.get(classes)
+def _figure(name: str, player: "PlayerOutcome") -> Number:
+    return player.figures.get(name)
 
 
-def _measure(name: str) -> Callable[["PlayerOutcome"], Number]:
-    return lambda p: p.figures.get(name)
+def _count(name: str, player: "PlayerOutcome") -> Count:
+    return player.counts.get(name)
 
 
-def _fields(part: str, *, written: bool = True, **meanings: str) -> list[Column["PlayerOutcome"]]:
-    """Returns a column for each named field of one attribute of `PlayerOutcome`, such as `scores`.
-
-    If that attribute is None for a player, the player's value in each of these columns is None.
-    """
-
-    def reader(name: str) -> Callable[["PlayerOutcome"], Number]:
-        return lambda player: None if (values := getattr(player, part)) is None else getattr(values, name)
-
-    return [Column(name, Number, meaning, reader(name), written) for name, meaning in meanings.items()]
+def _part(part: str, name: str, player: "PlayerOutcome") -> Any:
+    """Returns a field of an attribute of `PlayerOutcome`, such as `scores`, or None if that attribute is None."""
+    return None if (values := getattr(player, part)) is None else getattr(values, name)
 
 
-def _gain(name: str, meaning: str, metric: Metric, rows: Rows | None = None) -> list[Column["PlayerOutcome"]]:
+def _field(part: str, name: str, meaning: str, **options: Any) -> Column["PlayerOutcome"]:
+    """Returns the column of the field `name` of an attribute of `PlayerOutcome`; see `_part`."""
+    return Column(name, meaning, partial(_part, part, name), **options)
+
+
+def _attribute(name: str, meaning: str, **options: Any) -> Column[Any]:
+    """Returns the column of the attribute `name` of an `Outcome` or a `PlayerOutcome`."""
+    return Column(name, meaning, attrgetter(name), **options)
+
+
+def _frechet(classes: str, **options: Any) -> Column["PlayerOutcome"]:
+    meaning = f"Fréchet distance to {classes} classes"
+    return Column(
+        f"frechet_{classes}",
+        meaning,
+        lambda p: None if p.quality is None else p.quality.frechet.get(classes),
+        limits=NON_NEGATIVE,
+        short=meaning,
+        written=False,
+        **options,
+    )
+
+
+def _gain(
+    name: str, meaning: str, metric: Metric, rows: Rows | None = None, **options: Any
+) -> list[Column["PlayerOutcome"]]:
     """Returns two columns: a player's gain over training alone, and the standard error of that gain.
 
     `rows` selects the evaluation rows: `held_out`, `test` or `pooled`. The columns are written to `players.json` only
     if `rows` is None. The name of the second column ends in `_se`, because studies use `_error` for the standard error
-    over seeds.
+    over seeds. `options` apply to the first column.
     """
 
     def read(field: str, player: "PlayerOutcome") -> Number:
@@ -139,122 +161,175 @@ def _gain(name: str, meaning: str, metric: Metric, rows: Rows | None = None) -> 
         return None if gain is None else cast("Number", getattr(gain, field))
 
     return [
-        Column(name, Number, meaning, partial(read, "value"), written=rows is None),
-        Column(
-            f"{name}_se", Number, f"s.e. of {meaning.partition(' (')[0]}", partial(read, "error"), written=rows is None
-        ),
+        Column(name, meaning, partial(read, "value"), written=rows is None, **options),
+        Column(f"{name}_se", f"s.e. of {meaning}", partial(read, "error"), limits=NON_NEGATIVE, written=rows is None),
     ]
 
 
+def _shown(declared: Declaration, read: Callable[[str, "PlayerOutcome"], Any]) -> Column["PlayerOutcome"]:
+    """Returns the column of a measure or a counter. The terminal shows it by name, unless it declares a heading."""
+    terminal = declared.terminal or (declared.name.replace("_", " "), declared.title)
+    return Column.of(replace(declared, terminal=terminal), partial(read, declared.name))
+
+
+_ROW_NATS = "nats per row"
+
 PLAYER_COLUMNS: tuple[Column["PlayerOutcome"], ...] = (
-    Column("player", str, "player", lambda p: str(p.player)),
-    Column("owner", str | None, "data owner", lambda p: p.owner),
-    Column("conduct", str | None, "attack", lambda p: p.conduct),
-    Column("present", bool, "present at the end", lambda p: p.present),
-    Column("moves", int, "moves", lambda p: p.moves),
-    Column("regret", Number, "regret (nats)", lambda p: p.regret),
-    Column("error", Number, "distance", lambda p: p.error),
-    Column("floor", Number, "predicted distance", lambda p: p.floor),
-    Column("error_ratio", Number, "measured ÷ predicted distance", lambda p: p.error_ratio, written=False),
-    *(Column(m.name, Number, m.title, _measure(m.name)) for m in MEASURES),
-    *_gain("gain", "gain (nats per row)", "log_likelihood"),
-    *_gain("gain_auc", "gain in AUC", "auc"),
-    *_gain("gain_accuracy", "gain in accuracy", "accuracy"),
-    *_gain("gain_test", "gain on test rows (nats per row)", "log_likelihood", "test"),
-    *_gain("gain_pooled", "gain on the held-out rows of all players (nats per row)", "log_likelihood", "pooled"),
-    Column("gains", dict[str, Any] | None, "gains by kind of rows and metric", lambda p: gains_as_json(p.gains)),
-    Column("own_classes", list[int], "classes in private data", lambda p: p.own_classes),
-    Column("own_class_names", list[str] | None, "classes in private data", lambda p: p.own_class_names),
-    Column("generates", list[int], "generated classes", lambda p: p.generates),
+    Column("player", "player", lambda p: str(p.player), kind=str),
+    _attribute("owner", "data owner", kind=str | None),
+    _attribute("conduct", "attack", kind=str | None, terminal=("conduct", "the attack of a Byzantine player")),
+    _attribute("present", "present at the end", kind=bool),
+    _attribute("moves", "moves", kind=int, limits=NON_NEGATIVE),
+    _attribute(
+        "regret",
+        "regret",
+        unit="nats",
+        limits=NON_NEGATIVE,
+        terminal=("regret", "utility that a best response would add (nats)"),
+    ),
+    _attribute("error", "distance to the equilibrium", unit="RMS", limits=NON_NEGATIVE, heading="distance"),
+    _attribute(
+        "floor", "predicted distance to the equilibrium", unit="RMS", limits=NON_NEGATIVE, heading="predicted distance"
+    ),
+    _attribute(
+        "error_ratio",
+        "measured ÷ predicted distance",
+        limits=NON_NEGATIVE,
+        written=False,
+        terminal=("ratio", "distance to the equilibrium, measured/predicted"),
+    ),
+    *(_shown(measure, _figure) for measure in MEASURES),
+    *_gain(
+        "gain",
+        "gain",
+        "log_likelihood",
+        unit=_ROW_NATS,
+        terminal=("gain", "over training alone, on own held-out or else test rows (nats per row)"),
+    ),
+    *_gain("gain_auc", "gain in AUC", "auc", limits=FRACTION_DIFFERENCE),
+    *_gain("gain_accuracy", "gain in accuracy", "accuracy", limits=FRACTION_DIFFERENCE),
+    *_gain("gain_test", "gain on test rows", "log_likelihood", "test", unit=_ROW_NATS),
+    *_gain("gain_pooled", "gain on the held-out rows of all players", "log_likelihood", "pooled", unit=_ROW_NATS),
+    Column("gains", "gains by kind of rows and metric", lambda p: gains_as_json(p.gains), kind=dict[str, Any] | None),
+    _attribute("own_classes", "classes in private data", kind=list[int]),
+    _attribute("own_class_names", "classes in private data", kind=list[str] | None),
+    _attribute("generates", "generated classes", kind=list[int]),
     Column(
         "classes",
-        Number,
-        "number of generated classes",
+        "number of classes generated",
         lambda p: None if p.mixture is None else len(p.generates),
+        limits=NON_NEGATIVE,
         written=False,
     ),
-    Column("mixture", list[float] | None, "share of each class", lambda p: _listed(p.mixture)),
+    Column("mixture", "share of each class", lambda p: _listed(p.mixture), kind=list[float] | None),
     Column(
-        "predicted_mixture", list[float] | None, "predicted share of each class", lambda p: _listed(p.predicted_mixture)
+        "predicted_mixture",
+        "predicted share of each class",
+        lambda p: _listed(p.predicted_mixture),
+        kind=list[float] | None,
     ),
     Column(
-        "shares_by_class", dict[str, float] | None, "share of each class by name", lambda p: p.named_shares(p.mixture)
+        "shares_by_class",
+        "share of each class by name",
+        lambda p: p.named_shares(p.mixture),
+        kind=dict[str, float] | None,
     ),
     Column(
         "predicted_by_class",
-        dict[str, float] | None,
         "predicted share of each class by name",
         lambda p: p.named_shares(p.predicted_mixture),
+        kind=dict[str, float] | None,
     ),
-    Column("total_variation", Number, "total variation", lambda p: p.total_variation),
+    _attribute(
+        "total_variation",
+        "total variation",
+        limits=FRACTION,
+        aggregates=("max", "mean"),
+        terminal=("TV", "total variation between measured and predicted shares"),
+    ),
     Column(
         "regret_estimate",
-        dict[str, Number] | None,
-        "utility gained by training a copy further (nats), a lower bound on the regret, ± standard error",
+        "estimated regret",
         lambda p: p.regret_estimate and asdict(p.regret_estimate),
+        unit="nats",
+        kind=dict[str, Number] | None,
+        terminal=("regret >", "lower bound, from training a copy of the model further (nats)"),
     ),
-    Column("accuracy", Number, "accuracy", lambda p: p.accuracy),
-    Column("auc", Number, "AUC", lambda p: p.auc),
-    *_fields("scores", log_class="log-probability of the true class", log_density="log-density of test rows"),
-    *_fields("scores", bits_per_byte="bits per byte of test texts", untouched="bits per byte before training"),
+    _attribute(
+        "accuracy",
+        "accuracy",
+        limits=FRACTION,
+        aggregates=("max", "mean"),
+        terminal=("accuracy", "on test rows, or else on the held-out rows of all players"),
+    ),
+    _attribute(
+        "auc",
+        "AUC",
+        limits=FRACTION,
+        aggregates=("max", "mean"),
+        terminal=("AUC", "area under the ROC curve, on the same rows as accuracy"),
+    ),
+    _field("scores", "log_class", "log-probability of the true class"),
+    _field("scores", "log_density", "log-density of test rows"),
+    _field("scores", "bits_per_byte", "bits per byte of test texts", limits=NON_NEGATIVE),
+    _field(
+        "scores",
+        "untouched",
+        "test loss before training",
+        unit="bits per byte",
+        limits=NON_NEGATIVE,
+        heading="bits per byte before training",
+    ),
     Column(
         "quality",
-        dict[str, Any] | None,
         "how close generated rows are to real ones",
         lambda p: p.quality and vars(p.quality),
+        kind=dict[str, Any] | None,
     ),
-    Column("frechet_own", Number, "Fréchet distance to real rows of own classes", _frechet("own"), written=False),
-    Column("frechet_other", Number, "Fréchet distance to real rows of other classes", _frechet("other"), written=False),
-    Column("frechet_all", Number, "Fréchet distance to real rows of all classes", _frechet("all"), written=False),
-    *_fields("quality", two_sample="accuracy of a classifier of real against generated rows", written=False),
-    *_fields("quality", distinct="share of distinct word bigrams", written=False),
-    *_fields("quality", similarity="mean similarity of two generated texts", written=False),
-    *_fields("variety", diversity="variance of generated ÷ real rows", written=False),
+    _frechet("own"),
+    _frechet("other"),
+    _frechet("all", terminal=("FD", "Fréchet distance between generated and real rows")),
+    _field("quality", "two_sample", "accuracy of a two-sample classifier", limits=FRACTION, written=False),
+    _field("quality", "distinct", "fraction of distinct word bigrams", limits=FRACTION, written=False),
+    _field("quality", "similarity", "self-similarity of generated texts", limits=AT_MOST_ONE, written=False),
+    _field("variety", "diversity", "variance ratio", unit="generated ÷ real", limits=NON_NEGATIVE, written=False),
     Column(
         "distance_real",
-        Number,
-        "energy coefficient of generated and real rows",
-        lambda p: p.variety and p.variety.distance,
+        "distance to real rows",
+        partial(_part, "variety", "distance"),
+        unit="energy coefficient",
+        limits=NON_NEGATIVE,
         written=False,
     ),
-    Column("lost_classes", Number, "number of lost classes", lambda p: p.variety and p.variety.lost, written=False),
-    *_fields("variety", copied="share of passages copied from private texts"),
-    *_fields("variety", unknown="share of texts of no known class"),
-    Column("verified", Number, "share of received rows accepted by the verifier", lambda p: p.verified, written=False),
-    Column("rejected", dict[str, int], "rejected messages, by reason", lambda p: dict(p.rejected)),
-    Column("staleness", Number, "staleness (moves)", lambda p: p.staleness),
-    Column("staleness_since_sent", Number, "staleness since sending", lambda p: p.staleness_since_sent),
-    *_fields("privacy", epsilon="ε spent", delta="δ spent"),
-    Column("exhausted", bool | None, "privacy budget exhausted", lambda p: p.privacy and p.privacy.exhausted),
+    Column(
+        "lost_classes", "number of classes lost", partial(_part, "variety", "lost"), limits=NON_NEGATIVE, written=False
+    ),
+    _field("variety", "copied", "share of passages copied from private texts", limits=FRACTION),
+    _field("variety", "unknown", "share of texts of no known class", limits=FRACTION),
+    _attribute("verified", "fraction of received rows accepted", limits=FRACTION, written=False),
+    *(_shown(counter, _count) for counter in COUNTERS if counter.in_results),
+    Column("rejected", "rejected messages, by reason", lambda p: dict(p.rejected), kind=dict[str, int]),
+    *(Column.of(age, attrgetter(age.name)) for age in STALENESS),
+    *(Column.of(one, partial(_part, "privacy", one.name)) for one in PRIVACY),
+    _field("privacy", "exhausted", "privacy budget exhausted", kind=bool | None),
 )
 """The metrics of a player, in the order of `players.json`."""
 
 
-def _section(name: str, kind: Any, **meanings: str) -> Iterator[Column["Outcome"]]:
-    """Yields a `Column` for each key in `meanings`, which maps the keys to their descriptions.
-
-    The `Outcome` of a run stores a dictionary in its attribute `name`. Each column reads one key of that dictionary.
-    """
-
-    def reader(key: str) -> Callable[["Outcome"], Any]:
-        return lambda outcome: (getattr(outcome, name) or {}).get(key)
-
-    for key, meaning in meanings.items():
-        yield Column(f"{name}.{key}", kind, meaning, reader(key))
+def _key(name: str, meaning: str, **options: Any) -> Column["Outcome"]:
+    """Returns the column `a.b`, which reads the key `b` of the dictionary in the attribute `a` of an `Outcome`."""
+    section, _, key = name.partition(".")
+    return Column(name, meaning, lambda outcome: (getattr(outcome, section) or {}).get(key), **options)
 
 
-def _over_players(name: str, meaning: str) -> Iterator[Column["Outcome"]]:
-    """Yields two run columns: the maximum and the mean of the player attribute `name` over all players.
+def _over_players(column: Column["PlayerOutcome"], key: str) -> Column["Outcome"]:
+    """Returns the run column that aggregates a player metric. A player is left out if its value is None."""
 
-    A player is left out if its attribute is None.
-    """
+    def read(outcome: "Outcome") -> Number:
+        values = [value for player in examined_players(outcome) if (value := column.read(player)) is not None]
+        return float(AGGREGATES[key].combine(values)) if values else None
 
-    def read(combine: Callable[[list[float]], Any], outcome: "Outcome") -> Number:
-        values = [value for player in examined_players(outcome) if (value := getattr(player, name)) is not None]
-        return float(combine(values)) if values else None
-
-    yield Column(f"{name}.max", Number, f"largest {meaning}", partial(read, max))
-    yield Column(f"{name}.mean", Number, f"mean {meaning}", partial(read, np.mean))
+    return Column.of(column.aggregated(key), read)
 
 
 def _metric_means(outcome: "Outcome") -> dict[str, Number] | None:
@@ -277,87 +352,103 @@ def _gap_estimate(outcome: "Outcome") -> tuple[Number, Number, Number]:
 
 
 RUN_COLUMNS: tuple[Column["Outcome"], ...] = (
-    Column("runner", str, "engine", lambda o: o.runner),
-    Column("players", int, "players", lambda o: len(o.players)),
-    Column("moves", int, "moves of all players", lambda o: total_moves(o.last.players)),
-    Column("messages", int, "messages delivered", lambda o: o.last.messages),
-    Column("bytes", int, "bytes delivered", lambda o: o.last.bytes),
-    Column("seconds", float, "seconds", lambda o: round(o.last.seconds, 3)),
-    Column("simulated_time", Number, "simulated time", lambda o: o.last.simulated_time),
-    Column("time_per_round", Number, "simulated time per round", lambda o: o.time_per_round),
-    Column("time_unit", str | None, "unit of time", lambda o: o.clock.time_unit),
-    Column("simulated_time_unit", str | None, "unit of simulated time", lambda o: o.clock.simulated_time_unit),
-    Column("seed", int, "seed", lambda o: o.seed),
-    Column("outcome", str, "outcome", lambda o: o.outcome),
-    *_section("nash_gap", Number, max="largest regret (nats)", mean="mean regret (nats)"),
-    *_section("equilibrium_error", Number, max="distance of the worst player", rms="distance to the equilibrium"),
-    Column("predicted.spectral_radius", Number, "spectral radius", lambda o: o.prediction.spectral_radius),
-    Column("predicted.rate", Number, "predicted slope", lambda o: o.prediction.rate),
-    Column("predicted.noise_floor_rms", Number, "predicted distance", lambda o: o.prediction.noise_floor_rms),
-    Column("predicted.long_run", str | None, "source of the long-run mean", lambda o: o.prediction.long_run),
-    Column("measured.rate", Number, "measured slope", lambda o: o.rate),
-    *_over_players("total_variation", "total variation"),
-    *_over_players("accuracy", "accuracy"),
-    *_over_players("auc", "AUC"),
-    *_section(
-        "gain",
-        Number,
-        mean="mean gain over training alone (nats per row)",
-        error="standard error of the mean gain",
-        worst="worst gain over training alone (nats per row)",
-        auc="mean gain in AUC",
-        accuracy="mean gain in accuracy",
+    _attribute("runner", "engine", kind=str),
+    Column("players", "number of players", lambda o: len(o.players), kind=int, limits=NON_NEGATIVE, heading="players"),
+    Column("moves", "moves of all players", lambda o: total_moves(o.last.players), kind=int, limits=NON_NEGATIVE),
+    Column.of(RECORD_METRICS["messages"], lambda o: o.last.messages),
+    Column.of(RECORD_METRICS["bytes"], lambda o: o.last.bytes),
+    Column.of(RECORD_METRICS["seconds"], lambda o: round(o.last.seconds, 3)),
+    Column.of(RECORD_METRICS["simulated_time"], lambda o: o.last.simulated_time),
+    _attribute("time_per_round", "simulated time per round", limits=NON_NEGATIVE, clock="duration"),
+    Column("time_unit", "unit of time", lambda o: o.clock.time_unit, kind=str | None),
+    Column("simulated_time_unit", "unit of simulated time", lambda o: o.clock.simulated_time_unit, kind=str | None),
+    _attribute("seed", "seed", kind=int),
+    _attribute("outcome", "outcome", kind=str),
+    _key("nash_gap.max", "largest regret", unit="nats", limits=NON_NEGATIVE),
+    _key("nash_gap.mean", "mean regret", unit="nats", limits=NON_NEGATIVE),
+    _key(
+        "equilibrium_error.max",
+        "largest distance to the equilibrium",
+        unit="RMS",
+        limits=NON_NEGATIVE,
+        heading="distance of the worst player",
     ),
-    *_section("gain", Count, players="players compared with training alone", gained="players that gained"),
-    *_section("gain", Count, lost="players that lost"),
-    *_section("gain", str | None, worst_player="player with the worst gain", rows="rows on which the gain is measured"),
-    *_section("gain", str | None, metric="metric by which players gained or lost", note="what was not measured"),
-    *_section("gain", dict[str, Any] | None, **{rows: f"gains on {text}" for rows, text in ROWS.items()}),
-    Column("nash_gap_estimate.max", Number, "largest estimated regret (nats)", lambda o: _gap_estimate(o)[0]),
+    _key(
+        "equilibrium_error.rms",
+        "distance to the equilibrium",
+        unit="RMS",
+        limits=NON_NEGATIVE,
+        heading="distance to the equilibrium",
+    ),
+    Column("predicted.spectral_radius", "spectral radius", lambda o: o.prediction.spectral_radius, limits=NON_NEGATIVE),
+    Column("predicted.rate", "predicted slope", lambda o: o.prediction.rate, clock="rate", predicts="measured_rate"),
+    Column(
+        "predicted.noise_floor_rms",
+        "predicted distance",
+        lambda o: o.prediction.noise_floor_rms,
+        limits=NON_NEGATIVE,
+        predicts="equilibrium_error_rms",
+    ),
+    Column("predicted.long_run", "source of the long-run mean", lambda o: o.prediction.long_run, kind=str | None),
+    Column("measured.rate", "slope of the log-distance", lambda o: o.rate, heading="measured slope", clock="rate"),
+    *(_over_players(column, key) for column in PLAYER_COLUMNS for key in column.aggregates),
+    _key("gain.mean", "mean gain over training alone", unit=_ROW_NATS, short="mean gain (nats)"),
+    _key("gain.error", "standard error of the mean gain", limits=NON_NEGATIVE),
+    _key("gain.worst", "worst gain over training alone", unit=_ROW_NATS, short="worst gain (nats)"),
+    _key("gain.auc", "mean gain in AUC", limits=FRACTION_DIFFERENCE),
+    _key("gain.accuracy", "mean gain in accuracy", limits=FRACTION_DIFFERENCE),
+    _key("gain.players", "players compared with training alone", kind=Count, limits=NON_NEGATIVE),
+    _key("gain.gained", "players that gained", kind=Count, limits=NON_NEGATIVE),
+    _key("gain.lost", "players that lost", kind=Count, limits=NON_NEGATIVE),
+    _key("gain.worst_player", "player with the worst gain", kind=str | None),
+    _key("gain.rows", "rows on which the gain is measured", kind=str | None),
+    _key("gain.metric", "metric by which players gained or lost", kind=str | None),
+    _key("gain.note", "what was not measured", kind=str | None),
+    *(_key(f"gain.{rows}", f"gains on {text}", kind=dict[str, Any] | None) for rows, text in ROWS.items()),
+    Column("nash_gap_estimate.max", "largest estimated regret", lambda o: _gap_estimate(o)[0], unit="nats"),
     Column(
         "nash_gap_estimate.error",
-        Number,
         "standard error of the largest estimated regret",
         lambda o: _gap_estimate(o)[1],
+        limits=NON_NEGATIVE,
     ),
-    Column("nash_gap_estimate.mean", Number, "mean estimated regret (nats)", lambda o: _gap_estimate(o)[2]),
-    *_section("privacy", Count, budgets="players with a privacy budget"),
-    *_section("privacy", Number, epsilon_max="largest ε spent", delta_max="largest δ spent"),
-    *_section("privacy", Count, exhausted="players whose budget is spent"),
-    *_section("privacy", Count, exhausted_networks="neural networks whose budget is spent"),
-    *_section("privacy", Number, predicted_cost_rms="predicted shift of the equilibrium by privacy (RMS)"),
-    *_section("privacy", Number, measured_cost_rms="shift of the equilibrium by privacy (RMS)"),
+    Column("nash_gap_estimate.mean", "mean estimated regret", lambda o: _gap_estimate(o)[2], unit="nats"),
+    _key("privacy.budgets", "players with a privacy budget", kind=Count, limits=NON_NEGATIVE),
+    _key("privacy.epsilon_max", "largest ε spent", limits=NON_NEGATIVE),
+    _key("privacy.delta_max", "largest δ spent", limits=FRACTION),
+    _key("privacy.exhausted", "players whose budget is spent", kind=Count, limits=NON_NEGATIVE),
+    _key("privacy.exhausted_networks", "neural networks whose budget is spent", kind=Count, limits=NON_NEGATIVE),
+    _key(
+        "privacy.predicted_cost_rms", "predicted shift of the equilibrium by privacy", unit="RMS", limits=NON_NEGATIVE
+    ),
+    _key("privacy.measured_cost_rms", "shift of the equilibrium by privacy", unit="RMS", limits=NON_NEGATIVE),
     Column(
         "privacy.not_covered",
-        list[str] | None,
         "what ε does not cover",
         lambda o: list(o.privacy_caveats) if o.privacy.get("budgets") else None,
+        kind=list[str] | None,
     ),
     Column(
         "copied_rows",
-        dict[str, Any] | None,
         "players whose private rows were copied, and those that were not checked",
         lambda o: o.copying and o.copying.as_json(),
+        kind=dict[str, Any] | None,
     ),
-    Column("metrics", dict[str, Number] | None, "mean of each of the user's player metrics", _metric_means),
-    Column("class_names", list[str] | None, "names of the classes, by number", lambda o: [*o.class_names] or None),
-    Column("changes", list[Any], "players that joined or left", lambda o: [change.figures() for change in o.changes]),
+    Column("metrics", "mean of each of the user's player metrics", _metric_means, kind=dict[str, Number] | None),
+    Column("class_names", "names of the classes, by number", lambda o: [*o.class_names] or None, kind=list[str] | None),
+    Column("changes", "players that joined or left", lambda o: [one.figures() for one in o.changes], kind=list[Any]),
     Column(
         "aside",
-        dict[str, str],
         "failed players that were set aside, and why",
         lambda o: {str(p): why for p, why in o.aside.items()},
+        kind=dict[str, str],
     ),
-    *_section("honest_error", Count, players="honest players"),
-    *_section(
-        "honest_error",
-        Number,
-        max="distance of the worst honest player",
-        rms="distance of honest players",
-        predicted_shift_rms="predicted shift of honest players (RMS)",
-        predicted_rms="predicted distance of honest players",
-        hostile_weight="weight that honest players give to Byzantine players",
-    ),
+    _key("honest_error.players", "honest players", kind=Count, limits=NON_NEGATIVE),
+    _key("honest_error.max", "distance of the worst honest player", limits=NON_NEGATIVE),
+    _key("honest_error.rms", "distance of honest players", limits=NON_NEGATIVE),
+    _key("honest_error.predicted_shift_rms", "predicted shift of honest players", unit="RMS", limits=NON_NEGATIVE),
+    _key("honest_error.predicted_rms", "predicted distance of honest players", limits=NON_NEGATIVE),
+    _key("honest_error.hostile_weight", "weight that honest players give to Byzantine players", limits=FRACTION),
 )
 """The metrics of a run, in the order of `summary.json`."""
 

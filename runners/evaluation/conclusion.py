@@ -116,6 +116,7 @@ def _players(
             predicted_mixture=None,
             own_classes=[],
             rejected=view.rejected,
+            counts=view.received,
             staleness=view.staleness,
             staleness_since_sent=view.staleness_since_sent,
             present=present,

@@ -75,6 +75,7 @@ class PlayerOutcome:
             player.
         staleness_since_sent: the mean age of the messages that it holds, counted from when they were sent. It is None
             if the engine does not know the sending times.
+        counts: its counters by name; see `agents.metrics.recorded`.
     """
 
     player: Hashable
@@ -101,6 +102,7 @@ class PlayerOutcome:
     classes_present: list[int] | None = None
     gains: Gains | None = None
     staleness_since_sent: float | None = None
+    counts: Mapping[str, int] = field(default_factory=dict)
 
     def __repr__(self) -> str:
         figures = {"error": self.error, "regret": self.regret, "accuracy": self.accuracy}
@@ -462,7 +464,7 @@ def class_names_of(examiner: Examiner | None) -> tuple[str, ...]:
 
 def _main_figures(figures: Mapping[str, Any]) -> dict[str, str]:
     """Returns the main metrics that have a value, formatted and keyed by their descriptions."""
-    values = {c.meaning: figures[c.name] for c in RUN_COLUMNS if c.name in _MAIN and figures.get(c.name) is not None}
+    values = {c.heading: figures[c.name] for c in RUN_COLUMNS if c.name in _MAIN and figures.get(c.name) is not None}
     texts = {name: f"{value:.4g}" if isinstance(value, float) else f"{value:,}" for name, value in values.items()}
     timed = {name: Clock.stored_in(figures).duration(v) for name, v in values.items() if name.startswith("simulated")}
     return texts | timed

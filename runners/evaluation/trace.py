@@ -10,6 +10,11 @@ import numpy as np
 from numpy.typing import NDArray
 from safetensors.numpy import load, save
 
+from ...agents.metrics.declaration import (
+    NON_NEGATIVE,
+    Declaration,
+)
+from ...agents.metrics.recorded import STALENESS
 from ...agents.metrics.views import PlayerView
 from ..engines.observation import LazySequence, Observation, PlayerArrays, total_moves
 
@@ -126,6 +131,23 @@ class Totals:
     error_rms: float | None
 
 
+RECORD_METRICS = {
+    metric.name: metric
+    for metric in (
+        Declaration("time", "time", kind=float, limits=NON_NEGATIVE),
+        Declaration("seconds", "wall-clock time", unit="s", kind=float, limits=NON_NEGATIVE, heading="seconds"),
+        Declaration("messages", "messages delivered", kind=int, limits=NON_NEGATIVE),
+        Declaration("bytes", "bytes delivered", kind=int, limits=NON_NEGATIVE),
+        Declaration("undelivered", "messages not delivered", kind=int, limits=NON_NEGATIVE),
+        Declaration("nash_gap", "largest regret", unit="nats", limits=NON_NEGATIVE),
+        Declaration("error_rms", "distance to the equilibrium", unit="RMS", limits=NON_NEGATIVE),
+        Declaration("amplitude", "amplitude of the slowest mode", limits=NON_NEGATIVE),
+        Declaration("simulated_time", "simulated time", limits=NON_NEGATIVE, clock="duration"),
+        Declaration("moves", "moves per player", limits=NON_NEGATIVE),
+    )
+}
+"""The metrics of a run that every record stores, by name. Each is a field of `Record` or of `Totals`."""
+
 MOST_RECORDS = 2048
 """The maximum number of records in a trace.
 
@@ -212,9 +234,9 @@ class Trace(Sequence[Record]):
         regrets, errors = arrays.pop("regrets", None), arrays.pop("errors", None)
         players: Sequence[PlayerView] = ()
         if arrays:
-            moves, staleness, rejected = (arrays.pop(name) for name in ("moves", "staleness", "rejected"))
-            mean, since_sent = arrays.pop("mean", None), arrays.pop("staleness_since_sent")
-            players = PlayerArrays(moves, mean, arrays, staleness, rejected, staleness_since_sent=since_sent)
+            moves, rejected, mean = arrays.pop("moves"), arrays.pop("rejected"), arrays.pop("mean", None)
+            ages: dict[str, Any] = {age.name: arrays.pop(age.name) for age in STALENESS}
+            players = PlayerArrays(moves, mean, received=arrays, rejected=rejected, **ages)
         return replace(record, players=players, regrets=regrets, errors=errors, totals=None)
 
     def _write(self, start: int, data: bytes) -> None:
@@ -240,7 +262,7 @@ def _encode(record: Record, *, means: bool) -> bytes:
     arrays: dict[str, NDArray[Any] | None] = {"regrets": record.regrets, "errors": record.errors}
     if record.players:
         players = PlayerArrays.of(record.players, record.present)
-        arrays |= {"moves": players.moves, "staleness": players.staleness, "rejected": players.rejected}
-        arrays |= {"staleness_since_sent": players.staleness_since_sent}
+        arrays |= {"moves": players.moves, "rejected": players.rejected}
+        arrays |= {age.name: getattr(players, age.name) for age in STALENESS}
         arrays |= {"mean": players.mean if means else None, **players.received}
     return save({name: np.ascontiguousarray(values) for name, values in arrays.items() if values is not None})

@@ -251,7 +251,7 @@ _WIDE = 6.0
 """The width in inches above which a plot takes the full width of the page."""
 
 _COLUMNS = {
-    column.name: column.meaning
+    column.name: column.heading
     for column in PLAYER_COLUMNS
     if column.written and (column.single or column.name == "own_class_names") and not column.name.endswith("_se")
 }
@@ -273,7 +273,7 @@ def players_table(view: Run) -> PageTable:
     else:
         floors = (view.prediction or {}).get("floors", {})
         last = view.player_rows.slice(max(0, len(view.player_rows) - len(view.names)), MOST_ROWS)
-        rows = last.select(["player", "moves", "regret", "error", "staleness", "staleness_since_sent"]).to_pylist()
+        rows = last.select([name for name in _COLUMNS if name in last.column_names]).to_pylist()
         shown = [{**row, "floor": floors.get(row["player"])} for row in rows]
         title, count = "Metrics of each player at the last record", len(view.names)
     columns = _COLUMNS | {name: name for name in view.experiment.play.metrics}

@@ -10,8 +10,13 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
+from ...agents.metrics.declaration import (
+    Count,
+    Declaration,
+)
 from ...agents.metrics.gains import Gain, Gains
 from ...agents.metrics.measures import MEASURES
+from ...agents.metrics.recorded import COUNTERS, PRIVACY, STALENESS
 from ...agents.metrics.regret import RegretEstimate
 from ...agents.metrics.scores import Scores
 from ...agents.metrics.views import PlayerView
@@ -20,15 +25,15 @@ from ...topology._compat.adapters import warn_old
 from ..engines.observation import PlayerArrays
 from ..evaluation.outcome import Outcome
 from ..evaluation.quality.examiner import Measurement, Variety
-from ..evaluation.trace import Record
+from ..evaluation.trace import RECORD_METRICS, Record
 from ..storage.directory import format_of, require_readable
 from ..storage.growing_table import GrowingTable, RecordsError, read_table, table_parts
 from ..storage.paths import RunPath, listing, run_path
 
 _BAND = ("rms", "low", "high")
 
-RECEIVED = ("accepted", "duplicate", "outdated", "replaced")
-"""The columns for received messages in the table `players`. Each counts a player's messages of one status."""
+RECEIVED = tuple(counter.name for counter in COUNTERS)
+"""The columns of the table `players` that hold the counters of a player."""
 
 SCORES = tuple(field.name for field in fields(Scores) if field.compare)
 """The columns for the test scores in the table `measurements`. They are the fields of `Scores`."""
@@ -39,14 +44,12 @@ VARIETY = tuple(field.name for field in fields(Variety))
 FIGURES = tuple(measure.name for measure in MEASURES)
 """The columns of the table `measurements` that hold the built-in player metrics; see `agents.metrics.measures`."""
 
-RUN_SCHEMA = pa.schema(
-    [
-        ("time", pa.float64()),
-        ("seconds", pa.float64()),
-        *((name, pa.int64()) for name in ("messages", "bytes", "undelivered")),
-        *((name, pa.float64()) for name in ("nash_gap", "error_rms", "amplitude", "simulated_time", "moves")),
-    ]
-)
+
+def _fields(metrics: Iterable[Declaration]) -> list[pa.Field]:
+    return [pa.field(one.name, pa.int64() if one.kind in (int, Count) else pa.float64()) for one in metrics]
+
+
+RUN_SCHEMA = pa.schema(_fields(RECORD_METRICS.values()))
 """The schema of the table `run`, which has one row per record."""
 
 PLAYER_SCHEMA = pa.schema(
@@ -56,9 +59,9 @@ PLAYER_SCHEMA = pa.schema(
         ("moves", pa.int64()),
         ("regret", pa.float64()),
         ("error", pa.float64()),
-        *((name, pa.int64()) for name in (*RECEIVED, "rejected")),
-        ("staleness", pa.float64()),
-        ("staleness_since_sent", pa.float64()),
+        *_fields(COUNTERS),
+        ("rejected", pa.int64()),
+        *_fields(STALENESS),
     ]
 )
 """The schema of the table `players`, which has one row per record and player."""
@@ -200,7 +203,7 @@ class RecordWriter:
         directory.mkdir(parents=True, exist_ok=True)
         self._players, self._timed = players, timed
         self._names: list[str] = []  # built on first use, because a fleet can have millions of players
-        self._spent = ("epsilon", "delta") if private else ()
+        self._spent = PRIVACY if private else ()
         self.dropped = 0
         if resume:
             rows, self.dropped = _rows_to_keep(directory, len(players))
@@ -208,7 +211,7 @@ class RecordWriter:
         if hostile:
             schemas["run"] = RUN_SCHEMA.append(pa.field("honest_error_rms", pa.float64()))
         if private:
-            schemas["players"] = pa.schema([*PLAYER_SCHEMA, *((name, pa.float64()) for name in self._spent)])
+            schemas["players"] = pa.schema([*PLAYER_SCHEMA, *_fields(PRIVACY)])
         self._figures = (*FIGURES, *metrics)
         schemas["measurements"] = pa.schema([*MEASUREMENT_SCHEMA, *((name, pa.float64()) for name in metrics)])
         self._tables = {
@@ -231,22 +234,10 @@ class RecordWriter:
         mean = PlayerArrays.of(record.players, record.present).mean if means and "means" in self._tables else None
         if mean is not None:
             self._tables["means"].add({"time": [record.time], "mean": [mean.reshape(-1)]})
-        totals = record.all_players
-        self._tables["run"].add(  # written last, because this row marks the record as complete
-            {
-                "time": [record.time],
-                "seconds": [record.seconds if self._timed else None],
-                "messages": [record.messages],
-                "bytes": [record.bytes],
-                "undelivered": [record.undelivered],
-                "nash_gap": [_nan_to_none(totals.nash_gap)],
-                "error_rms": [_nan_to_none(totals.error_rms)],
-                "amplitude": [_nan_to_none(record.amplitude)],
-                "simulated_time": [record.simulated_time],
-                "moves": [record.moves],
-                "honest_error_rms": [_nan_to_none(record.honest_error_rms)],  # written only if the schema has it
-            }
-        )
+        values = vars(record) | vars(record.all_players) | {"seconds": record.seconds if self._timed else None}
+        row = {name: [_nan_to_none(values[name])] for name in RECORD_METRICS}
+        row["honest_error_rms"] = [_nan_to_none(record.honest_error_rms)]  # written only if the schema has it
+        self._tables["run"].add(row)  # written last, because this row marks the record as complete
 
     def write_measurement(self, measurement: Measurement) -> None:
         """Appends a measurement."""
@@ -291,9 +282,8 @@ class RecordWriter:
                 "error": _to_column(record.errors, count),
                 **{name: [view.received.get(name) for view in views] for name in RECEIVED},
                 "rejected": [sum(view.rejected.values()) for view in views],
-                "staleness": [_nan_to_none(view.staleness) for view in views],
-                "staleness_since_sent": [view.staleness_since_sent for view in views],
-                **{name: [getattr(view.privacy, name, None) for view in views] for name in self._spent},
+                **{age.name: [_nan_to_none(getattr(view, age.name)) for view in views] for age in STALENESS},
+                **{one.name: [getattr(view.privacy, one.name, None) for view in views] for one in self._spent},
             }
         )
 
@@ -500,10 +490,9 @@ def read_trace(directory: RunPath, names: Sequence[str] | None = None) -> Iterat
                 views["moves"].to_numpy(),
                 _unpack_means(next(means), len(views)),
                 {name: views[name].fill_null(0).to_numpy() for name in RECEIVED},
-                views["staleness"].to_numpy(),
-                views["rejected"].fill_null(0).to_numpy(),
-                _unpack_heard(next(moves, None), len(views)),
-                views["staleness_since_sent"].to_numpy(),
+                rejected=views["rejected"].fill_null(0).to_numpy(),
+                heard=_unpack_heard(next(moves, None), len(views)),
+                **{age.name: views[age.name].to_numpy() for age in STALENESS},
             ),
             regrets=_from_column(views, "regret"),
             errors=_from_column(views, "error"),

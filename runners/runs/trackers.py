@@ -16,10 +16,14 @@ from typing import Any, Protocol, Self, final
 import numpy as np
 from numpy.typing import NDArray
 
+from ...agents.metrics.declaration import (
+    AGGREGATES,
+)
 from ...agents.metrics.measures import MEASURES, Measure, own_metrics
+from ...agents.metrics.recorded import COUNTERS
 from ...games.theory.equilibrium import ClosedForm
 from ...topology._compat.adapters import released, warn_old
-from ..engines.observation import total_moves, total_rejected
+from ..engines.observation import PlayerArrays, total_moves, total_rejected
 from ..evaluation.outcome import Outcome
 from ..evaluation.trace import Record
 from ..experiments.experiment import Experiment, ExperimentError
@@ -153,9 +157,9 @@ def open_observers(
 def step_figures(step: Step, players: Sequence[Hashable], most: int) -> dict[str, float]:
     """Returns the metrics that trackers log for a step, by name.
 
-    They include the metrics of the whole run, and `regret/PLAYER` in nats for the first `most` players. At a
-    measurement they also include each player metric, averaged over the players that have it. Missing and non-finite
-    values are left out.
+    They include the metrics of the whole run, the declared aggregates of the players' counters, and `regret/PLAYER` in
+    nats for the first `most` players. At a measurement they also include each player metric, averaged over the players
+    that have it. Missing and non-finite values are left out.
     """
     record, measurement = step.record, step.measurement
     figures: dict[str, float | None] = {
@@ -169,6 +173,10 @@ def step_figures(step: Step, players: Sequence[Hashable], most: int) -> dict[str
     if record.regrets is not None:
         regrets = zip(_safe_names(map(str, players[:most])), record.regrets[:most], strict=True)
         figures |= {f"regret/{name}": float(regret) for name, regret in regrets}
+    for counter in COUNTERS:
+        for key in counter.aggregates:
+            counts = PlayerArrays.of(record.players).received.get(counter.name)
+            figures[f"{counter.name}_{key}"] = None if counts is None else AGGREGATES[key].combine(counts.tolist())
     if measurement is not None:
         by_player = {
             "measurement/total_variation": measurement.total_variations,

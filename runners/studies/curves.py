@@ -5,8 +5,14 @@ from typing import Any
 
 import numpy as np
 
+from ...agents.metrics.declaration import (
+    FRACTION,
+    NON_NEGATIVE,
+    Declaration,
+)
 from ...agents.metrics.measures import MEASURES, own_metrics
 from ..evaluation.quality.examiner import Measurement
+from ..evaluation.trace import RECORD_METRICS
 from ..runs.records import evenly_spaced
 
 CURVE_POINTS = 100
@@ -15,7 +21,13 @@ CURVE_POINTS = 100
 RECORDED_CURVES = ("time", "messages", "bytes", "nash_gap", "error_rms", "amplitude", "simulated_time", "moves")
 """The curve columns that are copied from the records of a trial's run."""
 
-PREDICTED_CURVES = ("predicted_error_rms", "predicted_error_low", "predicted_error_high")
+_PREDICTED = (
+    Declaration("predicted_error_rms", "predicted distance", limits=NON_NEGATIVE, predicts="error_rms"),
+    Declaration("predicted_error_low", "lower limit of the predicted distance", unit="RMS"),
+    Declaration("predicted_error_high", "upper limit of the predicted distance", unit="RMS"),
+)
+
+PREDICTED_CURVES = tuple(metric.name for metric in _PREDICTED)
 """The three curve columns of the predicted error.
 
 They hold the error that theory expects for the moves that were made, and the limits 2 standard deviations below and
@@ -28,24 +40,32 @@ _AXES = ("simulated_time", "moves", "bytes", "seconds")
 Their values are interpolated at the time of each measurement.
 """
 
-_MEASURED_CURVES: dict[str, Callable[[Measurement], float | None]] = {
-    "bits_per_byte": lambda measurement: measurement.bits_per_byte,
-    "bits_together": lambda measurement: measurement.bits_together,
-    "total_variation": lambda measurement: mean_or_none(measurement.total_variations),
-    "accuracy": lambda measurement: mean_or_none(measurement.accuracies),
+BITS_PER_BYTE = Declaration("bits_per_byte", "test loss of single models", unit="bits per byte", limits=NON_NEGATIVE)
+BITS_TOGETHER = Declaration(
+    "bits_together",
+    "test loss of the ensemble",
+    unit="bits per byte",
+    limits=NON_NEGATIVE,
+    short="bits per byte together",
+)
+_TOTAL_VARIATION = Declaration("total_variation", "total variation", unit="mean over players", limits=FRACTION)
+_ACCURACY = Declaration("accuracy", "accuracy", unit="mean over players", limits=FRACTION)
+
+_MEASURED_CURVES: dict[Declaration, Callable[[Measurement], float | None]] = {
+    BITS_PER_BYTE: lambda measurement: measurement.bits_per_byte,
+    BITS_TOGETHER: lambda measurement: measurement.bits_together,
+    _TOTAL_VARIATION: lambda measurement: mean_or_none(measurement.total_variations),
+    _ACCURACY: lambda measurement: mean_or_none(measurement.accuracies),
 }
 """The curve columns that are computed from measurements, each with the function that computes it.
 
 The means of player metrics are added separately.
 """
 
-CURVE_COLUMNS = (
-    "trial",
-    *RECORDED_CURVES,
-    *PREDICTED_CURVES,
-    *_MEASURED_CURVES,
-    *(measure.name for measure in MEASURES),
-)
+CURVE_METRICS = (*RECORD_METRICS.values(), *_PREDICTED, *_MEASURED_CURVES, *MEASURES)
+"""The declarations of the metrics that a curve can have."""
+
+CURVE_COLUMNS = ("trial", *RECORDED_CURVES, *(metric.name for metric in (*_PREDICTED, *_MEASURED_CURVES, *MEASURES)))
 """The built-in columns of `curves.parquet`. The file also has a column for each of the user's player metrics."""
 
 
@@ -71,7 +91,7 @@ def curve_of(records: Mapping[str, Sequence[Any]], measurements: Iterable[Measur
             known = {name: round(x) if name == "bytes" else x for name, x in places.items() if np.isfinite(x)}
             rows[measurement.time] = {"time": measurement.time, **known}
         row = rows[measurement.time]
-        row |= {name: read(measurement) for name, read in _MEASURED_CURVES.items()}
+        row |= {metric.name: read(measurement) for metric, read in _MEASURED_CURVES.items()}
         row |= {name: mean_or_none(measurement.figure(name)) for name in (*(one.name for one in MEASURES), *own)}
     names = (*CURVE_COLUMNS[1:], *(["seconds"] if "seconds" in records else []), *own)
     return {name: [rows[time].get(name) for time in sorted(rows)] for name in names}

@@ -295,7 +295,7 @@ def _of_run(run: Run, axis: Axis | None) -> _Material:
     if not run.ended:
         return figures, {}
     frame = run.frame("outcome").dropna(axis="columns", how="all")
-    meanings = {column.name: column.meaning for column in PLAYER_COLUMNS}
+    meanings = {column.name: column.heading for column in PLAYER_COLUMNS}
     numbers = [name for name in frame if name == "player" or frame[name].dtype.kind in "if"]
     excerpt = fitting_columns(frame[numbers].head(_MOST_PLAYERS).rename(columns=meanings), PAGE, at_least=2)
     return figures, {"players": (frame, excerpt)}

@@ -31,6 +31,7 @@ def one_line(text: str, most: int = 40) -> str:
 
 
 def counted(count: int, thing: str) -> str:
+    """Returns a count with its noun, in the plural unless the count is 1."""
     return f"{count:,} {thing}{'' if count == 1 else 's'}"
 
 
@@ -40,4 +41,5 @@ def shrinkage(rate: float | None) -> str:
 
 
 def number(value: float | None) -> str:
+    """Formats a number with three significant digits, or a missing one as a dash."""
     return "–" if value is None else f"{value:.3g}"

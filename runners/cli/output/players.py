@@ -8,7 +8,7 @@ from rich.console import Group
 from rich.table import Table
 
 from ....agents.metrics.gains import Gain
-from ....agents.metrics.measures import MEASURES, own_metrics
+from ....agents.metrics.measures import own_metrics
 from ...evaluation.columns import player_columns
 from ...evaluation.outcome import Outcome, PlayerOutcome
 from ...evaluation.reference.long_run import reference_name
@@ -18,23 +18,22 @@ from .cells import MOST_LISTED, number, one_line
 _CLASSES_SHOWN = 12
 """The maximum number of classes for which the player table shows class shares."""
 
-_HEADS = {
-    "conduct": ("conduct", "the attack of a Byzantine player"),
-    "error_ratio": ("ratio", "distance to the equilibrium, measured/predicted"),
-    "gain": ("gain", "over training alone, on own held-out or else test rows (nats per row)"),
-    "regret_estimate": ("regret >", "lower bound, from training a copy of the model further (nats)"),
-    "epsilon": ("epsilon", "differential privacy budget spent"),
-    "accuracy": ("accuracy", "on test rows, or else on the held-out rows of all players"),
-    "auc": ("AUC", "area under the ROC curve, on the same rows as accuracy"),
-    "regret": ("regret", "utility that a best response would add (nats)"),
-    "total_variation": ("TV", "total variation between measured and predicted shares"),
-    "held_out": ("held-out", "log-density of its own held-out rows (nats per row)"),
-    "frechet_all": ("FD", "Fréchet distance between generated and real rows"),
-}
-_HEADS |= {m.name: (m.name.replace("_", " "), m.title) for m in MEASURES if m.name not in _HEADS}
-"""The column heading and the legend text of each player metric, in order of priority.
+_FIRST = (
+    "conduct",
+    "error_ratio",
+    "gain",
+    "regret_estimate",
+    "epsilon",
+    "accuracy",
+    "auc",
+    "regret",
+    "total_variation",
+    "held_out",
+    "frechet_all",
+)
+"""The built-in metrics that the table of players shows first, in order of priority.
 
-The terminal table of players shows as many of these metrics as fit its width.
+The user's own metrics precede them, and other columns with a `terminal` heading follow, as far as they fit the width.
 """
 
 _LEFT = 17
@@ -60,9 +59,11 @@ def player_table(outcome: Outcome, width: int) -> Group:
     figures: dict[str, list[str]] = {}
     meanings, reference = [], reference_name(outcome.prediction.long_run)
     columns = {column.name: column for column in player_columns(players)}
-    own = {name: (name, "your own metric") for name in own_metrics(player.figures for player in players)}
-    for name, (head, meaning) in (own | _HEADS).items():
-        values = [columns[name].read(player) for player in players]
+    own = own_metrics(player.figures for player in players)
+    for name in dict.fromkeys([*own, *_FIRST, *columns]):
+        if (terminal := columns[name].terminal) is None:
+            continue
+        (head, meaning), values = terminal, [columns[name].read(player) for player in players]
         if all(value is None for value in values):
             continue
         cells = [_gain_cell(player.gain) for player in players] if name == "gain" else list(map(_cell, values))

@@ -45,13 +45,14 @@ def detector_auc(fields: Sequence[Field], real: Cells, generated: Cells) -> Metr
     return Metric(auc, 0.5, _auc_error(auc, len(second), len(first)))
 
 
-def tstr_auc(
+def pooled_tstr_auc(
     fields: Sequence[Field], label: int, classes: Sequence[int], training: Cells, generated: Cells, test: Cells
 ) -> Metric:
     """Trains gradient boosting on generated rows, and returns its AUC on real test rows.
 
     This method is known as TSTR (train on synthetic, test on real). The reference value of the result is the AUC of a
-    second classifier that is trained on real rows.
+    second classifier that is trained on real rows. The quality report calls it once, with the pooled rows of all
+    players. The benchmark's `tstr_auc` scores each player on its own rows instead, with a smaller classifier.
 
     Arguments:
         fields: the columns.

@@ -13,10 +13,10 @@ from ....games.data.tables.grid import PRESENT, UNKNOWN
 from ....games.data.tables.rules import breaks, find_rules
 from ....games.game import title_of, weights_change
 from ....topology import UnanchoredError, influence
-from .table_metrics import Metric, detector_auc, nearest_is_training, tstr_auc
+from .table_metrics import Metric, detector_auc, nearest_is_training, pooled_tstr_auc
 from .table_rows import Sample, TableRows, table_columns, table_rows
 
-_TITLES = {"detector": "detector AUC", "tstr": "TSTR AUC", "rules": "broken rules", "closeness": "closeness"}
+_TITLES = {"detector": "detector AUC", "tstr": "pooled TSTR AUC", "rules": "broken rules", "closeness": "closeness"}
 
 _FEWEST, _FEWEST_NEIGHBOURS, _FEWEST_OF_CLASS = 100, 20, 10
 """The minimum numbers of rows that the table quality metrics need.
@@ -180,7 +180,7 @@ def _tstr(rows: TableRows, label: str | None) -> _Result:
     if len(classes) < np.count_nonzero(counts):
         detail += f", in its {len(classes)} most frequent classes"
     first = slice(n)
-    return tstr_auc(
+    return pooled_tstr_auc(
         rows.fields, k, classes, training.cells.select(first), generated.cells.select(first), test.cells
     ), detail
 

@@ -5,12 +5,16 @@ from typing import Any
 
 from ...engines.clocks import AxisError, Clock, shared_axis
 from ..study import StudyError
+from .declarations import DECLARED
 
-IN_SIMULATED_TIME = ("simulated_time", "time_per_round", "time_to_target", "predicted_time_to_target")
+IN_SIMULATED_TIME = tuple(name for name, metric in DECLARED.items() if metric.clock == "duration")
 """The columns of a study's table whose values are simulated times."""
 
-RATES = ("measured_rate", "predicted_rate")
+RATES = tuple(name for name, metric in DECLARED.items() if metric.clock == "rate")
 """The columns that hold convergence rates, per unit of the column `time`."""
+
+IN_PROGRESS = tuple(name for name, metric in DECLARED.items() if metric.clock == "progress")
+"""The columns that count the progress to a target in the unit of the column `time`."""
 
 _IN_MOVES = {"time": "moves", "moves_to_target": "moves_made_to_target"}
 """Maps each study column that is measured in the engine's unit of `time` to a column that counts moves instead.

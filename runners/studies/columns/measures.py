@@ -1,19 +1,29 @@
 """The built-in measures of a study.
 
 A measure computes columns of the study's table from a finished trial. It is a function decorated with `@_measure(...)`,
-which names these columns. If a measure compares a trial with theory, it receives a `Played` object, because an
+which declares these columns. If a measure compares a trial with theory, it receives a `Played` object, because an
 `Outcome` holds neither the game nor the mean parameters from the last quarter of the run.
 """
 
 import inspect
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
 from scipy.spatial.distance import pdist
 
+from ....agents.metrics.declaration import (
+    AT_MOST_ONE,
+    FRACTION,
+    NON_NEGATIVE,
+    Count,
+    Declaration,
+    Number,
+)
+from ....agents.metrics.measures import HELD_OUT
+from ....agents.metrics.recorded import SINCE_SENT
 from ....games import ExponentialFamily, FleetGame, Game
 from ....games.families.discrete import Bernoulli, Categorical
 from ....games.theory.collapse import location_statistics, predict_collapse
@@ -24,12 +34,12 @@ from ....games.theory.volume import log_volume, predict_log_volume
 from ....topology import UnanchoredError, fates, homogenisation, influence, self_weights
 from ....topology._support.plugins import check_reference
 from ...engines.published import PublishedBatch
-from ...evaluation.columns import PLAYER_COLUMNS, Number, player_columns
+from ...evaluation.columns import PLAYER_COLUMNS, Column, player_columns
 from ...evaluation.outcome import Outcome, PlayerOutcome
 from ...evaluation.trace import aggregates_of
 from ...experiments.engine_settings import collapse_clock
 from ...experiments.experiment import Experiment
-from ..curves import mean_or_none
+from ..curves import BITS_PER_BYTE, BITS_TOGETHER, mean_or_none
 from ..study import StudyError
 from .generated_rows import compare_rows
 from .metric_references import OBJECT, ROLE, reference_of
@@ -38,9 +48,10 @@ from .run_columns import run_columns
 Figures: TypeAlias = dict[str, Any]
 """A mapping from column names to values, with None for a missing value."""
 
-PLAYER_NUMBERS: dict[str, Callable[[PlayerOutcome], float | None]] = {
-    **{column.name: column.read for column in PLAYER_COLUMNS if column.kind == Number},
-    "regret_estimate": lambda player: None if player.regret_estimate is None else player.regret_estimate.gain,
+PLAYER_NUMBERS: dict[str, Column[PlayerOutcome]] = {c.name: c for c in PLAYER_COLUMNS if c.kind in (Number, Count)} | {
+    c.name: replace(c, kind=Number, read=lambda p: p.regret_estimate and p.regret_estimate.gain)
+    for c in PLAYER_COLUMNS
+    if c.name == "regret_estimate"
 }
 """The built-in metrics that the measure `players` reads from each player."""
 
@@ -98,16 +109,21 @@ class TrialMeasure:
     """A built-in measure, which computes one or more columns of a study's table from a finished trial.
 
     Arguments:
-        columns: the names of the columns that the measure fills. They are known before any trial is played.
+        declared: the columns that the measure fills. They are known before any trial is played.
         read: a function that returns the values of these columns, as a sequence or as a mapping by name. It takes the
             measure's options as keyword arguments.
         needs_game: whether `read` takes a `Played`. If false, `read` takes the `Outcome`, as a user-defined metric
             does.
     """
 
-    columns: tuple[str, ...]
+    declared: tuple[Declaration, ...]
     read: Callable[..., Sequence[Any] | Figures]
     needs_game: bool
+
+    @property
+    def columns(self) -> tuple[str, ...]:
+        """The names of the columns."""
+        return tuple(metric.name for metric in self.declared)
 
 
 TRIAL_MEASURES: dict[str, TrialMeasure] = {}
@@ -172,7 +188,7 @@ def require_measures(measures: Mapping[str, Mapping[str, Any]]) -> None:
             )
 
 
-def _measure(*columns: str, needs_game: bool = True) -> Callable[[Callable[..., Any]], Callable[..., Any]]:
+def _measure(*columns: Declaration, needs_game: bool = True) -> Callable[[Callable[..., Any]], Callable[..., Any]]:
     """Returns a decorator that registers a function as a built-in measure that fills the given columns.
 
     The name of the measure is the name of the function, without the leading underscore.
@@ -185,7 +201,21 @@ def _measure(*columns: str, needs_game: bool = True) -> Callable[[Callable[..., 
     return register
 
 
-@_measure("edges", "effective_sources", "influence_top", "influence_concentration")
+def _predicted(name: str, measured: str, **options: Any) -> Declaration:
+    """Declares the column that holds theory's prediction of the column `measured`, whose axis label it shares."""
+    return Declaration(name, f"prediction of {measured}", predicts=measured, **options)
+
+
+def _mean_over_players(metric: Declaration) -> Declaration:
+    return replace(metric.aggregated("mean"), name=f"mean_{metric.name}", short=metric.short)
+
+
+@_measure(
+    Declaration("edges", "number of edges", limits=NON_NEGATIVE),
+    Declaration("effective_sources", "effective number of data sources per model", limits=NON_NEGATIVE),
+    Declaration("influence_top", "largest mean influence of a player", limits=FRACTION),
+    Declaration("influence_concentration", "concentration of influence", unit="1 = equal", limits=NON_NEGATIVE),
+)
 def _graph(played: Played) -> Sequence[Any]:
     """Computes the number of edges and the metrics of the influence matrix.
 
@@ -205,7 +235,12 @@ def _graph(played: Played) -> Sequence[Any]:
     return edges, float(sources.mean()), float(mean.max()), float(len(mean) * (mean**2).sum())
 
 
-@_measure("distance_own", "distance_predicted", "distance_measured", "likeness")
+@_measure(
+    Declaration("distance_own", "mean distance between private data sets", limits=NON_NEGATIVE),
+    _predicted("distance_predicted", "distance_measured"),
+    Declaration("distance_measured", "mean distance between models", limits=NON_NEGATIVE),
+    Declaration("likeness", "similarity of models", unit="1 = identical", limits=AT_MOST_ONE),
+)
 def _likeness(played: Played) -> Sequence[Any]:
     """Computes how similar the players' models are, from the mean pairwise distance of their mean parameters.
 
@@ -220,7 +255,14 @@ def _likeness(played: Played) -> Sequence[Any]:
     return own, homogenisation(played.require_players().graph, closed_form.anchors), now, likeness
 
 
-@_measure("bits_untouched", "bits_at_first", "bits_per_byte", "bits_together", "held_out", needs_game=False)
+@_measure(
+    Declaration("bits_untouched", "test loss before training", unit="bits per byte", limits=NON_NEGATIVE),
+    Declaration("bits_at_first", "test loss after private training", unit="bits per byte", limits=NON_NEGATIVE),
+    BITS_PER_BYTE,
+    BITS_TOGETHER,
+    HELD_OUT,
+    needs_game=False,
+)
 def _reading(outcome: Outcome) -> Sequence[Any]:
     """Returns how well text models predict the test texts, in bits per byte, at three stages of the run.
 
@@ -239,7 +281,10 @@ _GROUPS = 10
 """The maximum number of groups of test rows that get an accuracy column."""
 
 
-@_measure(*(f"accuracy_group_{k}" for k in range(_GROUPS)), needs_game=False)
+@_measure(
+    *(Declaration(f"accuracy_group_{k}", f"accuracy on test group {k}", limits=FRACTION) for k in range(_GROUPS)),
+    needs_game=False,
+)
 def _groups(outcome: Outcome) -> Sequence[Any]:
     """Returns the accuracy on each group of test rows (`data.test_groups`), averaged over the players that have one."""
     accuracies = [p.scores.by_part for p in outcome.players if p.scores is not None and p.scores.by_part]
@@ -248,14 +293,16 @@ def _groups(outcome: Outcome) -> Sequence[Any]:
 
 
 @_measure(
-    "target",
-    "reached",
-    "moves_to_target",
-    "messages_to_target",
-    "bytes_to_target",
-    "moves_made_to_target",
-    "time_to_target",
-    "predicted_time_to_target",
+    Declaration("target", "target"),
+    Declaration("reached", "fraction of trials that reach the target", limits=FRACTION, kind=bool),
+    Declaration("moves_to_target", "moves to target", limits=NON_NEGATIVE, clock="progress"),
+    Declaration("messages_to_target", "messages to target", limits=NON_NEGATIVE, kind=Count),
+    Declaration("bytes_to_target", "bytes to target", limits=NON_NEGATIVE, kind=Count),
+    Declaration(
+        "moves_made_to_target", "moves per player to target", limits=NON_NEGATIVE, short="moves per player to target"
+    ),
+    Declaration("time_to_target", "time to target", limits=NON_NEGATIVE, clock="duration"),
+    _predicted("predicted_time_to_target", "time_to_target", clock="duration"),
     needs_game=False,
 )
 def _reach(
@@ -297,7 +344,10 @@ _MOST_ROUNDS = 100_000
 """The number of rounds after which the parameter averaging baseline is considered unable to reach its target."""
 
 
-@_measure("averaging_rounds", "averaging_bytes")
+@_measure(
+    Declaration("averaging_rounds", "rounds to target with parameter averaging", limits=NON_NEGATIVE, kind=Count),
+    Declaration("averaging_bytes", "bytes to target with parameter averaging", limits=NON_NEGATIVE, kind=Count),
+)
 def _averaging(
     played: Played, *, gap: float | None = None, error: float | None = None, floors: float | None = None
 ) -> Sequence[Any]:
@@ -339,17 +389,17 @@ def _target(outcome: Outcome, gap: float | None, error: float | None, floors: fl
 
 
 @_measure(
-    "variance_start",
-    "variance_predicted",
-    "variance_measured",
-    "variance_left",
-    "variance_left_predicted",
-    "noise_predicted",
-    "noise_measured",
-    "collapse_factor",
-    "half_life",
-    "drift_predicted",
-    "drift_measured",
+    Declaration("variance_start", "initial variance of the models", limits=NON_NEGATIVE),
+    _predicted("variance_predicted", "variance_measured"),
+    Declaration("variance_measured", "variance of the models", limits=NON_NEGATIVE),
+    Declaration("variance_left", "fraction of the variance retained", limits=NON_NEGATIVE),
+    _predicted("variance_left_predicted", "variance_left"),
+    _predicted("noise_predicted", "noise_measured"),
+    Declaration("noise_measured", "mean squared error of the model means", limits=NON_NEGATIVE),
+    Declaration("collapse_factor", "predicted variance factor per round"),
+    Declaration("half_life", "predicted half-life of the variance", unit="rounds"),
+    _predicted("drift_predicted", "drift_measured"),
+    Declaration("drift_measured", "squared drift of the consensus", limits=NON_NEGATIVE),
 )
 def _collapse(played: Played) -> Sequence[Any]:
     """Computes the final variance of the models, the noise of their means, and the squared drift of the consensus.
@@ -376,7 +426,10 @@ def _collapse(played: Played) -> Sequence[Any]:
     return *values, predicted.factor, predicted.half_life, float(predicted.drift[-1].mean()), float(drift)
 
 
-@_measure("volume_left", "volume_left_predicted")
+@_measure(
+    Declaration("volume_left", "fraction of the volume retained", limits=NON_NEGATIVE),
+    _predicted("volume_left_predicted", "volume_left"),
+)
 def _volume(played: Played) -> Sequence[Any]:
     """Computes how much of their initial volume Gaussian models keep, as a measured and a predicted fraction.
 
@@ -391,7 +444,10 @@ def _volume(played: Played) -> Sequence[Any]:
         return left, None
 
 
-@_measure("values_covered", "correlation_error")
+@_measure(
+    Declaration("values_covered", "fraction of real values in the generated range", limits=FRACTION),
+    Declaration("correlation_error", "error of the correlations", limits=NON_NEGATIVE),
+)
 def _coverage(played: Played) -> Sequence[Any]:
     """Computes the share of private values that lie within the range of generated values, and the correlation error.
 
@@ -400,7 +456,10 @@ def _coverage(played: Played) -> Sequence[Any]:
     return compare_rows(played.require_players(), played.outcome.after)
 
 
-@_measure("noise_in_messages_predicted", "noise_in_messages")
+@_measure(
+    _predicted("noise_in_messages_predicted", "noise_in_messages"),
+    Declaration("noise_in_messages", "mean squared error", unit="1 = that of one message", limits=NON_NEGATIVE),
+)
 def _noise(played: Played) -> Sequence[Any]:
     """Computes the final noise in the models' means, as predicted and as measured, averaged over the players.
 
@@ -426,7 +485,12 @@ Both thresholds are in units of the variance of real rows.
 """
 
 
-@_measure("drifting_predicted", "drifting", "uniform_predicted", "uniform")
+@_measure(
+    _predicted("drifting_predicted", "drifting"),
+    Declaration("drifting", "number of drifting players", limits=NON_NEGATIVE, kind=Count),
+    _predicted("uniform_predicted", "uniform"),
+    Declaration("uniform", "number of collapsed players", limits=NON_NEGATIVE, kind=Count),
+)
 def _fates(played: Played) -> Sequence[Any]:
     """Counts the players that drift and that collapse, as predicted by `topology.fates` and as measured.
 
@@ -449,7 +513,7 @@ def _fates(played: Played) -> Sequence[Any]:
     return len(expected.drifting), int(drifted.sum()), len(expected.uniform), int(gone.sum())
 
 
-@_measure("events_left")
+@_measure(Declaration("events_left", "fraction of the categories retained", limits=FRACTION))
 def _events(played: Played) -> Sequence[Any]:
     """Computes the share of the private data's discrete values that players can still generate at the end.
 
@@ -462,7 +526,7 @@ def _events(played: Played) -> Sequence[Any]:
     return (float(((end > 0) & occurring).sum() / occurring.sum()),)
 
 
-@_measure("events_limit_predicted")
+@_measure(_predicted("events_limit_predicted", "events_left"))
 def _survival(played: Played) -> Sequence[Any]:
     """Predicts the long-run limit of `events_left`.
 
@@ -477,7 +541,10 @@ def _survival(played: Played) -> Sequence[Any]:
     return (None if survival is None else float(survival[_private_means(game) > 0].mean()),)
 
 
-@_measure("nearer_least_predicted", "nearer_least")
+@_measure(
+    _predicted("nearer_least_predicted", "nearer_least"),
+    Declaration("nearer_least", "smallest gain from verifiers", unit="distance to target"),
+)
 def _curation(played: Played) -> Sequence[Any]:
     """Computes the predicted and the measured gain from verifiers, for the player that is predicted to gain least.
 
@@ -493,7 +560,10 @@ def _curation(played: Played) -> Sequence[Any]:
     return float(predicted[worst]), float((alone - wanted_distances(game, played.late.mean(axis=0)))[worst])
 
 
-@_measure("distance_own_data", "distance_all_data")
+@_measure(
+    Declaration("distance_own_data", "distance to own data", unit="RMS", limits=NON_NEGATIVE),
+    Declaration("distance_all_data", "distance to all players' data", unit="RMS", limits=NON_NEGATIVE),
+)
 def _tasks(played: Played) -> Sequence[Any]:
     """Computes how far the players' models are from private data, as root mean square distances of mean parameters.
 
@@ -507,7 +577,7 @@ def _tasks(played: Played) -> Sequence[Any]:
     return float(np.sqrt(np.diag(apart).mean())), float(np.sqrt(apart.mean()))
 
 
-@_measure("level_predicted", "level_measured")
+@_measure(_predicted("level_predicted", "level_measured"), Declaration("level_measured", "final mean of the models"))
 def _level(played: Played) -> Sequence[Any]:
     """Computes the average of the models' means over all players and features, both as predicted and as measured.
 
@@ -520,7 +590,13 @@ def _level(played: Played) -> Sequence[Any]:
     return float(closed_form.equilibrium[:, :k].mean()), now
 
 
-@_measure("staleness", "staleness_max", "undelivered_share", "staleness_since_sent", needs_game=False)
+@_measure(
+    Declaration("staleness", "staleness since arrival", unit="moves", limits=NON_NEGATIVE),
+    Declaration("staleness_max", "largest staleness since arrival", unit="moves", limits=NON_NEGATIVE),
+    Declaration("undelivered_share", "fraction of messages not delivered", limits=FRACTION),
+    replace(SINCE_SENT, short=SINCE_SENT.heading),
+    needs_game=False,
+)
 def _letters(outcome: Outcome) -> Sequence[Any]:
     """Computes the final staleness of the players' messages, and the share of messages that were never delivered.
 
@@ -534,7 +610,11 @@ def _letters(outcome: Outcome) -> Sequence[Any]:
     return float(np.mean(ages)), float(np.max(ages)), last.undelivered / sent if sent else None, since_sent
 
 
-@_measure("cost_predicted", "cost_measured", "cost_nats")
+@_measure(
+    _predicted("cost_predicted", "cost_measured"),
+    Declaration("cost_measured", "shift of the equilibrium by privacy", unit="RMS", limits=NON_NEGATIVE),
+    Declaration("cost_nats", "utility lost to privacy", unit="nats"),
+)
 def _privacy(played: Played) -> Sequence[Any]:
     """Computes how far privacy noise shifts the equilibrium, as a predicted and a measured root mean square.
 
@@ -553,7 +633,10 @@ KEPT_MESSAGES = 100
 """The number of messages per player that the measure `membership` attacks: the first one and the newest others."""
 
 
-@_measure("membership_auc", "membership_auc_first")
+@_measure(
+    Declaration("membership_auc", "membership inference AUC", limits=FRACTION),
+    Declaration("membership_auc_first", "membership inference AUC on the first message", limits=FRACTION),
+)
 def _membership(played: Played) -> Sequence[Any]:
     """Computes the AUC of membership inference attacks on the players' messages.
 
@@ -573,14 +656,18 @@ def _membership(played: Played) -> Sequence[Any]:
     return overall, overall if len(first) == len(played.published) else membership_auc(plan, game, first)
 
 
-@_measure("play_seconds", "moves_per_second", needs_game=False)
+@_measure(
+    Declaration("play_seconds", "wall-clock time of play", unit="s", limits=NON_NEGATIVE),
+    Declaration("moves_per_second", "throughput", unit="moves per s", limits=NON_NEGATIVE),
+    needs_game=False,
+)
 def _speed(outcome: Outcome) -> Sequence[Any]:
     """Returns the wall-clock seconds of play and the number of moves per second. Both vary between identical runs."""
     seconds, moves = outcome.last.seconds, outcome.summary()["moves"]
     return seconds, moves / seconds if seconds > 0 else None
 
 
-@_measure(*(f"mean_{name}" for name in PLAYER_NUMBERS))
+@_measure(*map(_mean_over_players, PLAYER_NUMBERS.values()))
 def _players(played: Played, *, single: bool = False) -> Figures:
     """Averages each per-player metric (the numbers in a run's `players.json`) over the players that are present.
 
@@ -588,9 +675,9 @@ def _players(played: Played, *, single: bool = False) -> Figures:
     """
     played.require_players()
     row: Figures = {}
-    own = {column.name: column.read for column in player_columns(played.outcome.players)[len(PLAYER_COLUMNS) :]}
-    for name, read in (PLAYER_NUMBERS | own).items():
-        each = {str(p.player): read(p) for p in played.outcome.players if p.present}
+    own = {column.name: column for column in player_columns(played.outcome.players)[len(PLAYER_COLUMNS) :]}
+    for name, column in (PLAYER_NUMBERS | own).items():
+        each = {str(p.player): column.read(p) for p in played.outcome.players if p.present}
         row[f"mean_{name}"] = mean = mean_or_none(each.values())
         if single and mean is not None:
             row |= {f"{name}_{player}": value for player, value in each.items()}

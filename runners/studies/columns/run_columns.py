@@ -1,8 +1,12 @@
 """The columns that every trial has: the scalar metrics of its run, and the means of the user's player metrics."""
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
+from ....agents.metrics.declaration import (
+    Declaration,
+)
 from ...evaluation.columns import RUN_COLUMNS
 from ...plain_values import flat
 
@@ -14,6 +18,16 @@ The table does have a column `seconds`, but that column holds the duration of th
 
 SUMMARY_COLUMNS = {c.name: c.name.replace(".", "_") for c in RUN_COLUMNS if c.single and c.name not in _LEFT_OUT}
 """Maps the name of each metric of a run to its column in the table of a study."""
+
+TRIAL_METRICS = (
+    *(
+        replace(c, name=SUMMARY_COLUMNS[c.name], short=c.short or c.heading)
+        for c in RUN_COLUMNS
+        if c.name in SUMMARY_COLUMNS
+    ),
+    Declaration("rate_ratio", "measured ÷ predicted slope", short="measured ÷ predicted slope"),
+)
+"""The declarations of the columns that every trial has."""
 
 
 def run_columns(metrics: Mapping[str, Any]) -> dict[str, Any]:

@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 
 from ...evaluation.pictures import Picture, plain_texts, series_style
 from ..columns.clock_columns import RATES
-from ..columns.titles import is_prediction
+from ..columns.declarations import is_prediction
 from ..results import Rows, Study, rows_by
 from ..study import FigureSection
 from .labels import Labels, split_unit

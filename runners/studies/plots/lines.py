@@ -8,7 +8,7 @@ from matplotlib.axes import Axes
 from matplotlib.lines import Line2D
 
 from ...evaluation.pictures import LINE_STYLES, Picture, plain_texts, series_style
-from ..columns.titles import is_prediction
+from ..columns.declarations import is_prediction
 from ..objective import Objective
 from ..results import Rows, Study, objective_of, rows_by
 from ..study import FigureSection

@@ -7,7 +7,7 @@ import numpy as np
 import pyarrow as pa
 
 from ..columns.column_checks import require_columns, selecting_columns
-from ..columns.ranges import range_of
+from ..columns.declarations import range_of
 from ..curves import mean_or_none
 from ..results import Rows, Study, rows_by, successful_trials
 from ..study import FigureSection, StudyError

@@ -150,7 +150,7 @@ def test_too_few_held_out_rows_give_a_reason_and_no_number(held, measured, has):
     report = table_quality(game, fresh)
     assert set(report.metrics) == measured
     reason = f"not measured: it needs 100 held-out rows, and the run has {has} (data.holdout)"
-    assert report.lines()[:2] == [("detector AUC", reason), ("TSTR AUC", reason)]
+    assert report.lines()[:2] == [("detector AUC", reason), ("pooled TSTR AUC", reason)]
 
 
 def test_a_run_without_rows_says_so_and_other_data_has_no_report(equal):

@@ -11,9 +11,10 @@ from nashgossip.runners.engines.clocks import ROUNDS, SECONDS, Clock
 from nashgossip.runners.experiments.experiment import Experiment
 from nashgossip.runners.experiments.files.overrides import _keys
 from nashgossip.runners.studies import StudyError, draw_figure
+from nashgossip.runners.studies.columns.declarations import is_prediction
 from nashgossip.runners.studies.columns.key_labels import _LABELS
 from nashgossip.runners.studies.columns.measures import TRIAL_MEASURES
-from nashgossip.runners.studies.columns.titles import axis_title, is_prediction
+from nashgossip.runners.studies.columns.titles import axis_title
 from nashgossip.runners.studies.figures import caption_of
 from nashgossip.runners.studies.plots.labels import Labels
 from nashgossip.runners.studies.results import tabulate

@@ -1,0 +1,101 @@
+"""The declaration of a metric, from which records, result files, tables, plots and trackers describe it."""
+
+import math
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import KW_ONLY, dataclass
+from typing import Any, Final, Literal, NamedTuple, TypeAlias
+
+import numpy as np
+
+Number: TypeAlias = float | None
+Count: TypeAlias = int | None
+"""The type of an integer metric. The value is None where the metric does not apply."""
+
+Limits: TypeAlias = tuple[float, float]
+"""The lowest and the highest value that a metric can take."""
+
+UNBOUNDED: Final = (-math.inf, math.inf)
+NON_NEGATIVE: Final = (0.0, math.inf)
+AT_MOST_ONE: Final = (-math.inf, 1.0)
+FRACTION: Final = (0.0, 1.0)
+FRACTION_DIFFERENCE: Final = (-1.0, 1.0)
+
+
+class Aggregate(NamedTuple):
+    """A way to combine the values of all players, with the word that begins the title of the result."""
+
+    word: str
+    combine: Callable[[Sequence[float]], Any]
+
+
+AGGREGATES: Final[Mapping[str, Aggregate]] = {
+    "max": Aggregate("largest", max),
+    "mean": Aggregate("mean", np.mean),
+    "sum": Aggregate("total", sum),
+}
+"""The aggregates by the suffix of their names."""
+
+
+@dataclass(frozen=True)
+class Declaration:
+    """The name, title, unit, type, range and aggregation of one metric.
+
+    A metric is declared once, in the list that belongs to the moment at which it is computed:
+
+    - at every record: `recorded.COUNTERS` for a player, and `RECORD_METRICS` in `runners.evaluation.trace` for a run;
+    - at every measurement: `measures.MEASURES`;
+    - at the end of a run: `PLAYER_COLUMNS` and `RUN_COLUMNS` in `runners.evaluation.columns`;
+    - at the end of a trial: the decorator of its measure in `runners.studies.columns.measures`.
+
+    Arguments:
+        name: the name of its column or key. A dotted name `a.b` means key `b` in section `a` of a JSON file.
+        meaning: a description in a few words, without the unit.
+        unit: the unit of its value; empty for a plain number.
+        kind: the type of its value.
+        limits: the range of its values. Plots do not extend confidence intervals beyond it.
+        aggregates: for a metric of a player, the keys of `AGGREGATES` by which the summary of a run combines the
+            players. Each adds the key `NAME.KEY` to the summary, and the column `NAME_KEY` to every study.
+        heading: its heading in the tables of a run. The default is `title`.
+        short: its heading in the tables of a study, if that differs. For a metric of a player, it heads the mean.
+        terminal: for a metric of a player, its heading and its legend in the terminal's table of players.
+        clock: `duration` for a simulated time, `progress` for a value of the run's `time`, or `rate` for a slope per
+            unit of `time`. The unit of such a metric depends on the run.
+        predicts: the name of the measured study column, if this metric is theory's prediction of it.
+
+    >>> Declaration("regret", "regret", unit="nats", limits=NON_NEGATIVE).aggregated("max").title
+    'largest regret (nats)'
+    """
+
+    name: str
+    meaning: str
+    _: KW_ONLY
+    unit: str = ""
+    kind: Any = Number
+    limits: Limits = UNBOUNDED
+    aggregates: tuple[str, ...] = ()
+    heading: str = ""
+    short: str = ""
+    terminal: tuple[str, str] | None = None
+    clock: Literal["duration", "progress", "rate"] | None = None
+    predicts: str | None = None
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "heading", self.heading or self.title)
+
+    @property
+    def title(self) -> str:
+        """The description of the metric, followed by its unit in parentheses if it has a unit."""
+        return f"{self.meaning} ({self.unit})" if self.unit else self.meaning
+
+    @property
+    def single(self) -> bool:
+        """Whether the value is a single number or string, which fits into a table cell."""
+        return self.kind in (str, str | None, int, Count, float, Number)
+
+    def aggregated(self, key: str) -> "Declaration":
+        """Returns the declaration of an aggregate over players. `key` is a key of `AGGREGATES`."""
+        low, high = self.limits
+        if key == "sum":
+            low, high = (0.0 if low >= 0 else -math.inf), math.inf
+        meaning = f"{AGGREGATES[key].word} {self.meaning}"
+        return Declaration(f"{self.name}.{key}", meaning, unit=self.unit, limits=(low, high))

@@ -1,0 +1,43 @@
+"""Finds the declaration of a column in the tables of a study."""
+
+from dataclasses import replace
+
+from ....agents.metrics.declaration import UNBOUNDED, Declaration, Limits
+from ..curves import CURVE_METRICS
+from .measures import PLAYER_NUMBERS, TRIAL_MEASURES
+from .run_columns import TRIAL_METRICS
+
+DECLARED: dict[str, Declaration] = {
+    metric.name: metric
+    for metrics in (CURVE_METRICS, *(measure.declared for measure in TRIAL_MEASURES.values()), TRIAL_METRICS)
+    for metric in metrics
+}
+"""The built-in columns of a study's tables of trials and of curves, by name."""
+
+
+def declaration_of(column: str) -> Declaration | None:
+    """Returns the declaration of a column, or None for a key of the experiment or a metric of the user.
+
+    >>> declaration_of("regret_2").title, declaration_of("play.samples")
+    ('regret of player 2 (nats)', None)
+    """
+    name, _, player = column.rpartition("_")
+    if column not in DECLARED and player.isdigit() and name in PLAYER_NUMBERS:
+        metric = PLAYER_NUMBERS[name]
+        return replace(metric, name=column, meaning=f"{metric.meaning} of player {player}", heading="", short="")
+    return DECLARED.get(column)
+
+
+def range_of(column: str) -> Limits:
+    """Returns the lowest and the highest possible value of a column. The limits of an unknown column are infinite.
+
+    >>> range_of("accuracy_group_3"), range_of("mean_error"), range_of("gain_mean")
+    ((0.0, 1.0), (0.0, inf), (-inf, inf))
+    """
+    metric = declaration_of(column)
+    return UNBOUNDED if metric is None else metric.limits
+
+
+def is_prediction(column: str) -> bool:
+    """Returns whether a column holds the values that theory predicts for a measured column."""
+    return column in DECLARED and DECLARED[column].predicts is not None

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from .. import topology
-from .adversaries import Defence, FreeRider, Poisoner
+from .adversaries import Defence, FreeRider, Poisoner, clipped
 from .errors import GameError
 from .families.base import Array, BoundaryError, ExponentialFamily
 from .gossip import Gossip, Memory
@@ -312,6 +312,38 @@ def weights_change(game: Game) -> bool:
     return any(one is not None and (not isinstance(one, Defence) or one.compares) for one in weightings)
 
 
+def clip_bounds(game: Game) -> dict[Hashable, float]:
+    """Returns the bound of each player whose defence clips weights, if clipping is all that changes the weights.
+
+    The clipped weights then define the equilibrium. The result is empty for a game with attackers, whose equilibrium
+    remains that of the graph's weights; see `lacks_fixed_equilibrium`.
+    """
+    bounds = {
+        player: settings.clip
+        for player, spec in game.specs.items()
+        if isinstance(settings := spec.weighting, Defence) and settings.clip is not None
+    }
+    if not bounds or weights_change(game) or any(spec.conduct is not None for spec in game.specs.values()):
+        return {}
+    return bounds
+
+
+def clipped_graph(game: Game) -> "nx.DiGraph[Any]":
+    """Returns the graph of a game with its weights clipped at the `clip_bounds`."""
+    if not (bounds := clip_bounds(game)):
+        return game.graph
+    graph = game.graph.copy()
+    for player, most in bounds.items():
+        heard = {sender: edge["alpha"] for sender, edge in graph.pred[player].items() if edge["alpha"] > 0}
+        own = heard.pop(player, 0.0)
+        own, shares = clipped(own, np.array(list(heard.values()), np.float64), most)
+        for sender, share in zip(heard, shares.tolist(), strict=True):
+            graph.edges[sender, player]["alpha"] = share
+        if own > 0:
+            graph.edges[player, player]["alpha"] = own
+    return graph
+
+
 def lacks_fixed_equilibrium(game: Game) -> bool:
     """Returns whether a game has no fixed equilibrium to compare with, because a weighting rule changes its weights.
 
@@ -534,7 +566,7 @@ def weights_with_echo(game: Game, *, sparse: bool) -> tuple[Array, Any]:
     """Returns the players' training weights, including the weight e that each gives to its own last message (echo).
 
     The first result is the weights of the private rows, (1 − e) α_ii, `[N]`. The second result is the matrix of message
-    weights, (1 − e) W + e I, `[N, N]`.
+    weights, (1 − e) W + e I, `[N, N]`. Both are then clipped at the `clip_bounds`.
     """
     graph = game.graph
     own = topology.self_weights(graph)
@@ -545,6 +577,12 @@ def weights_with_echo(game: Game, *, sparse: bool) -> tuple[Array, Any]:
 
         own = (1 - echo) * own
         w = (diags_array(1 - echo) @ w + diags_array(echo)).tocsr() if sparse else np.diag(1 - echo) @ w + np.diag(echo)
+    if bounds := clip_bounds(game):
+        own, w = own.copy(), w.copy()
+        for i, player in enumerate(graph):
+            row = w.data[w.indptr[i] : w.indptr[i + 1]] if sparse else w[i]
+            if player in bounds and (heard := row > 0).any():
+                own[i], row[heard] = clipped(float(own[i]), row[heard], bounds[player])
     return own, w
 
 

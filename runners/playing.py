@@ -163,7 +163,7 @@ class Playthrough:
         self._monitor = monitor_of(engine, game, examiner=self._examiner)
         if isinstance(game, Game):
             warn_of_rounding(game.specs.values())
-        phases = self._monitor.phases
+        phases = self._monitor.reference.phases
         if phases is not None and phases.starts[-1] >= moves:
             raise ValueError(
                 f"players join or leave at time {phases.starts[-1]:g}, expected before the end of the run at {moves}; "
@@ -184,7 +184,7 @@ class Playthrough:
         return self._monitor.last is not None and self._monitor.last.time >= self._moves
 
     def __iter__(self) -> Iterator[Step]:
-        monitor, phases = self._monitor, self._monitor.phases
+        monitor, phases = self._monitor, self._monitor.reference.phases
         if self.ended:
             return
         # Only this loop holds the generator, so leaving the loop stops the engine.
@@ -201,7 +201,7 @@ class Playthrough:
     @property
     def prediction(self) -> Prediction:
         """The theoretical prediction for the run."""
-        return self._monitor.prediction
+        return self._monitor.reference.prediction
 
     def outcome(self) -> Outcome:
         """Returns the `Outcome` of the run. Call this method after the run has reached its end."""
@@ -230,11 +230,11 @@ class Playthrough:
             for player, rows in (self._before.items() if checks_copies(self._game) else ())
             if rows is not None
         }
-        return {"late_means": self._monitor._late_means._state(), "before": before}
+        return {"late_means": self._monitor.late_means._state(), "before": before}
 
     def _load(self, state: Mapping[str, Any]) -> None:
         """Restores the `_state` that the run had at the last record of `history`."""
-        self._monitor._late_means._load(state["late_means"])
+        self._monitor.late_means._load(state["late_means"])
         before = state["before"]
         self._before = {player: _batch(**before[str(player)]) for player in self._game.players if str(player) in before}
 

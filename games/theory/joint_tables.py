@@ -10,7 +10,7 @@ from ...topology import self_weights
 from ..families.base import Array
 from ..families.discrete import Cells, TableSizeError, completed
 from ..families.strata import category_covariance
-from ..game import Game
+from ..game import Game, clipped_graph
 from ..step_size import StepSize
 from .equilibrium import ClosedForm, NoClosedFormError, require_fixed_weights
 
@@ -101,10 +101,10 @@ class TableGame:
             )
         cells = {player: Cells(models[player].space) for player in game.players}
         position = {player: k for k, player in enumerate(game.players)}
-        sources, openings = [], []
-        for player, weight in zip(game.players, self_weights(game.graph), strict=True):
+        graph, sources, openings = clipped_graph(game), [], []
+        for player, weight in zip(game.players, self_weights(graph), strict=True):
             inputs = _private_sources(game, player, float(weight), cells[player], models[player].smoothing)
-            for sender, edge in game.graph.pred[player].items():
+            for sender, edge in graph.pred[player].items():
                 if sender != player and edge["alpha"] > 0:
                     space = game.edge_space(sender, player)
                     index, theirs = cells[player].part(space), cells[sender].part(space)

@@ -11,7 +11,7 @@ from ..errors import GameError
 from ..families.base import Array
 from ..families.composite import ClassConditional
 from ..families.discrete import Categorical
-from ..game import Game
+from ..game import Game, clipped_graph
 from ..player_spec import class_shares_among
 from ..space import Space
 from .equilibrium import ClosedForm, NoClosedFormError
@@ -37,7 +37,7 @@ def predicted_mixtures(game: Game, label: str | None = None, *, carrier: str | N
                 return _table_shares(TableClosedForm.of(game), label)
     private = private_mixtures(game, label, carrier=carrier)
     reached = ~np.isnan(private[:, :1])
-    mixed: Array = blend(game.graph, np.where(reached, private, 0.0))
+    mixed: Array = blend(clipped_graph(game), np.where(reached, private, 0.0))
     return np.where(reached, mixed, np.nan)
 
 

@@ -140,9 +140,7 @@ def predict(
     if schedule == "synchronous":
         warn_old("schedule 'synchronous' of predict()", "it is now 'rounds'")
         schedule = "rounds"
-    if isinstance(schedule, str):
-        schedule = named("schedule", schedule, _SCHEDULES)
-    radius = game_radius(game)
+    schedule, radius = schedule_of(schedule), game_radius(game)
     unknown = Prediction(schedule, radius)
     try:
         closed_form = closed_form or closed_form_of(game)
@@ -174,6 +172,11 @@ def predict(
     elif schedule.simulate:
         floors = simulate_schedule(game, closed_form, schedule)
     return Prediction(schedule, radius, asymptotic, rate, floors, rms(floors), mode, samples_factor=factor)
+
+
+def schedule_of(schedule: Schedule | str) -> Schedule:
+    """Returns the schedule with the name `rounds` or `poisson`. A `Schedule` is returned unchanged."""
+    return named("schedule", schedule, _SCHEDULES) if isinstance(schedule, str) else schedule
 
 
 def game_radius(game: Game) -> float:

@@ -105,7 +105,9 @@ MODULES: dict[str, str] = {
     "runners.evaluation.forecast": "runners.evaluation.reference.prediction",
     "runners.evaluation.gain_summary": "runners.evaluation.quality.gain_summary",
     "runners.evaluation.long_run": "runners.evaluation.reference.long_run",
-    "runners.evaluation.monitor": "runners.evaluation.trace",
+    "runners.evaluation.monitor": (
+        "runners.evaluation.trace runners.evaluation.reference.base runners.evaluation.reference.choice"
+    ),
     "runners.evaluation.outcome": (
         "runners.evaluation.columns runners.evaluation.conclusion runners.evaluation.diagnosis.verdict"
     ),
@@ -254,7 +256,30 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
             old_members(surprises="distance_to_expected"),
         ],
     },
-    "runners.evaluation.monitor": {"Monitor": [takes_old(stages="phases"), old_members(looks="compared_measurements")]},
+    "runners.evaluation.monitor": {
+        "Monitor": [
+            takes_old(
+                "runners._compat.monitor.from_game",
+                *("game", "schedule", "graphs", "unit", "phases", "known", "long_run"),
+                stages="phases",
+            ),
+            old_members(
+                **{name: f"reference.{name}" for name in ("changing", "changing_weights", "graphs", "phases")},
+                prediction="reference.prediction",
+                compared_measurements="runners.evaluation.reference.replayed.compared_measurements",
+                looks="runners.evaluation.reference.replayed.compared_measurements",
+                rate="runners._compat.monitor.rate",
+                replayed="runners.evaluation.reference.replayed.replayed",
+                senders="runners.evaluation.diagnosis.verdict.sender_scores",
+            ),
+            old_members(
+                called=True,
+                closed_form="runners._compat.monitor.closed_form",
+                evidence="runners._compat.monitor.evidence",
+                periods="runners._compat.monitor.periods",
+            ),
+        ]
+    },
     "runners.evaluation.outcome": {
         "Outcome": [takes_old(looks="measurements"), old_members(looks="measurements")],
         "PlayerOutcome": [old_field("held_out", "figures", "runners._compat.released.player_figures")],

@@ -19,9 +19,9 @@ from ..engines.cluster import capacity
 from ..engines.cluster.nodes import StartEstimate
 from ..engines.observation import Measurements, Observation
 from ..engines.registry import engine_of
-from ..evaluation.monitor import examine_present
 from ..evaluation.outcome import Outcome
 from ..evaluation.quality.examiner import Examiner, Measurement
+from ..evaluation.reference.base import examine_present
 from ..evaluation.trace import Record
 from ..playing import Playthrough, Step
 from ..runs import samples

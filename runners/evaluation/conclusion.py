@@ -12,12 +12,14 @@ from ...games.phases import Change, Phases
 from ..engines.observation import LazySequence, Observation
 from .diagnosis.comparison import Array, is_certain
 from .diagnosis.verdict import diagnose_run
-from .monitor import WINDOW, Monitor, examine_present
+from .monitor import WINDOW, Monitor
 from .outcome import Outcome, PlayerOutcome, class_names_of
 from .quality.copying import copying_of
 from .quality.examiner import Examiner
+from .reference.base import examine_present
 from .reference.costs import attack_name, honest_error, hostile_weight, privacy_figures
 from .reference.final_weights import final_graph, with_final_weights
+from .reference.replayed import compared_measurements, replayed
 from .trace import Record
 
 _SET_ASIDE = Gains(note="it failed and was set aside")
@@ -37,19 +39,18 @@ def conclude(
     `monitor` holds the records of the run, and `first` and `last` are the run's first and last observations. `examiner`
     evaluates the rows that the players generated.
     """
-    phases = monitor.phases
+    phases = monitor.reference.phases
     if monitor.last is None:
         raise ValueError("the monitor has received no observation, expected at least one")
-    played, graph = game, None if isinstance(game, FleetGame) else (game if phases is None else phases.games[-1]).graph
+    graph = None if isinstance(game, FleetGame) else (game if phases is None else phases.games[-1]).graph
     if isinstance(game, Game) and (learned := final_graph(game, monitor)) is not None:
-        graph, (game, monitor) = learned, with_final_weights(game, monitor, learned) or (game, monitor)
+        graph, monitor = learned, with_final_weights(game, monitor, learned) or monitor
     assert monitor.last is not None  # The monitor from `with_final_weights` has the same records.
-    errors, regrets, prediction = monitor.errors(), monitor.regrets(), monitor.replayed()
+    compared = monitor.reference.game
+    errors, regrets, prediction = monitor.errors(), monitor.regrets(), replayed(monitor)
     measured_rows = max((len(rows) for rows in last.samples.values() if rows is not None), default=0)
-    diagnosis = diagnose_run(game, monitor, prediction, examiner, measured_rows)
-    honest = None if isinstance(game, FleetGame) else honest_error(game, monitor, prediction)
-    if game is not played:
-        game, diagnosis = played, replace(diagnosis, final_weights=True)
+    diagnosis = diagnose_run(monitor, prediction, measured_rows)
+    honest = None if isinstance(compared, FleetGame) else honest_error(compared, monitor, prediction)
     if isinstance(game, Game) and honest is not None:
         honest["hostile_weight"] = hostile_weight(game, monitor)
     copying = copying_of(game, last.samples, first.samples if first.time == 0 else {})
@@ -81,10 +82,10 @@ def conclude(
         after=last.samples,
         states=last.states,
         diagnosis=diagnosis,
-        measurements=monitor.compared_measurements(),
+        measurements=compared_measurements(monitor),
         examiner=examiner,
         aside=last.aside,
-        privacy=privacy_figures(game, last.players, changing=monitor.changing),
+        privacy=privacy_figures(game, last.players, changing=monitor.reference.changing),
         honest_error=honest,
         changes=() if phases is None else tuple(_changes(monitor.trace.together, monitor.last.time, phases)),
         graph=graph,
@@ -101,9 +102,10 @@ def _players(
 
     Each outcome is built when it is accessed. `regrets`, `errors` and `floors` have the shape `[N]`.
     """
+    phases = monitor.reference.phases
 
     def make(i: int) -> PlayerOutcome:
-        view, present = last.players[i], monitor.phases is None or bool(monitor.phases.present[-1][i])
+        view, present = last.players[i], phases is None or bool(phases.present[-1][i])
         passed, failed = view.received.get("passed", 0), view.received.get("failed", 0)
         return PlayerOutcome(
             player=monitor.players[i],
@@ -131,7 +133,7 @@ def _with_measurements(
     players: Sequence[PlayerOutcome], game: Game, monitor: Monitor, last: Observation, examiner: Examiner, seed: int
 ) -> Iterator[PlayerOutcome]:
     """Yields each player's outcome with the remaining fields filled in from its spec and the last measurement."""
-    phases, class_names, rng = monitor.phases, class_names_of(examiner), np.random.default_rng(seed)
+    phases, class_names, rng = monitor.reference.phases, class_names_of(examiner), np.random.default_rng(seed)
     measurement = monitor.measurements[-1] if monitor.measurements else None
     if measurement is None or measurement.time != last.time:
         measurement = examine_present(examiner, last, phases)

@@ -51,7 +51,7 @@ class PlayerOutcome:
         regret: its mean regret over the last quarter of the run, in nats.
         error: the root mean square difference between its mean parameters and their equilibrium values, over the last
             quarter of the run.
-        floor: the predicted noise floor of `error` for the moves that were made; see `Monitor.replayed`.
+        floor: the predicted noise floor of `error` for the moves that were made; see `Prediction.replay`.
         figures: its player metrics by name; see `agents.metrics.measures`.
         mixture: the class shares of its generated rows, `[k]`.
         predicted_mixture: the class shares that the influence matrix predicts, `[k]`.

@@ -15,8 +15,8 @@ from ..engines.clocks import Clock
 from ..engines.observation import Observation, total_moves
 from ..engines.published import NoBatchesError, PublishedBatches, read_published
 from ..evaluation.columns import metric_names
-from ..evaluation.monitor import judged_without_equilibrium
 from ..evaluation.outcome import Outcome
+from ..evaluation.reference.choice import judged_without_equilibrium
 from ..evaluation.reference.costs import has_hostile, has_private
 from ..evaluation.reference.prediction import simulate_run
 from ..evaluation.trace import Record

@@ -20,6 +20,7 @@ from nashgossip.runners import Measurements, Monitor, Observation, play
 from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.engines.local.loop import Simulation, virtual
 from nashgossip.runners.evaluation.diagnosis.verdict import final_phase
+from nashgossip.runners.evaluation.reference.choice import choose_reference
 from nashgossip.runners.evaluation.trace import Record
 from nashgossip.runners.network.durations import Duration
 from nashgossip.runners.network.settings import Churn, Link, Network
@@ -323,7 +324,7 @@ def test_records_hold_those_present_against_their_own_oracle() -> None:
     game = noisy(graph_of())
     graphs = membership(game.graph, [(5.0, 4, "leave")])
     rest = present_game(game, graphs.at(5), frozenset({4}))
-    closed_form, monitor = ClosedForm.of(rest), Monitor(game, "poisson", graphs=graphs)
+    closed_form, monitor = ClosedForm.of(rest), Monitor(choose_reference(game, "poisson", graphs=graphs))
     means = [np.full(2, float(k)) for k in range(6)]
     before = monitor.read(observed(4.9, means))
     assert before.errors == pytest.approx(ClosedForm.of(game).errors(np.stack(means)))
@@ -343,12 +344,12 @@ def test_records_hold_those_present_against_their_own_oracle() -> None:
     errors = monitor.errors()
     assert errors is not None
     assert np.flatnonzero(np.isnan(errors)).tolist() == [4]
-    assert monitor.prediction.noise_floor_rms == predict(rest, "poisson").noise_floor_rms
+    assert monitor.reference.prediction.noise_floor_rms == predict(rest, "poisson").noise_floor_rms
 
 
 def test_an_error_that_is_not_a_number_is_not_taken_for_absence() -> None:
     game = noisy(graph_of())
-    monitor = Monitor(game, "poisson", graphs=membership(game.graph, [(5.0, 4, "leave")]))
+    monitor = Monitor(choose_reference(game, "poisson", graphs=membership(game.graph, [(5.0, 4, "leave")])))
     means = [np.full(2, 1.0) for _ in range(6)]
     record = monitor.read(observed(6.0, [np.full(2, np.nan), *means[1:]]))
     assert record.error_rms is not None
@@ -357,11 +358,11 @@ def test_an_error_that_is_not_a_number_is_not_taken_for_absence() -> None:
 
 def test_the_window_begins_no_earlier_than_the_last_change() -> None:
     game = noisy(graph_of())
-    monitor = Monitor(game, "poisson", graphs=membership(game.graph, [(90.0, 4, "leave")]))
+    monitor = Monitor(choose_reference(game, "poisson", graphs=membership(game.graph, [(90.0, 4, "leave")])))
     for t in range(101):
         monitor.read(observed(float(t), [np.full(2, 1.0)] * 6))
     assert [r.time for r in monitor.window] == [float(t) for t in range(90, 101)]
-    early = Monitor(game, "poisson", graphs=membership(game.graph, [(10.0, 4, "leave")]))
+    early = Monitor(choose_reference(game, "poisson", graphs=membership(game.graph, [(10.0, 4, "leave")])))
     for t in range(101):
         early.read(observed(float(t), [np.full(2, 1.0)] * 6))
     assert [r.time for r in early.window] == [float(t) for t in range(75, 101)]
@@ -399,7 +400,7 @@ def test_absent_players_are_read_back_as_such(tmp_path: Path) -> None:
             writer.write(record)
 
         first = play(game, "virtual", seed=0, moves=60, network=POISSON, graphs=graphs, on_record=keep)
-    monitor = Monitor(game, "poisson", graphs=graphs)
+    monitor = Monitor(choose_reference(game, "poisson", graphs=graphs))
     for record in read_trace(tmp_path):
         monitor.remember(record)
     for found, expected in zip(monitor.trace, records, strict=True):
@@ -512,8 +513,8 @@ def test_nothing_is_looked_at_of_the_absent() -> None:
 def test_graphs_without_absences_are_judged_as_before() -> None:
     game = noisy(graph_of())
     graphs = GraphSequence((0.0, 10.0), (game.graph, attach_alpha(nx.star_graph(5), 0.5)))
-    monitor = Monitor(game, "poisson", graphs=graphs)
-    assert monitor.phases is None
+    monitor = Monitor(choose_reference(game, "poisson", graphs=graphs))
+    assert monitor.reference.phases is None
     record = monitor.read(observed(11.0, [np.full(2, 1.0)] * 6))
     assert record.present is None
     assert record.errors == pytest.approx(ClosedForm.of(Game(graphs.at(10), game.specs)).errors(np.full((6, 2), 1.0)))

@@ -67,7 +67,7 @@ def distances(run: Evidence) -> tuple[str, ...]:
     if run.long_run:
         return _from_long_run_mean(run)
     if run.errors is None:
-        return _without_family(run)
+        return mean_distances(run)
     if run.noise_has_died_out:
         return ()
     errors = np.sqrt(average(errors**2 for errors in run.errors[run.half]))
@@ -228,8 +228,10 @@ def _fleet_bound(game: FleetGame) -> float:
     return float(np.sqrt(variance_bound(game.listening, FleetClosedForm(game).variances()[:, None]).mean()))
 
 
-def _without_family(run: Evidence) -> tuple[str, ...]:
-    """Returns objections to convergence if models without a common exponential family are far from their equilibrium.
+def mean_distances(run: Evidence, what: str = "mean distance to the equilibrium") -> tuple[str, ...]:
+    """Returns objections to convergence if the late mean of the models is far from the equilibrium of the graph.
+
+    The check needs no common exponential family, and `what` names the distance in the objection.
 
     The models must expose mean parameters, which are compared with the equilibrium μ* = (I − W)⁻¹ D μ̂. Here W holds
     the weights of the neighbours, D holds the self-weights, and μ̂ holds the mean parameters that each model learns
@@ -252,7 +254,7 @@ def _without_family(run: Evidence) -> tuple[str, ...]:
     at = np.linalg.solve(np.eye(len(own)) - listening, own[:, None] * anchors)
     noise = np.sqrt(average(((mu - level) ** 2).mean(axis=1) for mu in means))
     slack = APPROXIMATE * row_rms(anchors - at) * (own > 0)
-    return beyond_noise(game.players, row_rms(level - at), noise, slack, what="mean distance to the equilibrium")
+    return beyond_noise(game.players, row_rms(level - at), noise, slack, what=what)
 
 
 _MOST_STEPS, _STILL = 200, 1e-3

@@ -131,10 +131,21 @@ class Evidence:
         return (0.0 if lost < 0.01 else lost), (0.0 if late < 0.05 else late)
 
 
-def gather(game: Game | FleetGame, trace: Sequence[Record], prediction: Prediction) -> Evidence:
+def gather(
+    game: Game | FleetGame,
+    trace: Sequence[Record],
+    prediction: Prediction,
+    *,
+    known: ClosedForm | None = None,
+    compared: bool = True,
+) -> Evidence:
     """Converts a trace into the time series (`Evidence`) on which a run is diagnosed.
 
     A long trace is subsampled evenly. For a game with very many players, only aggregate metrics are kept.
+
+    Arguments:
+        known: the closed form of the game, if the caller already has it.
+        compared: whether the equilibrium of the game applies to the run. If not, errors and regrets are left out.
     """
     floors, slowest = prediction.floors, prediction.asymptotic_rate
     if isinstance(game, FleetGame):
@@ -153,11 +164,11 @@ def gather(game: Game | FleetGame, trace: Sequence[Record], prediction: Predicti
         return LazySequence(len(kept), lambda k: np.asarray(read(kept[k]), np.float64))
 
     means = series(lambda r: _arrays(r).mean) if by_player and _have_means(kept) else None
-    declared, closed_form, ideal = _declared_theory(game, prediction, means)
-    errors = series(lambda r: r.errors) if all(r.error_rms is not None for r in together) else None
+    declared, closed_form, ideal = _declared_theory(game, prediction, means, known) if compared else (None,) * 3
+    errors = series(lambda r: r.errors) if compared and all(r.error_rms is not None for r in together) else None
     if errors is None and closed_form is not None and means is not None:
         errors = LazySequence(len(means), lambda k: np.sqrt(((means[k] - closed_form.equilibrium) ** 2).mean(axis=-1)))
-    regrets = series(lambda r: r.regrets) if all(r.nash_gap is not None for r in together) else None
+    regrets = series(lambda r: r.regrets) if compared and all(r.nash_gap is not None for r in together) else None
     if regrets is None and closed_form is not None and means is not None:
         regrets = LazySequence(len(means), lambda k: closed_form.regrets(means[k]))
     heard = series(_messages_heard) if by_player else None
@@ -228,7 +239,7 @@ def messages_per_move(game: Game) -> csr_array:
 
 
 def _declared_theory(
-    game: Game, prediction: Prediction, means: Sequence[Array] | None
+    game: Game, prediction: Prediction, means: Sequence[Array] | None, known: ClosedForm | None
 ) -> tuple[Game | None, ClosedForm | None, Prediction | None]:
     """Builds the game in which each black-box model is replaced by the exponential family that it declares.
 
@@ -241,8 +252,8 @@ def _declared_theory(
         return None, None, None
     try:
         specs = {p: spec if spec.model is None else replace(spec, model=None) for p, spec in game.specs.items()}
-        declared = Game(game.graph, specs, anchored=game.anchored)
-        closed_form = ClosedForm.of(declared)
+        declared = game if known else Game(game.graph, specs, anchored=game.anchored)
+        closed_form = known or ClosedForm.of(declared)
     except (NoClosedFormError, BoundaryError, GameError):
         return None, None, None
     if means is not None and means[0].shape != closed_form.equilibrium.shape:

@@ -4,7 +4,7 @@
 outcome. The module `confirmation` can object to `converged`, and `signatures` detects known failure modes.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from itertools import pairwise
 
@@ -98,6 +98,29 @@ def diagnose(
         if not 0 < value < 1:
             raise ValueError(f"{name} is {value}, expected above 0 and below 1")
     run = gather(game, trace, prediction)
+    comparisons = compare_with_theory(game, trace, prediction, significance=significance, before=before)
+    return classify(
+        run, comparisons, significance=significance, tolerance=tolerance, senders=senders, measured=measured
+    )
+
+
+def classify(
+    run: Evidence,
+    comparisons: tuple[Comparison, ...] = (),
+    *,
+    significance: float = SIGNIFICANCE,
+    tolerance: float = 0.2,
+    senders: SenderScores | None = None,
+    measured: bool = False,
+    confirm: Callable[[Evidence], tuple[str, ...]] = distances,
+) -> Diagnosis:
+    """Tests the time series of a run for each outcome and failure mode.
+
+    Arguments:
+        comparisons: the comparisons with theory, which the diagnosis reports.
+        confirm: a function that returns the objections to a run that seems to have converged.
+        significance, tolerance, senders, measured: see `diagnose`.
+    """
     settled, still, why = _settled(run, significance, tolerance, measured=measured)
     swinging = None if settled or run.long_run else _oscillating(run, significance, tolerance)
     growing = _diverging(run, significance)
@@ -114,12 +137,11 @@ def diagnose(
         run, movement=movement, settled=settled, significance=significance, tolerance=tolerance
     )
     if senders is not None and senders.accused:
-        signatures += (misleading_senders(senders, game.players),)
-    comparisons = _comparisons(game, trace, prediction, significance, before)
+        signatures += (misleading_senders(senders, run.game.players),)
     diagnosis = Diagnosis(
         outcome, (reason, *(c.sentence for c in comparisons)), signatures, comparisons, senders, still
     )
-    return with_objections(diagnosis, refusals(run) + (distances(run) if outcome == "converged" else ()))
+    return with_objections(diagnosis, refusals(run) + (confirm(run) if outcome == "converged" else ()))
 
 
 def with_objections(diagnosis: Diagnosis, objections: tuple[str, ...]) -> Diagnosis:
@@ -168,9 +190,15 @@ def judge_variety(diagnosis: Diagnosis, game: Game, varieties: Sequence[float]) 
 _HONEST = "; the prediction is for the game in which all players are honest"
 
 
-def _comparisons(
-    game: Game | FleetGame, trace: Sequence[Record], prediction: Prediction, significance: float, before: float
+def compare_with_theory(
+    game: Game | FleetGame,
+    trace: Sequence[Record],
+    prediction: Prediction,
+    *,
+    significance: float = SIGNIFICANCE,
+    before: float = 0.0,
 ) -> tuple[Comparison, ...]:
+    """Compares the convergence rate and the noise floor of a run with their predictions; see `diagnose`."""
     together = [record.without_players() for record in trace]
     times, errors = np.array([r.time for r in together]), [r.error_rms for r in together]
     squares = None if any(e is None for e in errors) else np.array(errors, np.float64) ** 2

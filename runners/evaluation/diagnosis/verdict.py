@@ -1,7 +1,8 @@
-"""The diagnosis of a whole run, including runs with changing graphs, players or weights."""
+"""The diagnosis of a whole run: the test that its reference calls for, and the checks that apply to every run."""
 
-from collections.abc import Sequence
-from dataclasses import replace
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
 
 import numpy as np
 from numpy.typing import NDArray
@@ -11,107 +12,165 @@ from ....games.game import learned_weights
 from ....games.phases import Phases
 from ....games.theory.equilibrium import ClosedForm, row_rms
 from ....games.theory.noise_bounds import variance_bound
+from ....games.theory.replay import Replay
 from ....games.theory.schedule import Schedule
 from ...engines.observation import LazySequence, PlayerArrays
 from ..monitor import Monitor, average
 from ..quality.examiner import Examiner
+from ..reference.base import Kind, Reference
 from ..reference.long_run import LONG_RUN_NOTES
 from ..trace import Record
-from .confirmation import APPROXIMATE, beyond_noise
-from .outcomes import SIGNIFICANCE, Diagnosis, diagnose, judge_variety, with_objections
+from .comparison import SenderScores, score_senders
+from .confirmation import APPROXIMATE, beyond_noise, mean_distances
+from .evidence import Evidence, gather
+from .outcomes import SIGNIFICANCE, Diagnosis, classify, compare_with_theory, diagnose, judge_variety, with_objections
 from .unused_edges import unused_edges
 
 
-def diagnose_run(
-    game: Game | FleetGame, monitor: Monitor, prediction: Prediction, examiner: Examiner | None, rows: int
-) -> Diagnosis:
+def diagnose_run(monitor: Monitor, prediction: Prediction, rows: int) -> Diagnosis:
     """Classifies how a run ended. If the graph changed, the diagnosis applies to the last phase.
+
+    The kind of the run's reference selects a test from `_TESTS`, and each of `_CHECKS` may then amend its result.
 
     Arguments:
         monitor: the monitor of the finished run.
-        prediction: the result of `monitor.replayed()`.
-        examiner: the `Examiner` that provides the class shares on which black-box models are tested.
+        prediction: the result of `replayed(monitor)`.
         rows: the number of rows that each player generated for a measurement.
     """
-    if isinstance(game, FleetGame):
-        return diagnose(game, monitor.trace, prediction)
-    phases = monitor.phases
-    if monitor.changing_weights:
-        final, since = (game, 0.0) if phases is None else (phases.games[-1], phases.starts[-1])
-        diagnosis = _of_changing_weights(final, monitor, prediction)
-    elif prediction.long_run is not None:
-        final, since = game, 0.0
-        diagnosis = diagnose(game, monitor.trace, prediction)
-    elif phases is not None:
-        final, since = phases.games[-1], phases.starts[-1]
-        diagnosis = _of_last_players(monitor, phases, prediction)
-    elif monitor.graphs is not None:
-        final = Game(monitor.graphs.graphs[len(monitor.periods) - 1], game.specs, anchored=game.anchored)
-        since = _stable_since(monitor, final)
-        diagnosis = _of_last_graph(final, monitor, prediction, since)
-    else:
-        final, since = game, 0.0
-        diagnosis = _of_one_graph(game, monitor, prediction, examiner, rows)
-    if diagnosis.outcome == "stalled" and _are_slow(monitor, since):
-        diagnosis = replace(diagnosis, outcome="budget reached", reasons=(_SLOW, *diagnosis.reasons))
-    if phases is None:
-        diversities = ([v.diversity for v in one.varieties if v is not None] for one in monitor.measurements)
-        diagnosis = judge_variety(diagnosis, game, [float(np.mean(values)) for values in diversities if values])
-    if prediction.long_run is not None:  # Edges come and go, so none is expected to carry messages throughout.
-        return replace(diagnosis, reasons=(*diagnosis.reasons, LONG_RUN_NOTES[prediction.long_run]))
-    times = np.array([record.time for record in monitor.trace.together])
-    middle = min(int(np.searchsorted(times, (since + times[-1]) / 2)), len(times) - 1)
-    graphs, absent = ((game.graph,), ()) if monitor.graphs is None else (monitor.graphs.graphs, monitor.graphs.absent)
-    first, last = monitor.trace[middle], monitor.trace[-1]
-    unused = unused_edges(game, monitor.log, first, last, graphs, absent, final, significance=SIGNIFICANCE)
-    return with_objections(diagnosis, unused)
+    reference = monitor.reference
+    if isinstance(reference.game, FleetGame):
+        return diagnose(reference.game, monitor.trace, prediction)
+    run = _Run(reference.game, reference, monitor, prediction, rows)
+    diagnosis = _TESTS[reference.kind](run)
+    for check in _CHECKS:
+        diagnosis = check(run, diagnosis)
+    return diagnosis
 
 
-_SLOW = "the run is too short for players that are slow or wait for slow ones: play longer (play.moves)"
+@dataclass(frozen=True, eq=False)
+class _Run:
+    """A finished run; see `diagnose_run`."""
+
+    game: Game
+    reference: Reference
+    monitor: Monitor
+    prediction: Prediction
+    rows: int
+
+    @cached_property
+    def final(self) -> Game:
+        """The game of the last players on the last graph. For graphs that keep changing, it is the game itself."""
+        graphs, phases = self.reference.graphs, self.reference.phases
+        if phases is not None:
+            return phases.games[-1]
+        if graphs is None or self.reference.recurring:
+            return self.game
+        return Game(graphs.graphs[self.monitor.period], self.game.specs, anchored=self.game.anchored)
+
+    @cached_property
+    def since(self) -> float:
+        """The time at which the last phase began.
+
+        On changing graphs, this is the time since which the equilibrium has stayed within half a noise floor of its
+        final value.
+        """
+        reference, period = self.reference, self.monitor.period
+        if reference.kind != "graphs":
+            return reference.last_join_or_leave
+        last = reference.closed_forms[period]
+        if isinstance(last, ClosedForm):
+            schedule = Schedule(self.prediction.schedule.clock)
+            floor = predict(self.final, schedule, closed_form=last).noise_floor_rms or 0.0
+            while period and isinstance(earlier := reference.closed_forms[period - 1], ClosedForm):
+                if row_rms(last.errors(earlier.equilibrium)) > floor / 2:
+                    break
+                period -= 1
+        return reference.starts[period]
+
+    def record_at(self, time: float) -> Record:
+        """Returns the first record from `time` on, or the last record if there is none."""
+        times = self.monitor.times
+        return self.monitor.trace[min(int(np.searchsorted(times, time)), len(times) - 1)]
 
 
-def _are_slow(monitor: Monitor, since: float) -> bool:
-    """Returns whether a player made no move in the last quarter of the period that begins at `since`.
-
-    The result is False if that quarter is so short that an outage could explain the pause.
-    """
-    times = np.array([record.time for record in monitor.trace.together])
-    quarter = min(int(np.searchsorted(times, (since + 3 * times[-1]) / 4)), len(times) - 1)
-    first, last = monitor.trace[quarter], monitor.trace[-1]
-    if first.simulated_time is None or last.simulated_time is None:
-        return False
-    before, after = (PlayerArrays.of(record.players, last.present).moves for record in (first, last))
-    idle = (before == after) & (True if last.present is None else last.present)
-    longest = monitor.mean_outage * np.log(len(idle) / SIGNIFICANCE)  # Outages are exponentially distributed.
-    return bool(idle.any() and longest <= last.simulated_time - first.simulated_time)
+# --- one test for each kind of reference ------------------------------------------------------------------------------
 
 
-def _of_changing_weights(final: Game, monitor: Monitor, prediction: Prediction) -> Diagnosis:
-    """Diagnoses a run whose aggregation weights changed during play.
-
-    No equilibrium of fixed weights applies to such a run, so the only test is whether the models have stopped changing.
-    """
-    trace, begun = (monitor.trace, 0.0) if monitor.phases is None else final_phase(monitor.trace, monitor.phases)
-    without_errors = LazySequence(
-        len(trace), lambda k: replace(trace[k], regrets=None, errors=None, amplitude=None, totals=None)
+def _of_equilibrium(run: _Run) -> Diagnosis:
+    """Diagnoses a run against one point, which is the equilibrium or the long-run mean."""
+    trace, closed_form = run.monitor.trace, run.reference.closed_forms[0]
+    evidence = gather(
+        run.game, trace, run.prediction, known=closed_form if isinstance(closed_form, ClosedForm) else None
     )
-    diagnosis = diagnose(
-        final, without_errors, Prediction(prediction.schedule, prediction.spectral_radius), before=begun
-    )
+    comparisons = compare_with_theory(run.game, trace, run.prediction)
+    diagnosis = classify(evidence, comparisons, senders=sender_scores(run.monitor, run.prediction.replay))
+    return replace(diagnosis, final_weights=run.reference.final_weights)
+
+
+def sender_scores(monitor: Monitor, replay: Replay | None) -> SenderScores | None:
+    """Scores the bias of each sender's messages, given the replay of the run.
+
+    The result is None if the game has no closed form, or if its graph changes.
+    """
+    reference, mean = monitor.reference, monitor.late_means.mean
+    if replay is None or mean is None or reference.changing or not isinstance(game := reference.game, Game):
+        return None
+    if any(spec.gossip.every is None for spec in game.specs.values()):
+        return None  # A player that publishes only once has no lasting effect on the others.
+    closed_form = reference.closed_forms[0]
+    return score_senders(replay, mean, closed_form, game) if isinstance(closed_form, ClosedForm) else None
+
+
+def _without_reference(run: _Run) -> Diagnosis:
+    """Diagnoses a run that theory does not predict, by testing whether the models have stopped changing."""
+    reference, trace = run.reference, run.monitor.trace
+    records = trace if reference.phases is None else final_phase(trace, reference.phases)[0]
+    evidence = gather(run.final, records, run.prediction, compared=False)
+    if not reference.changing_weights:
+        return with_objections(
+            classify(evidence, confirm=lambda _: ()), (f"no floor is predicted, because {reference.reason}",)
+        )
+
+    def shifted_by_defences(evidence: Evidence) -> tuple[str, ...]:
+        """A weighting rule is meant to change the equilibrium, whereas a defence should keep the honest weights."""
+        moving = reference.graphs is not None and reference.phases is None
+        if moving or any(spec.rule is not None for spec in run.game.specs.values()):
+            return ()
+        return mean_distances(evidence, "shift that defences cause in the models")
+
+    diagnosis = classify(evidence, confirm=shifted_by_defences)
     reason = "the weights changed during play, so the run is not compared with the equilibrium of the graph's weights"
     return replace(diagnosis, reasons=(*diagnosis.reasons, reason), changing_weights=True)
 
 
-def _of_one_graph(
-    game: Game, monitor: Monitor, prediction: Prediction, examiner: Examiner | None, rows: int
-) -> Diagnosis:
-    diagnosis = diagnose(game, monitor.trace, prediction, senders=monitor.senders(prediction.replay))
-    evidence = monitor.evidence
-    if evidence is not monitor.trace and diagnosis.outcome != "stalled":  # measurements are too few to show a stall
-        diagnosis = replace(diagnose(game, evidence, monitor.prediction, measured=True), by_class_shares=True)
-        if diagnosis.outcome == "converged" and examiner is not None:
-            diagnosis = with_objections(diagnosis, _class_shares(game, evidence, examiner, rows))
-    return diagnosis
+def _of_class_shares(run: _Run) -> Diagnosis:
+    """Diagnoses black-box models by the class shares of their rows, if these were measured."""
+    diagnosis, records, examiner = _of_equilibrium(run), class_share_records(run.monitor), run.monitor.examiner
+    if not records or examiner is None or diagnosis.outcome == "stalled":  # measurements are too few to show a stall
+        return diagnosis
+    diagnosis = replace(diagnose(run.game, records, run.reference.prediction, measured=True), by_class_shares=True)
+    if diagnosis.outcome != "converged":
+        return diagnosis
+    return with_objections(diagnosis, _class_shares(run.game, records, examiner, run.rows))
+
+
+def class_share_records(monitor: Monitor) -> Sequence[Record]:
+    """Returns one record for each measurement, whose errors are the errors of the class shares.
+
+    For any model that can represent a mixture, the class shares of player i at equilibrium are Σ_j B_ij h_j, because a
+    class share is a mean over the model's rows. Here B is the influence matrix, and h_j holds the class shares of
+    player j's private rows.
+    """
+    if monitor.examiner is None or (predicted := monitor.examiner.predicted) is None:
+        return ()
+    place = {record.time: k for k, record in enumerate(monitor.trace.together)}
+    numbers, errors = [], []
+    for measurement in monitor.measurements:
+        shares = [s for s in measurement.shares if s is not None]
+        if measurement.time in place and len(shares) == len(predicted):
+            numbers.append(place[measurement.time])
+            errors.append(np.sqrt(((np.stack(shares) - predicted) ** 2).mean(axis=1)))
+    return LazySequence(len(numbers), lambda k: replace(monitor.trace[numbers[k]], errors=errors[k]))
 
 
 _CLASSIFIED = 1 / 3
@@ -140,8 +199,10 @@ def _class_shares(game: Game, evidence: Sequence[Record], examiner: Examiner, ro
     return beyond_noise(game.players, errors, np.sqrt(bound.mean(axis=1)), slack, what="error of the class shares")
 
 
-def _of_last_players(monitor: Monitor, phases: Phases, prediction: Prediction) -> Diagnosis:
+def _of_last_players(run: _Run) -> Diagnosis:
     """Diagnoses a run from only the records after the last time that a player joined or left."""
+    monitor, phases, prediction = run.monitor, run.reference.phases, run.prediction
+    assert phases is not None  # the reference is of the kind `phases`
     trace, begun = final_phase(monitor.trace, phases)
     if prediction.replay is None or prediction.floors is None:
         prediction = phases.prediction(len(phases) - 1)
@@ -152,31 +213,18 @@ def _of_last_players(monitor: Monitor, phases: Phases, prediction: Prediction) -
     return diagnose(phases.games[-1], trace, prediction, before=begun)
 
 
-def _stable_since(monitor: Monitor, final: Game) -> float:
-    """Returns the time since which the equilibrium has stayed within half a noise floor of its final value."""
-    periods = monitor.periods
-    since, last = periods[-1]
-    if not isinstance(last, ClosedForm):
-        return since
-    floor = predict(final, Schedule(monitor.prediction.schedule.clock), closed_form=last).noise_floor_rms or 0.0
-    for start, earlier in reversed(periods[:-1]):
-        if not isinstance(earlier, ClosedForm) or row_rms(last.errors(earlier.equilibrium)) > floor / 2:
-            break
-        since = start
-    return since
-
-
-def _of_last_graph(final: Game, monitor: Monitor, prediction: Prediction, since: float) -> Diagnosis:
+def _of_last_graph(run: _Run) -> Diagnosis:
     """Diagnoses a run whose graph changed. Only the records from the time `since` on can show convergence.
 
     The noise floor of the whole run includes the players' lag behind a moving equilibrium. This floor is used to
     compare theory with measurement. It is not used to test convergence, because a lagging player has not converged,
     even if its lag is as predicted.
     """
+    final, monitor, prediction, since = run.final, run.monitor, run.prediction, run.since
     whole = diagnose(final, monitor.trace, prediction)
     if whole.outcome not in ("converged", "budget reached") or prediction.noise_floor_rms == 0:
         return whole
-    times = np.array([record.time for record in monitor.trace.together])
+    times = monitor.times
     trace, begun = _records_since(monitor.trace, since, np.ones(len(final.players), bool))
     floors = None
     if trace and prediction.replay is not None:
@@ -196,6 +244,71 @@ def _of_last_graph(final: Game, monitor: Monitor, prediction: Prediction, since:
         "too short to show that the players have settled"
     )
     return with_objections(replace(whole, reasons=compared, stationary=False, objections=()), (short,))
+
+
+_TESTS: Mapping[Kind, Callable[[_Run], Diagnosis]] = {
+    "equilibrium": _of_equilibrium,
+    "graphs": _of_last_graph,
+    "phases": _of_last_players,
+    "long-run mean": _of_equilibrium,
+    "class shares": _of_class_shares,
+    "none": _without_reference,
+}
+
+
+# --- checks of every run ----------------------------------------------------------------------------------------------
+
+_SLOW = "the run is too short for players that are slow or wait for slow ones: play longer (play.moves)"
+
+
+def _slow_players(run: _Run, diagnosis: Diagnosis) -> Diagnosis:
+    """Withdraws the outcome `stalled` if a player made no move in the last quarter of the last phase.
+
+    The outcome stays if that quarter is so short that an outage could explain the pause.
+    """
+    if diagnosis.outcome != "stalled":
+        return diagnosis
+    last = run.monitor.trace[-1]
+    first = run.record_at((run.since + 3 * last.time) / 4)
+    if first.simulated_time is None or last.simulated_time is None:
+        return diagnosis
+    before, after = (PlayerArrays.of(record.players, last.present).moves for record in (first, last))
+    idle = (before == after) & (True if last.present is None else last.present)
+    longest = run.monitor.mean_outage * np.log(len(idle) / SIGNIFICANCE)  # Outages are exponentially distributed.
+    if idle.any() and longest <= last.simulated_time - first.simulated_time:
+        return replace(diagnosis, outcome="budget reached", reasons=(_SLOW, *diagnosis.reasons))
+    return diagnosis
+
+
+def _variety(run: _Run, diagnosis: Diagnosis) -> Diagnosis:
+    """Detects the divergence or collapse of black-box models, unless the set of players changed."""
+    if run.reference.phases is not None:
+        return diagnosis
+    diversities = ([v.diversity for v in one.varieties if v is not None] for one in run.monitor.measurements)
+    return judge_variety(diagnosis, run.game, [float(np.mean(values)) for values in diversities if values])
+
+
+def _silent_edges(run: _Run, diagnosis: Diagnosis) -> Diagnosis:
+    """Objects to convergence if an edge carried no message in the second half of the last phase."""
+    if run.reference.recurring:  # Edges come and go, so none is expected to carry messages throughout.
+        return diagnosis
+    sequence, last = run.reference.graphs, run.monitor.trace[-1]
+    graphs, absent = ((run.game.graph,), ()) if sequence is None else (sequence.graphs, sequence.absent)
+    first = run.record_at((run.since + last.time) / 2)
+    unused = unused_edges(run.game, run.monitor.log, first, last, graphs, absent, run.final, significance=SIGNIFICANCE)
+    return with_objections(diagnosis, unused)
+
+
+def _long_run_note(run: _Run, diagnosis: Diagnosis) -> Diagnosis:
+    """Says what errors refer to if the graph keeps changing."""
+    source = run.prediction.long_run
+    return diagnosis if source is None else replace(diagnosis, reasons=(*diagnosis.reasons, LONG_RUN_NOTES[source]))
+
+
+_CHECKS: Sequence[Callable[[_Run, Diagnosis], Diagnosis]] = (_slow_players, _variety, _silent_edges, _long_run_note)
+
+
+# --- parts of a trace -------------------------------------------------------------------------------------------------
 
 
 def final_phase(trace: Sequence[Record], phases: Phases) -> tuple[Sequence[Record], float]:

@@ -78,7 +78,7 @@ def honest_error(game: Game, monitor: Monitor, prediction: Prediction) -> dict[s
 
     Arguments:
         monitor: the monitor of the run.
-        prediction: the result of `monitor.replayed()`.
+        prediction: the result of `replayed(monitor)`.
 
     Returns:
         A dictionary, with None for unknown values. `players` is the number of honest players. `max` is the root mean
@@ -89,12 +89,13 @@ def honest_error(game: Game, monitor: Monitor, prediction: Prediction) -> dict[s
     """
     if monitor.honest is None:
         return None
-    counted = monitor.honest if monitor.phases is None else monitor.honest & monitor.phases.present[-1]
+    phases = monitor.reference.phases
+    counted = monitor.honest if phases is None else monitor.honest & phases.present[-1]
     figures: dict[str, Any] = dict.fromkeys(("players", "max", "rms", "predicted_shift_rms", "predicted_rms"))
     figures["players"] = int(counted.sum())
     if (errors := monitor.errors()) is not None and counted.any():
         figures["max"], figures["rms"] = float(errors[counted].max()), float(np.sqrt((errors[counted] ** 2).mean()))
-    if len(game.players) > _MOST or monitor.changing:
+    if len(game.players) > _MOST or monitor.reference.changing:
         return figures
     shares = monitor.shares.mean(monitor.window[0].time, mixing_matrix(game.graph))
     with suppress(NoClosedFormError):

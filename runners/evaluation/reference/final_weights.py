@@ -11,6 +11,7 @@ from ....games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ....topology.graph import isolated_players
 from ...engines.observation import PlayerArrays
 from ..monitor import Monitor
+from .base import Reference
 
 
 def final_graph(game: Game, monitor: Monitor) -> "nx.DiGraph[Any] | None":
@@ -20,7 +21,7 @@ def final_graph(game: Game, monitor: Monitor) -> "nx.DiGraph[Any] | None":
     if the graph changes during the run, or if `learned` is not the only weighting rule in the game.
     """
     rules = [spec.weighting for spec in game.specs.values() if spec.weighting is not None]
-    if monitor.changing or not rules or not all(isinstance(rule, LearnedWeights) for rule in rules):
+    if monitor.reference.changing or not rules or not all(isinstance(rule, LearnedWeights) for rule in rules):
         return None
     graph, last = game.graph.copy(), monitor.shares.last()
     if not last:
@@ -37,10 +38,8 @@ def final_graph(game: Game, monitor: Monitor) -> "nx.DiGraph[Any] | None":
     return graph
 
 
-def with_final_weights(game: Game, monitor: Monitor, graph: "nx.DiGraph[Any]") -> tuple[Game, Monitor] | None:
-    """Returns a copy of the game with the weights of `graph`, and a new monitor for that game.
-
-    The new monitor holds the records of the run, compared with the equilibrium of the new game.
+def with_final_weights(game: Game, monitor: Monitor, graph: "nx.DiGraph[Any]") -> Monitor | None:
+    """Returns a new monitor with the records of the run, compared with the equilibrium for the weights of `graph`.
 
     No convergence rate is predicted, because the early moves had other weights. The result is None if that game has no
     equilibrium in closed form, as for black-box models.
@@ -53,12 +52,13 @@ def with_final_weights(game: Game, monitor: Monitor, graph: "nx.DiGraph[Any]") -
         closed_form = ClosedForm.of(final)
     except (GameError, NoClosedFormError):  # an attack may need an edge that has been dropped
         return None
-    prediction = predict(final, monitor.prediction.schedule, closed_form=closed_form)
+    prediction = predict(final, monitor.reference.prediction.schedule, closed_form=closed_form)
     prediction = replace(prediction, rate=None, mode=None, samples_factor=None)
     # The predicted noise floor assumes that every edge is used at every move, which a fan-out prevents.
     if any(spec.gossip.fan_out is not None for spec in game.specs.values()):
         prediction = replace(prediction, floors=None, noise_floor_rms=None)
-    compared = Monitor(final, prediction.schedule, known=prediction)
+    reference = Reference("equilibrium", final, prediction, [closed_form], final_weights=True)
+    compared = Monitor(reference, mean_outage=monitor.mean_outage)
     compared.shares, compared.measurements = monitor.shares, monitor.measurements
     for record in monitor.trace:
         if (means := PlayerArrays.of(record.players).mean) is None:
@@ -67,4 +67,4 @@ def with_final_weights(game: Game, monitor: Monitor, graph: "nx.DiGraph[Any]") -
         compared.remember(replace(record, errors=errors, regrets=regrets, totals=None))
     if monitor.last is not None and compared.last is not None and monitor.last.time > compared.last.time:
         compared.last = monitor.last  # thinning has left it out of the trace
-    return final, compared
+    return compared

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 import numpy as np
@@ -12,8 +13,33 @@ from ...engines.base import BaseEngine
 from ...engines.registry import engine_of
 from ..monitor import Monitor
 from ..quality.examiner import Examiner
+from .base import Reference
+from .choice import choose_reference, why_no_reference
 from .long_run import predict_long_run
+from .replayed import replayed
 from .stubs import stub_game
+
+
+def reference_of(
+    engine: BaseEngine, game: Game | FleetGame, examiner: Examiner | None = None, *, known: Prediction | None = None
+) -> Reference:
+    """Chooses the reference of a game on an engine. The other arguments are as for `choose_reference`.
+
+    Raises:
+        ValueError: the game is a `FleetGame`, and the engine cannot play it.
+    """
+    if isinstance(game, FleetGame):
+        return choose_reference(game, engine.array_schedule())
+    return choose_reference(
+        game,
+        engine.played_schedule(game),
+        graphs=engine.traits.graphs,
+        unit=engine.traits.time_unit,
+        examiner=examiner,
+        phases=engine.phases(game),
+        known=known,
+        long_run=partial(predict_long_run, engine, game),
+    )
 
 
 def monitor_of(
@@ -26,25 +52,11 @@ def monitor_of(
 ) -> Monitor:
     """Returns the monitor of a game on an engine.
 
-    `runner` and `options` are as for `play`, and the other arguments as for `Monitor`.
-
-    Raises:
-        ValueError: the game is a `FleetGame`, and the engine cannot play it.
+    `runner` and `options` are as for `play`, and the other arguments as for `reference_of`.
     """
     engine = engine_of(runner, options)
-    if isinstance(game, FleetGame):
-        return Monitor(game, engine.array_schedule())
-    return Monitor(
-        game,
-        engine.played_schedule(game),
-        graphs=engine.traits.graphs,
-        unit=engine.traits.time_unit,
-        examiner=examiner,
-        phases=engine.phases(game),
-        known=known,
-        long_run=predict_long_run(engine, game),
-        mean_outage=engine.traits.mean_outage,
-    )
+    reference = reference_of(engine, game, examiner, known=known)
+    return Monitor(reference, examiner=examiner, mean_outage=engine.traits.mean_outage)
 
 
 def predict_as_played(engine: BaseEngine, game: Game, *, moves: int) -> Prediction:
@@ -53,8 +65,9 @@ def predict_as_played(engine: BaseEngine, game: Game, *, moves: int) -> Predicti
     The prediction comes from formulas. If the formulas give no noise floor, the prediction is simulated with
     `simulate_run`.
     """
-    if (graphs := engine.traits.graphs) is not None and graphs.recurrence is not None:
-        return monitor_of(engine, game).prediction
+    graphs = engine.traits.graphs
+    if (graphs is not None and graphs.recurrence is not None) or why_no_reference(game, graphs):
+        return reference_of(engine, game).prediction
     phases = engine.phases(game)
     prediction = predict(game, engine.played_schedule(game)) if phases is None else phases.prediction(len(phases) - 1)
     if prediction.noise_floor_rms is None:
@@ -99,19 +112,20 @@ def simulate_run(
     if stand_in is None:
         return None
     monitor = monitor_of(engine, game, known=known)
-    if not monitor.changing and not isinstance(monitor.closed_form, ClosedForm):
+    reference = monitor.reference
+    if reference.kind == "none" or not (reference.changing or isinstance(reference.closed_forms[0], ClosedForm)):
         return None
-    least = 2 if monitor.phases is None else int(monitor.phases.starts[-1]) + 2
+    least = int(reference.last_join_or_leave) + 2
     moves = max(least, min(moves, max(_MOST_MOVES // len(game.players), _FEWEST)))
     try:
         for observed in stand_in.engine(stub_game(game, stand_in), seed=0, moves=moves):
             monitor.read(observed)
     except NoClosedFormError:
         return None
-    prediction = monitor.replayed()
+    prediction = replayed(monitor)
     if prediction.replay is None:
         return None
-    if prediction.asymptotic_rate is not None or monitor.changing:
+    if prediction.asymptotic_rate is not None or reference.changing:
         return prediction
     # The squared error minus the variance is the squared bias. Late in its decay, only the slowest mode remains.
     bias = np.sqrt(np.maximum(np.nanmean(prediction.replay.squares - prediction.replay.variances, axis=1), 0.0))

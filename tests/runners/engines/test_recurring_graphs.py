@@ -59,7 +59,7 @@ def test_a_run_converges_to_the_long_run_mean_but_not_to_that_of_other_graphs():
     assert [one.outcome for one in outcomes] == ["converged", "budget reached"]
     assert "long-run mean" in outcomes[0].headline
     assert outcomes[0].summary()["predicted"]["long_run"] == "formula"
-    assert outcomes[0].prediction.noise_floor_rms == right.prediction.noise_floor_rms
+    assert outcomes[0].prediction.noise_floor_rms == right.reference.prediction.noise_floor_rms
 
 
 @pytest.mark.slow

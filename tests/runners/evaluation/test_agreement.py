@@ -15,6 +15,7 @@ from nashgossip.runners.evaluation.conclusion import conclude
 from nashgossip.runners.evaluation.diagnosis.comparison import measured_slope
 from nashgossip.runners.evaluation.diagnosis.outcomes import diagnose
 from nashgossip.runners.evaluation.monitor import Monitor
+from nashgossip.runners.evaluation.reference.choice import choose_reference
 from nashgossip.runners.network.durations import Duration
 from nashgossip.runners.network.settings import Churn, Link, Network
 from nashgossip.topology import attach_alpha, generate_graph
@@ -56,7 +57,7 @@ def game_of(
 
 def held_against(theory: Game, played: Game, *, seed: int = 0, moves: int = 300) -> Outcome:
     """The outcome of one game with the predictions of another."""
-    monitor = Monitor(theory, "rounds")
+    monitor = Monitor(choose_reference(theory, "rounds"))
     seen = list(rounds(played, seed=seed, moves=moves))
     for observed in seen:
         monitor.read(observed)
@@ -83,7 +84,7 @@ def test_the_standard_error_of_a_slope_is_that_of_many_runs() -> None:
     assert mode is not None
     scores = []
     for seed in range(runs):
-        monitor = Monitor(game, "rounds")
+        monitor = Monitor(choose_reference(game, "rounds"))
         for observed in rounds(game, seed=seed, moves=25):
             monitor.read(observed)
         trace = monitor.trace

@@ -21,6 +21,7 @@ from nashgossip.runners.evaluation.diagnosis.outcomes import OUTCOMES, Diagnosis
 from nashgossip.runners.evaluation.diagnosis.signatures import SIGNATURES
 from nashgossip.runners.evaluation.monitor import Monitor
 from nashgossip.runners.evaluation.outcome import Outcome
+from nashgossip.runners.evaluation.reference.choice import choose_reference
 from nashgossip.runners.evaluation.trace import Record
 from nashgossip.runners.network.durations import Duration
 from nashgossip.runners.network.settings import Link, Network, Partition
@@ -101,7 +102,7 @@ def weighted(generator: str = "ring", alpha: Any = 0.3, **arguments: Any) -> "nx
 
 def played(game: Game, *, moves: int = 200, seed: int = 1, network: Network | None = None, every: int = 1) -> Outcome:
     """A run of `virtual` in a network, or of `rounds` without one."""
-    monitor = Monitor(game, "rounds" if network is None else "poisson")
+    monitor = Monitor(choose_reference(game, "rounds" if network is None else "poisson"))
     if network is None:
         observations = list(rounds(game, seed=seed, moves=moves, every=every))
     else:
@@ -413,19 +414,19 @@ def test_outcomes_and_signatures_have_the_documented_names() -> None:
 
 def test_a_diagnosis_is_a_function_of_its_records_alone() -> None:
     game = game_of(weighted())
-    monitor = Monitor(game, "rounds")
+    monitor = Monitor(choose_reference(game, "rounds"))
     trace: list[Record] = [monitor.read(observed) for observed in rounds(game, seed=1, moves=60)]
-    first: Diagnosis = diagnose(game, trace, monitor.prediction)
-    assert first == diagnose(game, list(trace), monitor.prediction)
-    assert first != diagnose(game, trace[:10], monitor.prediction)
+    first: Diagnosis = diagnose(game, trace, monitor.reference.prediction)
+    assert first == diagnose(game, list(trace), monitor.reference.prediction)
+    assert first != diagnose(game, trace[:10], monitor.reference.prediction)
 
 
 def test_wrong_requests_say_what_was_expected() -> None:
     game = game_of(weighted())
-    monitor = Monitor(game, "rounds")
+    monitor = Monitor(choose_reference(game, "rounds"))
     trace = [monitor.read(observed) for observed in rounds(game, seed=1, moves=2)]
     with pytest.raises(ValueError, match="the trace has no records, expected at least one"):
-        diagnose(game, [], monitor.prediction)
+        diagnose(game, [], monitor.reference.prediction)
     for name in ("significance", "tolerance"):
         with pytest.raises(ValueError, match=f"{name} is 1.5, expected above 0 and below 1"):
-            diagnose(game, trace, monitor.prediction, **{name: 1.5})
+            diagnose(game, trace, monitor.reference.prediction, **{name: 1.5})

@@ -10,9 +10,12 @@ from nashgossip.games import Game, PlayerSpec
 from nashgossip.games.families import synthetic_data, synthetic_family
 from nashgossip.games.theory import ClosedForm
 from nashgossip.runners import Monitor, Observation, Playthrough, play, virtual
+from nashgossip.runners._compat.monitor import rate
 from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import Measurement
 from nashgossip.runners.evaluation import monitor as monitoring
+from nashgossip.runners.evaluation.reference.choice import choose_reference
+from nashgossip.runners.evaluation.reference.replayed import replayed
 from nashgossip.topology import attach_alpha, generate_graph, membership
 
 from ...table_games import random_table_game
@@ -41,7 +44,7 @@ def test_a_record_holds_what_the_oracle_says() -> None:
     played = game()
     closed_form = ClosedForm.of(played)
     means = closed_form.equilibrium + np.arange(12).reshape(6, 2) / 10
-    record = Monitor(played, "rounds").read(observed(3.0, means))
+    record = Monitor(choose_reference(played, "rounds")).read(observed(3.0, means))
     assert record.errors == pytest.approx(np.sqrt(((np.arange(12).reshape(6, 2) / 10) ** 2).mean(axis=1)))
     assert record.regrets == pytest.approx(((closed_form.best_response(means) - means) ** 2).sum(axis=1) / 2)
     assert record.regrets is not None
@@ -52,15 +55,15 @@ def test_a_record_holds_what_the_oracle_says() -> None:
 
 
 def test_without_closed_form_there_is_nothing_to_compare_with() -> None:
-    monitor = Monitor(game(), "rounds")
+    monitor = Monitor(choose_reference(game(), "rounds"))
     record = monitor.read(observed(1.0, None))
     assert (record.regrets, record.errors, record.amplitude) == (None, None, None)
     assert (record.nash_gap, record.error_rms) == (None, None)
-    assert (monitor.regrets(), monitor.errors(), monitor.nash_gap(), monitor.rate()) == (None, None, None, None)
+    assert (monitor.regrets(), monitor.errors(), monitor.nash_gap(), rate(monitor)) == (None, None, None, None)
 
 
 def test_an_empty_trace_has_no_window() -> None:
-    assert Monitor(game(), "rounds").window == []
+    assert Monitor(choose_reference(game(), "rounds")).window == []
 
 
 @pytest.mark.parametrize("observations", [64, 66, 313])
@@ -70,7 +73,7 @@ def test_the_trace_is_bounded_and_evenly_spaced_from_first_to_last(
     monkeypatch.setattr(monitoring, "_KEPT", 64)
     played = game()
     means = ClosedForm.of(played).equilibrium
-    monitor = Monitor(played, "rounds")
+    monitor = Monitor(choose_reference(played, "rounds"))
     most = 0
     for t in range(observations):
         monitor.read(observed(float(t), means))
@@ -96,7 +99,7 @@ def test_the_summary_of_a_long_run_counts_all_of_it(monkeypatch: pytest.MonkeyPa
 def test_stationary_figures_are_those_of_the_last_quarter() -> None:
     played = game()
     closed_form = ClosedForm.of(played)
-    monitor = Monitor(played, "rounds")
+    monitor = Monitor(choose_reference(played, "rounds"))
     for t in range(101):
         offset = 5.0 if t < 75 else (0.1 if t % 2 else 0.3)
         monitor.read(observed(float(t), closed_form.equilibrium + offset))
@@ -112,21 +115,21 @@ def test_stationary_figures_are_those_of_the_last_quarter() -> None:
 def test_the_rate_of_a_trace_without_noise_is_the_predicted_one(every: int) -> None:
     played = game(samples=10**9, start="reference")
     closed_form = ClosedForm.of(played)
-    monitor = Monitor(played, "rounds")
+    monitor = Monitor(choose_reference(played, "rounds"))
     means = closed_form.start
     for t in range(61):
         if t % every == 0:
             monitor.read(observed(float(t), means))
         means = closed_form.best_response(means)
-    assert monitor.rate() == pytest.approx(np.log(0.7), rel=1e-9)
-    assert monitor.prediction.rate == pytest.approx(np.log(0.7), rel=1e-9)
+    assert rate(monitor) == pytest.approx(np.log(0.7), rel=1e-9)
+    assert monitor.reference.prediction.rate == pytest.approx(np.log(0.7), rel=1e-9)
 
 
 def test_the_rate_stops_where_the_noise_begins() -> None:
     played = game(samples=10**6, start="reference")
     closed_form = ClosedForm.of(played)
-    monitor = Monitor(played, "rounds")
-    mode = monitor.prediction.mode
+    monitor = Monitor(choose_reference(played, "rounds"))
+    mode = monitor.reference.prediction.mode
     assert mode is not None
     assert mode.noise is not None
     means = closed_form.start
@@ -136,25 +139,25 @@ def test_the_rate_stops_where_the_noise_begins() -> None:
             means = closed_form.equilibrium + 4.9 * mode.noise / mode.amplitude(np.ones_like(means))
         monitor.read(observed(float(t), means))
         means = closed_form.best_response(means)
-    assert monitor.rate() == pytest.approx(np.log(0.7), rel=1e-9)
+    assert rate(monitor) == pytest.approx(np.log(0.7), rel=1e-9)
 
 
 def test_too_short_a_transient_has_no_rate() -> None:
     played = game(samples=10**9, start="reference")
-    monitor = Monitor(played, "rounds")
+    monitor = Monitor(choose_reference(played, "rounds"))
     means = ClosedForm.of(played).start
     monitor.read(observed(0.0, means))
     monitor.read(observed(1.0, means))
-    assert monitor.rate() is None
+    assert rate(monitor) is None
 
 
 def test_tables_of_which_one_is_absent_throughout_keep_their_mode_and_are_not_replayed() -> None:
     exact, played = (random_table_game(4, np.random.default_rng(0), samples=n) for n in (10**14, 10))
     graphs = membership(played.graph, [(0.0, played.players[0], "leave")])
-    monitor = Monitor(exact, "rounds", graphs=graphs)
-    assert monitor.prediction.mode is not None
+    monitor = Monitor(choose_reference(exact, "rounds", graphs=graphs))
+    assert monitor.reference.prediction.mode is not None
     records = [monitor.read(observation) for observation in virtual(played, seed=0, moves=3, graphs=graphs)]
-    assert monitor.replayed().replay is None
+    assert replayed(monitor).replay is None
     assert records[-1].amplitude is not None
 
 

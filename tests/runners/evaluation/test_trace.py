@@ -18,6 +18,7 @@ from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import Record, diagnose
 from nashgossip.runners.evaluation import trace as traces
 from nashgossip.runners.evaluation.conclusion import conclude
+from nashgossip.runners.evaluation.reference.choice import choose_reference
 from nashgossip.runners.evaluation.trace import Trace
 from nashgossip.topology import attach_alpha, generate_graph
 
@@ -42,7 +43,7 @@ def record(time: float, *, known: bool = True, size: int | None = 2) -> Record:
 def test_memory_does_not_grow_with_the_length_of_a_run(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(traces, "_IN_MEMORY", 2**16, raising=False)
     played = game(50)
-    watching, rng = Monitor(played, "rounds"), np.random.default_rng(0)
+    watching, rng = Monitor(choose_reference(played, "rounds")), np.random.default_rng(0)
     start = ClosedForm.of(played).equilibrium
 
     def observed(time: int) -> Observation:

@@ -14,6 +14,7 @@ from ..families.base import Array, ExponentialFamily
 from ..game import Game, drawing_noise, lacks_fixed_equilibrium, learned_weights, own_rows, unreached_players
 from ..gossip import Memory
 from ..player_spec import PlayerSpec
+from .coverage import not_covered
 
 _DENSE = 2000
 """The largest number of players for which the weight matrix W is stored as a dense array."""
@@ -233,8 +234,11 @@ class ClosedForm:
 def require_fixed_weights(game: Game) -> None:
     """Raises `NoClosedFormError` if a weighting rule leaves the game without a fixed equilibrium to compare with.
 
-    `lacks_fixed_equilibrium` describes when this is the case.
+    `lacks_fixed_equilibrium` describes when this is the case. The error is also raised for a feature that the theory
+    does not cover, because such a feature may move the equilibrium.
     """
+    if reason := not_covered(game):
+        raise NoClosedFormError(reason)
     if lacks_fixed_equilibrium(game):
         raise NoClosedFormError(
             "a weighting rule changes the weights during play, so the equilibrium of the graph's weights does not apply"

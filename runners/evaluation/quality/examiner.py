@@ -25,6 +25,7 @@ from ....games.data.texts import decode_texts
 from ....games.game import lacks_fixed_equilibrium
 from ....games.player_spec import class_histogram, class_shares_among, label_of
 from ....games.space import is_text
+from ....games.theory.coverage import not_covered
 from ....games.theory.mixtures import predicted_mixtures, private_mixtures, total_variation
 from ....topology import UnanchoredError
 from ...engines.observation import Observation
@@ -259,7 +260,7 @@ class Examiner:
         The value is None if the game has no classes, no real data or no fixed equilibrium. The row of a player without
         a prediction is NaN; see `games.theory.predicted_mixtures`.
         """
-        if lacks_fixed_equilibrium(self.game):
+        if lacks_fixed_equilibrium(self.game) or not_covered(self.game):
             return None
         if self.label is None and self.references is None:  # the rows that are sent cannot be classified
             return None

@@ -13,6 +13,7 @@ from ....games.fleet.prediction import FleetSchedule, predict_fleet
 from ....games.game import clip_bounds, game_on, weights_change
 from ....games.phases import Phases
 from ....games.theory.costs import honest_players
+from ....games.theory.coverage import not_covered
 from ....games.theory.joint_tables import closed_form_or_none
 from ....games.theory.long_run import LongRun
 from ....games.theory.prediction import game_radius, schedule_of
@@ -81,6 +82,8 @@ def why_no_reference(game: Game, graphs: GraphSequence | None) -> str | None:
     A game with a `defence` against attackers is compared with the equilibrium of the honest game, because the distance
     from that equilibrium measures the damage of the attack.
     """
+    if reason := not_covered(game):
+        return reason
     if judged_without_equilibrium(game):
         return _CHANGING_WEIGHTS
     if graphs is not None and _may_clip(game, graphs):

@@ -13,7 +13,7 @@ from nashgossip.runners import Monitor, Observation, Playthrough, play, virtual
 from nashgossip.runners._compat.monitor import rate
 from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import Measurement
-from nashgossip.runners.evaluation import monitor as monitoring
+from nashgossip.runners.evaluation import trace as tracing
 from nashgossip.runners.evaluation.reference.choice import choose_reference
 from nashgossip.runners.evaluation.reference.replayed import replayed
 from nashgossip.topology import attach_alpha, generate_graph, membership
@@ -70,7 +70,7 @@ def test_an_empty_trace_has_no_window() -> None:
 def test_the_trace_is_bounded_and_evenly_spaced_from_first_to_last(
     observations: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(monitoring, "_KEPT", 64)
+    monkeypatch.setattr(tracing, "MOST_RECORDS", 64)
     played = game()
     means = ClosedForm.of(played).equilibrium
     monitor = Monitor(choose_reference(played, "rounds"))
@@ -87,7 +87,7 @@ def test_the_trace_is_bounded_and_evenly_spaced_from_first_to_last(
 
 
 def test_the_summary_of_a_long_run_counts_all_of_it(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(monitoring, "_KEPT", 64)
+    monkeypatch.setattr(tracing, "MOST_RECORDS", 64)
     outcome = play(game(samples=2), seed=1, moves=67)
     edges = sum(i != j for i, j in game().graph.edges)
     summary = outcome.summary()

@@ -1,0 +1,23 @@
+"""The features of a game that the theory covers."""
+
+from ..features import FEATURES, Support
+from ..game import Game
+
+THEORY = Support(
+    "the theory",
+    {
+        *(f"gossip.{name}" for name in ("style", "fan_out", "order", "every", "fresh", "memory", "echo", "weights")),
+        *("gossip.sampling", "gossip.encoding", "rounding", "model.kind", "data.stream", "commons", "privacy"),
+        *("conduct", "defence", "verifier", "alpha.rule", "play.metrics"),
+    },
+)
+"""The features for which each predictor either is correct or knows that it has no result.
+
+A game with any other feature has no predicted equilibrium, class shares, convergence rate or noise floor.
+"""
+
+
+def not_covered(game: Game) -> str | None:
+    """Returns a clause that names the features of a game that the theory does not cover, or None if there are none."""
+    titles = [FEATURES[name].title for name in THEORY.lacks(game)]
+    return f"{THEORY.part} does not cover {' or '.join(titles)}" if titles else None

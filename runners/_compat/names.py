@@ -168,10 +168,14 @@ MODULES: dict[str, str] = {
     ),
     "runners.experiments.graph_files": "runners.experiments.sections.changes.graph_files",
     "runners.experiments.graph_inputs": "runners.experiments.sections.topology.graph_inputs",
+    "runners.experiments.ignored": "runners.experiments.conditions runners.experiments.capabilities",
     "runners.experiments.input_record": "runners.experiments.files.input_record",
     "runners.experiments.inputs": "runners.experiments.files.inputs",
     "runners.experiments.loading": "runners.experiments.files.loading",
     "runners.experiments.models": "runners.experiments.sections.model.black_boxes",
+    "runners.experiments.needs": (
+        "runners.experiments.conditions runners.experiments.sections.data.keys runners.experiments.sections.section"
+    ),
     "runners.experiments.network": "runners.experiments.sections.network.building",
     "runners.experiments.old_keys": "runners._compat.old_keys runners.experiments.files",
     "runners.experiments.overlays": "runners.experiments.sections.topology.overlays",

@@ -9,11 +9,11 @@ from typing import Any
 
 from ...topology import require_name
 from ...topology._support.names import trusted
+from ..experiments.conditions import require_game, require_play
 from ..experiments.engine_settings import engine_uses
 from ..experiments.experiment import Experiment, ExperimentError
 from ..experiments.files.inputs import SEARCH
 from ..experiments.files.loading import load_experiment
-from ..experiments.needs import require_game, require_play
 from ..runs.run import Run
 from ..slurm.job import Work
 from ..slurm.script import Request, batch_script

@@ -19,9 +19,9 @@ from ...topology.formats.assembly import keeps_order
 from ..evaluation.graph_summary import array_figures, graph_figures
 from ..evaluation.reference.long_run import LONG_RUN_NOTES
 from ..evaluation.reference.prediction import predict_as_played
+from ..experiments.conditions import require_game
 from ..experiments.experiment import Experiment, ExperimentError, inputs_of
 from ..experiments.files.loading import load_experiment
-from ..experiments.needs import require_game
 from ..experiments.prepare import Prepared, prepare, reading
 from ..experiments.sections.changes.recurring import shown_graph
 from ..experiments.sections.topology.graph import graph_notes, graph_with_alpha, topology_graph

@@ -9,8 +9,8 @@ from ...games import FleetGame, Game, PlayerSpec
 from ...games.fleet.game import synthetic_fleet
 from ...games.fleet.graphs import ARRAY_GRAPHS, array_graph
 from ...games.game import ROWS_OF
+from .conditions import require_game
 from .experiment import Experiment, ExperimentError, inputs_of
-from .needs import require_game
 from .players import specs_and_parts
 from .sections.data.loading import Part, Purpose, spawned_rng
 from .sections.data.private_rows import family_of_synthetic

@@ -9,13 +9,7 @@ from ...games import FleetGame, Game, Gossip
 from ...games.features import features_of
 from ...games.fleet.game import NoShortcutError
 from ...games.fleet.graphs import ARRAY_GRAPHS
-from ..engines.capabilities import (
-    ENGINE_SUPPORT,
-    EXCHANGE_SUPPORT,
-    GRAPH_SUPPORT,
-    MOST_MEASURED,
-    RUN_FEATURES,
-)
+from ..engines.capabilities import ENGINE_SUPPORT, EXCHANGE_SUPPORT, GRAPH_SUPPORT, MOST_MEASURED, RUN_FEATURES
 from ..engines.compatibility import Remedy, Setup, changes, reason_ignored, remedies, supporting
 from ..network.durations import Duration
 from .experiment import Experiment

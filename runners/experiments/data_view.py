@@ -17,9 +17,9 @@ from ...games.data.tables.rules import find_rules
 from ...games.data.tables.table import TABLE_SUFFIXES
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game import privacy_caveats, title_of
+from .conditions import require_game
 from .experiment import Experiment, ExperimentError, inputs_of
 from .files.loading import experiment_of
-from .needs import require_game
 from .sections.data.loading import LOADERS, Part, groups_of, load_data, parts_of
 from .sections.data.private_rows import synthetic_shards
 from .sections.topology.graph import topology_graph

@@ -2,10 +2,7 @@
 
 from typing import Any
 
-from pydantic import (
-    PrivateAttr,
-    model_validator,
-)
+from pydantic import PrivateAttr, model_validator
 
 from ...games import Gossip
 from .files.inputs import Inputs

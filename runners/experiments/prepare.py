@@ -34,10 +34,9 @@ from ..network.settings import edges_of
 from ..playing import Playthrough
 from .building import game_and_parts
 from .capabilities import require_capabilities
+from .conditions import require_game, require_play, review_for_game, review_settings, warnings_of
 from .data_view import data_notes
 from .experiment import Experiment, ExperimentError, inputs_of
-from .ignored import review_for_game, review_settings, warnings_of
-from .needs import require_game, require_play
 from .remote_rows import SpecReader, build_lean_game, forget_specs, spec_sources, summaries, summary_here
 from .sections.changes.building import build_changes as build_changes
 from .sections.changes.graph_files import contact_notes

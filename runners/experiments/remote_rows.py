@@ -12,10 +12,10 @@ from ...games import Game, PlayerSpec
 from ...games.player_spec import without_rows
 from ...topology.graph import first_names
 from .building import game_of
+from .conditions import require_game
 from .experiment import Experiment, ExperimentError
 from .files.loading import parse_experiment, reloadable_content
 from .files.plain_yaml import dump_yaml
-from .needs import require_game
 from .players import player_specs
 from .sections.data.loading import groups_of
 from .sections.player_names import players_named

@@ -23,9 +23,9 @@ from ..evaluation.columns import PLAYER_COLUMNS
 from ..evaluation.quality.gain_summary import GAIN_HEADS, gain_cells
 from ..evaluation.reference.costs import honesty_sentence, privacy_sentence, unpaid_sentence
 from ..evaluation.reference.long_run import LONG_RUN_NOTES, reference_name
-from ..experiments.needs import OWN_FILES
 from ..experiments.sections.changes.keys import RECURRING_KINDS
 from ..experiments.sections.changes.recurring import shown_graph
+from ..experiments.sections.data.keys import OWN_FILES
 from ..runs.axes import timeline_of
 from ..runs.records import evenly_spaced
 from ..runs.run import Run, read_run

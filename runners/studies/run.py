@@ -20,12 +20,12 @@ from ...topology._support.plugins import Reference
 from ..engines.published import PublishedBatches
 from ..evaluation.outcome import Outcome
 from ..evaluation.trace import aggregates_of
+from ..experiments.conditions import Review, review_for_game, review_settings, warnings_of
 from ..experiments.engine_settings import engine_uses
 from ..experiments.experiment import Experiment, inputs_of
 from ..experiments.files.input_record import record_inputs
 from ..experiments.files.inputs import SEARCH, Input
 from ..experiments.files.loading import experiment_of
-from ..experiments.ignored import Review, review_for_game, review_settings, warnings_of
 from ..experiments.prepare import prepare
 from ..experiments.sections.model.devices import devices_of
 from ..plain_values import finite

@@ -12,10 +12,10 @@ import yaml
 from ...games.families.registry import FAMILIES
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...topology import SCHEMES, generator_names, named
+from ..experiments.conditions import require_play
 from ..experiments.engine_settings import BUILT_IN, engine_uses, is_built_in
 from ..experiments.experiment import Experiment, ExperimentError
 from ..experiments.files.loading import experiment_of
-from ..experiments.needs import require_play
 from .columns.measures import require_measures
 from .overwrites import applying_order
 from .results import (

@@ -3,7 +3,7 @@
 from typing import Literal
 
 from ...engines.cluster.deployment import Resources
-from .section import Section, key
+from .section import NoEffect, Section, key
 
 
 class ClusterSection(Section):
@@ -21,8 +21,22 @@ class ClusterSection(Section):
     nodes: dict[str, dict[str, str]] = key({}, "Node labels by player.")
     players: dict[str, Resources] = key({}, "Resources by player, such as `{big: {gpus: 1, memory: 20e9}}`.")
     on_failure: Literal["fail", "skip", "restart"] = key("restart", "What happens if a player fails.")
-    restarts: int = key(10, "The largest number of restarts.", ge=0)
-    lease: float = key(600.0, "No longer has any effect.", gt=0)
+    restarts: int = key(
+        10,
+        "The largest number of restarts.",
+        NoEffect(
+            lambda s, e: s.on_failure != "restart",
+            "cluster.on_failure is {s.on_failure!r}",
+            "set cluster.on_failure=restart",
+        ),
+        ge=0,
+    )
+    lease: float = key(
+        600.0,
+        "No longer has any effect.",
+        NoEffect(lambda s, e: True, "actors end with the process that started them"),
+        gt=0,
+    )
     oversubscribe: bool = key(False, "Whether to start even if resources seem insufficient.")
     start_timeout: float | None = key(None, "The time limit for starting the actors.", gt=0)
     metrics: bool = key(True, "Whether to publish metrics to Ray.")

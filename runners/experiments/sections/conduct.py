@@ -10,7 +10,9 @@ import numpy as np
 from ....games.adversaries import ATTACKS, Attack
 from .player_names import by_player
 from .plugins import plugin_at
-from .section import ExperimentError, Section, key
+from .section import Conflict, ExperimentError, NoEffect, NoEffectInGame, Section, key
+
+_GIVE_BOTH = "give both, such as share: 0.2 and behaviour: {{kind: poisoner}}, or neither"
 
 
 class ConductSection(Section):
@@ -20,10 +22,34 @@ class ConductSection(Section):
         {}, "The attacks of [Byzantine players](hostile.md) by name.", label="Byzantine players"
     )
     share: float = key(
-        0.0, "A random fraction of players with one attack.", label="fraction of Byzantine players", ge=0, le=1
+        0.0,
+        "A random fraction of players with one attack.",
+        Conflict(
+            lambda s, e: not s.behaviour, "conduct.share is {value:g} and conduct.behaviour missing; " + _GIVE_BOTH
+        ),
+        NoEffectInGame(
+            lambda s, e, game: round(s.share * len(game.players)) == 0,
+            "a share of {s.share:g} of the players rounds to none",
+            "raise it",
+        ),
+        label="fraction of Byzantine players",
+        ge=0,
+        le=1,
     )
-    behaviour: dict[str, Any] = key({}, "That attack: its `kind` and options.", label="attack")
-    seed: int = key(0, "The seed that draws these players.", ge=0)
+    behaviour: dict[str, Any] = key(
+        {},
+        "That attack: its `kind` and options.",
+        Conflict(lambda s, e: s.share == 0, "conduct.share is 0 and conduct.behaviour {value}; " + _GIVE_BOTH),
+        label="attack",
+    )
+    seed: int = key(
+        0,
+        "The seed that draws these players.",
+        NoEffect(
+            lambda s, e: not s.share, "no attackers are drawn at random", "set conduct.share and conduct.behaviour"
+        ),
+        ge=0,
+    )
 
 
 def attacks_of(section: ConductSection, players: Sequence[Hashable]) -> dict[Hashable, Attack]:

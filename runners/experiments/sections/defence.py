@@ -9,23 +9,45 @@ from ....games.adversaries import RULES, Screen, Trust
 from ....topology import named
 from .player_names import by_player
 from .plugins import plugin_at
-from .section import ExperimentError, Section, key
+from .section import REPLACED_FOR_ALL, ExperimentError, NoEffect, Section, key
+
+_BUILT_IN = NoEffect(lambda s, e: s.kind is not None, "{at}kind replaces the built-in defence", "remove {at}kind")
 
 
 class OneDefenceSection(Section):
     """A player's defence (robust aggregation) against Byzantine neighbours; see `games.Defence`."""
 
-    kind: str | None = key(None, "A defence of your own, `my_module:Name`.")
-    options: dict[str, Any] = key({}, "Its options.")
+    kind: str | None = key(None, "A defence of your own, `my_module:Name`.", REPLACED_FOR_ALL)
+    options: dict[str, Any] = key(
+        {},
+        "Its options.",
+        NoEffect(lambda s, e: s.kind is None, "{at}kind is not set", "set {at}kind"),
+        REPLACED_FOR_ALL,
+    )
 
     screen: dict[str, float] | None = key(
-        None, "Robust aggregation by a two-sample test; `{}` enables it with its defaults."
+        None, "Robust aggregation by a two-sample test; `{}` enables it with its defaults.", _BUILT_IN, REPLACED_FOR_ALL
     )
-    trust: dict[str, float] | None = key(None, "Robust aggregation by trust scores; `{}` enables it with its defaults.")
+    trust: dict[str, float] | None = key(
+        None, "Robust aggregation by trust scores; `{}` enables it with its defaults.", _BUILT_IN, REPLACED_FOR_ALL
+    )
     clip: float | None = key(
-        None, "The largest weight of any one neighbour.", label="largest weight share of one neighbour"
+        None,
+        "The largest weight of any one neighbour.",
+        _BUILT_IN,
+        REPLACED_FOR_ALL,
+        label="largest weight share of one neighbour",
     )
-    rows: int = key(100, "The largest number of rows that defences compare.", label="rows compared by the defence")
+    rows: int = key(
+        100,
+        "The largest number of rows that defences compare.",
+        _BUILT_IN,
+        NoEffect(
+            lambda s, e: s.screen is None and s.trust is None, "no rows are compared", "set {at}screen or {at}trust"
+        ),
+        REPLACED_FOR_ALL,
+        label="rows compared by the defence",
+    )
 
 
 class DefenceSection(OneDefenceSection):

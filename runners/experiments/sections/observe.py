@@ -2,11 +2,11 @@
 
 from typing import Any
 
-from pydantic import (
-    model_validator,
-)
+from pydantic import model_validator
 
-from .section import Section, key
+from .section import NoEffect, Section, key
+
+_NEEDS_ENABLED = NoEffect(lambda s, e: not s.enabled, "the tracker is not enabled", "set {at}enabled=true")
 
 
 class _ObserverSection(Section):
@@ -16,7 +16,7 @@ class _ObserverSection(Section):
     """
 
     enabled: bool = key(False, "Whether the tracker is used.")
-    series: int = key(100, "The largest number of players that get a curve of their own.", ge=0)
+    series: int = key(100, "The largest number of players that get a curve of their own.", _NEEDS_ENABLED, ge=0)
 
     @model_validator(mode="before")
     @classmethod
@@ -36,16 +36,18 @@ class TensorBoardSection(_ObserverSection):
 class MlflowSection(_ObserverSection):
     """The settings for MLflow tracking."""
 
-    experiment: str = key("nashgossip", "The name of the MLflow experiment.")
-    tracking: str | None = key(None, "The URI of a store or server (a file store in the run directory).")
+    experiment: str = key("nashgossip", "The name of the MLflow experiment.", _NEEDS_ENABLED)
+    tracking: str | None = key(
+        None, "The URI of a store or server (a file store in the run directory).", _NEEDS_ENABLED
+    )
 
 
 class WandbSection(_ObserverSection):
     """The settings for logging to Weights & Biases."""
 
-    project: str = key("nashgossip", "The name of the project.")
-    entity: str | None = key(None, "The user or team.")
-    online: bool = key(False, "Whether metrics are uploaded during the run.")
+    project: str = key("nashgossip", "The name of the project.", _NEEDS_ENABLED)
+    entity: str | None = key(None, "The user or team.", _NEEDS_ENABLED)
+    online: bool = key(False, "Whether metrics are uploaded during the run.", _NEEDS_ENABLED)
 
 
 class ObserveSection(Section):

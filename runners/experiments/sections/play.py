@@ -2,15 +2,14 @@
 
 from typing import Any, Literal
 
-from pydantic import (
-    field_validator,
-)
+from pydantic import field_validator
 
 from ....games.player_spec import MAX_ROWS
 from ....topology._support.plugins import check_reference
+from ...engines.capabilities import runner_uses
 from ...engines.local.averaging import Exchange
 from ...engines.local.waiting import Mode
-from .section import Section, key
+from .section import NoEffect, Section, key
 
 
 class PlaySection(Section):
@@ -61,6 +60,11 @@ class PlaySection(Section):
     workers: int | None = key(
         None,
         "The number of CPUs if the run starts Ray, or of threads on `fleet` (all) and `rounds` (1).",
+        NoEffect(
+            lambda s, e: runner_uses(s.runner, "cluster") and e.cluster.address not in (None, "local"),
+            "the cluster at cluster.address has its own CPUs",
+            "set cluster.address=local",
+        ),
         label="number of workers",
         ge=1,
         le=10_000,
@@ -85,6 +89,18 @@ class PlaySection(Section):
         "auto",
         "Whether to measure the [gain over training alone](outcomes.md#gain-over-training-alone): `true`, `false` "
         "or `auto`.",
+        NoEffect(
+            lambda s, e: e.data.pool or e.data.distil,
+            "with data.pool or data.distil no player has only its own rows to train on",
+        ),
+        NoEffect(
+            lambda s, e: (
+                not (e.data.holdout or e.data.test_share or e.data.train_rows or e.data.options.get("flamby_split"))
+                and e.data.test is None
+            ),
+            "there are no held-out or test rows",
+            "set data.holdout",
+        ),
     )
     checkpoint_seconds: float = key(
         10.0,

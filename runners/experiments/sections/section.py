@@ -1,7 +1,7 @@
 """The base class of sections, and the declaration of their keys."""
 
 import json
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cache
 from typing import TYPE_CHECKING, Annotated, Any, Literal
@@ -130,6 +130,16 @@ REPLACED_FOR_ALL = NoEffectInGame(
     "set it there",
 )
 """The condition of the keys that the key `players` of their section overrides."""
+
+
+def require_unused(beside: str, section: Any, names: Sequence[str]) -> None:
+    """Raises `ExperimentError` if a section sets one of the keys in `names`.
+
+    `beside` describes the setting that leaves these keys without effect, and appears in the error message.
+    """
+    for name in given(section):
+        if name in names:
+            raise ExperimentError(means_nothing(beside, name))
 
 
 @cache

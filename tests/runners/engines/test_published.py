@@ -11,7 +11,7 @@ from nashgossip.games import Game, Gaussian, PlayerSpec
 from nashgossip.runners import ExperimentError, build_game, load_experiment, rounds, virtual
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines import NoBatchesError, PublishedBatches, read_published
-from nashgossip.runners.experiments.needs import require_play
+from nashgossip.runners.experiments.conditions import require_play
 from nashgossip.runners.storage import CheckpointError, CheckpointStore
 from nashgossip.topology import attach_alpha, generate_graph
 

@@ -480,7 +480,7 @@ def test_no_key_is_ignored_in_silence(files, engine):
 
 
 def test_a_key_without_a_rule_is_found(files, monkeypatch):
-    monkeypatch.setattr("nashgossip.runners.experiments.ignored._RULES", ())
+    monkeypatch.setattr("nashgossip.runners.experiments.conditions._review", lambda *arguments: {})
     monkeypatch.setitem(globals(), "observe", observe.__wrapped__)
     assert verdict_of("changes.events", "virtual", []) == "silent"
 

@@ -21,8 +21,8 @@ from nashgossip.runners import (
     write_report,
 )
 from nashgossip.runners.cli.main import app
+from nashgossip.runners.experiments.conditions import review_settings, warnings_of
 from nashgossip.runners.experiments.files.loading import experiment_of
-from nashgossip.runners.experiments.ignored import review_settings, warnings_of
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.studies.overwrites import overwrite_warnings
 from nashgossip.runners.studies.study import StudyError

@@ -7,9 +7,9 @@ import pytest
 from nashgossip.games import Game, GameError
 from nashgossip.runners.engines.local.loop import Simulation
 from nashgossip.runners.experiments.building import build_game
+from nashgossip.runners.experiments.conditions import require_play
 from nashgossip.runners.experiments.experiment import Experiment, ExperimentError
 from nashgossip.runners.experiments.files.loading import load_experiment
-from nashgossip.runners.experiments.needs import require_play
 from nashgossip.runners.experiments.prepare import build_changes, build_network
 from nashgossip.runners.network.durations import Duration
 from nashgossip.runners.network.settings import Churn, Link, Network, Partition

@@ -4,12 +4,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
-from pydantic import (
-    field_validator,
-)
+from pydantic import field_validator
 
 from .....topology import RULES
-from ..section import ColumnRoles, Section, key
+from ..section import ColumnRoles, Conflict, NoEffect, Section, key, only_with_kind
 from ..topology.keys import TopologySection
 
 
@@ -20,23 +18,57 @@ class _Kind:
     Arguments:
         keys: the keys of the section that it reads, separated by spaces.
         recurring: whether its graphs replace the edges of the topology and keep changing, by default at every move.
+        lacks: the condition under which it cannot be played.
     """
 
     keys: str
     recurring: bool = False
+    lacks: Conflict | None = None
 
 
 KINDS = {
-    "rewiring": _Kind("every fraction seed"),
+    "rewiring": _Kind(
+        "every fraction seed",
+        lacks=Conflict(
+            lambda s, e: (
+                e.alpha.scheme not in (None, "uniform", "metropolis", "degree") or isinstance(e.alpha.self_weight, dict)
+            ),
+            "changes.kind rewiring computes new weights for each graph: it needs one alpha.self_weight for all "
+            "players, and the scheme uniform, metropolis or degree",
+        ),
+    ),
     "failing-edges": _Kind("failure_rate repair_rate seed"),
-    "files": _Kind("files"),
-    "membership": _Kind("events events_file events_columns rule"),
-    "contacts": _Kind("every"),
+    "files": _Kind(
+        "files",
+        lacks=Conflict(lambda s, e: not s.files, "changes.kind is files: give changes.files, [[time, graph file], …]"),
+    ),
+    "membership": _Kind(
+        "events events_file events_columns rule",
+        lacks=Conflict(
+            lambda s, e: not s.events and s.events_file is None,
+            "changes.kind is membership: give changes.events, [[time, player, join or leave], …], or "
+            "changes.events_file",
+        ),
+    ),
+    "contacts": _Kind(
+        "every",
+        lacks=Conflict(
+            lambda s, e: e.topology.file is None,
+            "changes.kind is contacts: give the contact list as the topology, as in topology={{file: contacts.csv}}",
+        ),
+    ),
     "one-peer-exponential": _Kind("moves_per_graph", recurring=True),
     "random-regular": _Kind("moves_per_graph degree seed", recurring=True),
     "random-out": _Kind("moves_per_graph degree seed", recurring=True),
     "random-matching": _Kind("moves_per_graph seed", recurring=True),
-    "cycle": _Kind("moves_per_graph graphs", recurring=True),
+    "cycle": _Kind(
+        "moves_per_graph graphs",
+        recurring=True,
+        lacks=Conflict(
+            lambda s, e: not s.graphs,
+            "changes.kind is cycle: give changes.graphs, such as [{{generator: ring}}, {{file: star.graphml}}]",
+        ),
+    ),
 }
 """The values of `changes.kind`, other than `none`."""
 
@@ -56,32 +88,83 @@ _KINDS_TEXT = (
 )
 
 
+def _read_by_kinds(name: str) -> NoEffect:
+    """Returns the condition of a key that only the kinds which list it in `KINDS` read."""
+    return only_with_kind(*(kind for kind, one in KINDS.items() if name in one.keys.split()))
+
+
+def _kind_conflicts() -> list[Conflict]:
+    """Returns the conflicts of `changes.kind`: each kind is refused if it lacks what it needs."""
+
+    def conflict(name: str, lacks: Conflict) -> Conflict:
+        return Conflict(lambda s, e: s.kind == name and lacks.when(s, e), lacks.error, "play")
+
+    return [conflict(name, kind.lacks) for name, kind in KINDS.items() if kind.lacks is not None]
+
+
 class ChangesSection(Section):
     """The section `changes` of an experiment, which defines how the graph changes during a run."""
 
-    kind: _Name = key("none", _KINDS_TEXT, label="kind of graph change")
+    kind: _Name = key("none", _KINDS_TEXT, *_kind_conflicts(), label="kind of graph change")
     moves_per_graph: int = key(
-        1, "The number of moves played on each recurring graph.", label="lifetime of a graph (moves)", ge=1
+        1,
+        "The number of moves played on each recurring graph.",
+        _read_by_kinds("moves_per_graph"),
+        label="lifetime of a graph (moves)",
+        ge=1,
     )
-    degree: int = key(2, "The degree of random graphs.", label="degree of the random graphs", ge=1)
-    graphs: list[TopologySection] = key([], "The graphs of a `cycle`.")
+    degree: int = key(
+        2, "The degree of random graphs.", _read_by_kinds("degree"), label="degree of the random graphs", ge=1
+    )
+    graphs: list[TopologySection] = key([], "The graphs of a `cycle`.", _read_by_kinds("graphs"))
     every: float = key(
         50.0,
         "The time between rewirings, or the window length of `contacts`.",
+        NoEffect(lambda s, e: s.recurring, "{at}kind is {s.kind}", "set {at}moves_per_graph"),
+        _read_by_kinds("every"),
         label="interval between graph changes ({time})",
         gt=0,
     )
     fraction: float = key(
-        0.2, "The fraction of edges that a rewiring moves.", label="fraction of edges rewired", ge=0, le=1
+        0.2,
+        "The fraction of edges that a rewiring moves.",
+        _read_by_kinds("fraction"),
+        label="fraction of edges rewired",
+        ge=0,
+        le=1,
     )
-    failure_rate: float = key(0.01, "The rate at which an edge fails.", label="link failure rate (per {tick})", ge=0)
-    repair_rate: float = key(0.1, "The rate at which it is repaired.", label="link repair rate (per {tick})", gt=0)
-    seed: int = key(0, "The seed of random changes.")
-    files: list[tuple[float, Path]] = key([], "The graphs of `files`: `[[start time, file], …]`.")
-    events: list[tuple[float, str, str]] = key([], "The joins and leaves of `membership`.")
-    events_file: Path | None = key(None, "A table of such events.")
-    events_columns: ColumnRoles = key({}, "The [roles of its columns](file-columns.md) (inferred).")
-    rule: str = key(RULES[0], "How the other players of `membership` adjust their weights.")
+    failure_rate: float = key(
+        0.01,
+        "The rate at which an edge fails.",
+        _read_by_kinds("failure_rate"),
+        label="link failure rate (per {tick})",
+        ge=0,
+    )
+    repair_rate: float = key(
+        0.1,
+        "The rate at which it is repaired.",
+        _read_by_kinds("repair_rate"),
+        label="link repair rate (per {tick})",
+        gt=0,
+    )
+    seed: int = key(0, "The seed of random changes.", _read_by_kinds("seed"))
+    files: list[tuple[float, Path]] = key(
+        [], "The graphs of `files`: `[[start time, file], …]`.", _read_by_kinds("files")
+    )
+    events: list[tuple[float, str, str]] = key([], "The joins and leaves of `membership`.", _read_by_kinds("events"))
+    events_file: Path | None = key(None, "A table of such events.", _read_by_kinds("events_file"))
+    events_columns: ColumnRoles = key(
+        {},
+        "The [roles of its columns](file-columns.md) (inferred).",
+        _read_by_kinds("events_columns"),
+        NoEffect(lambda s, e: not s.events_file, "no file is read", "set {at}events_file"),
+    )
+    rule: str = key(RULES[0], "How the other players of `membership` adjust their weights.", _read_by_kinds("rule"))
+
+    @property
+    def recurring(self) -> bool:
+        """Whether `kind` is one of `RECURRING_KINDS`."""
+        return self.kind in RECURRING_KINDS
 
     @field_validator("files", mode="before")
     @classmethod

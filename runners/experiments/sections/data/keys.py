@@ -5,17 +5,69 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Annotated, Any, Literal
 
-from pydantic import (
-    Field,
-    ValidationError,
-    field_validator,
-    model_validator,
-)
+from pydantic import Field, ValidationError, field_validator, model_validator
 
 from .....games.data.tables.schema import Schema
+from .....games.fleet.graphs import ARRAY_GRAPHS
 from .....games.player_spec import Stream
 from ...files.plain_yaml import read_yaml
-from ..section import Key, Section, key
+from ..section import Conflict, Key, NoEffect, NoEffectInGame, Section, key, means_nothing
+
+OWN_FILES = ("images", "npz", "table", "text")
+"""The values of `data.source` that read a user's files."""
+
+NO_DATA_SET = "data.source is 'synthetic', which makes rows only for an exponential family; name a data set or a file"
+"""The error message for features that need a data set: black-box models, evaluation classifiers and test rows."""
+
+NOT_WITH_FAMILY = Conflict(
+    lambda s, e: e.model.family is not None and e.topology.generator not in ARRAY_GRAPHS, means_nothing("model.family")
+)
+"""The condition of the keys that only black-box models use."""
+
+_NOT_WITH_SYNTHETIC = Conflict(
+    lambda s, e: s.source == "synthetic" and NOT_WITH_FAMILY.when(s, e), means_nothing("data.source synthetic")
+)
+_ONLY_WITH_SYNTHETIC = Conflict(lambda s, e: s.source != "synthetic", means_nothing("data.source {s.source}"))
+_NOT_WITH_CENSUS = Conflict(
+    lambda s, e: s.source == "census",
+    "{key} is for your own files; with data.source census set data.options.{name} instead",
+)
+_NOT_WITH_DATA_SET = Conflict(
+    lambda s, e: s.source not in ("synthetic", *OWN_FILES), means_nothing("data.source {s.source}")
+)
+_NOT_WITH_DISTIL = Conflict(lambda s, e: s.distil, means_nothing("data.distil"))
+_NEEDS_TABLE = NoEffect(lambda s, e: s.source == "synthetic", "data.source is 'synthetic'", "set data.source=table")
+_NEEDS_DRIVER = Conflict(
+    lambda s, e: s.where == "players",
+    "{key} needs rows in the driver, which has none with data.where=players; leave it out, or set data.where=driver",
+)
+_SHARES_ROWS = (
+    Conflict(
+        lambda s, e: e.commons,
+        "{key} gives players the private rows of others, and a shared data pool (commons) sends out all its rows; "
+        "leave one of them out",
+    ),
+    Conflict(
+        lambda s, e: True,
+        "{key} trains players on the rows of other players, which no privacy budget covers; leave it out, or set "
+        "privacy.epsilon=.inf",
+        "budget",
+    ),
+    Conflict(
+        lambda s, e: e.audit.batches,
+        "audit.batches is {e.audit.batches}, but {key} gives players rows that come from others, which an audit "
+        "cannot distinguish from their own; set {key}=false, or audit.batches=0",
+        "play",
+    ),
+)
+
+
+def _replaced_by_option(name: str) -> NoEffect:
+    return NoEffect(
+        lambda s, e: name in s.options and str(s.options[name]) != str(getattr(s, name)),
+        f"data.options.{name} replaces it",
+        f"remove data.options.{name}",
+    )
 
 
 class SplitSection(Section):
@@ -85,14 +137,40 @@ class DataSection(_WithSchema):
         label="data set",
     )
     options: dict[str, Any] = key(
-        {}, "The source's options. `classes` sets the number of classes if a file lacks the highest labels."
+        {},
+        "The source's options. `classes` sets the number of classes if a file lacks the highest labels.",
+        _NOT_WITH_SYNTHETIC,
     )
-    file: Path | None = key(None, "Your file.")
-    label: str | None = key(None, "The file's class variable.")
-    player: str | None = key(None, "The column that assigns rows to players.")
-    columns: list[str] | None = key(None, "The table columns to keep.")
-    drop: list[str] = key([], "The table columns to remove.")
-    split: SplitSection = key(SplitSection(), label="data partition")
+    file: Path | None = key(
+        None, "Your file.", _NOT_WITH_SYNTHETIC, _NOT_WITH_CENSUS, _NOT_WITH_DATA_SET, _replaced_by_option("file")
+    )
+    label: str | None = key(
+        None,
+        "The file's class variable.",
+        _NOT_WITH_SYNTHETIC,
+        _NOT_WITH_CENSUS,
+        _NOT_WITH_DATA_SET,
+        _replaced_by_option("label"),
+    )
+    player: str | None = key(
+        None,
+        "The column that assigns rows to players.",
+        _NOT_WITH_DATA_SET,
+        _NEEDS_TABLE,
+        _replaced_by_option("player"),
+    )
+    columns: list[str] | None = key(
+        None,
+        "The table columns to keep.",
+        _NOT_WITH_CENSUS,
+        _NOT_WITH_DATA_SET,
+        _NEEDS_TABLE,
+        _replaced_by_option("columns"),
+    )
+    drop: list[str] = key(
+        [], "The table columns to remove.", _NOT_WITH_DATA_SET, _NEEDS_TABLE, _replaced_by_option("drop")
+    )
+    split: SplitSection = key(SplitSection(), "", _NOT_WITH_SYNTHETIC, label="data partition")
     holdout: float = key(0.2, "The fraction of rows held out.", label="held-out fraction of the rows", ge=0, lt=1)
     holdout_gaps: bool = key(True, "Whether rows with missing values can be held out.")
     rules_version: int = key(
@@ -105,15 +183,33 @@ class DataSection(_WithSchema):
         None,
         "The maximum number of training rows: a number, one per player, or a geometric range `{min: 20, max: 500}`. "
         "Further rows are held out.",
+        _NOT_WITH_SYNTHETIC,
         label="training set size (rows per player)",
     )
     rows: int = key(
-        200, "Rows per player of `synthetic` data.", label="data size (rows per player)", ge=1, le=1_000_000_000_000
+        200,
+        "Rows per player of `synthetic` data.",
+        _ONLY_WITH_SYNTHETIC,
+        label="data size (rows per player)",
+        ge=1,
+        le=1_000_000_000_000,
     )
-    spread: float = key(1.0, "The heterogeneity of `synthetic` data.", label="heterogeneity of the players' data", gt=0)
+    spread: float = key(
+        1.0,
+        "The heterogeneity of `synthetic` data.",
+        _ONLY_WITH_SYNTHETIC,
+        label="heterogeneity of the players' data",
+        gt=0,
+    )
     noise: float = key(
         0.0,
         "For black boxes: the standard deviation of noise that is added once to continuous variables.",
+        Conflict(_NOT_WITH_SYNTHETIC.when, means_nothing("model.family")),
+        NoEffectInGame(
+            lambda s, e, game: not any(v.kind == "real" for player in game.players for v in game.space(player)),
+            "the models have no real-valued variable",
+            "use real-valued data, without binarize",
+        ),
         label="standard deviation of the added noise",
         ge=0,
         allow_inf_nan=False,
@@ -121,39 +217,74 @@ class DataSection(_WithSchema):
     judge: bool = key(
         False,
         "For black boxes: trains an evaluation classifier on all rows to label generated rows.",
+        _NEEDS_DRIVER,
+        NoEffect(
+            lambda s, e: not e.play.measure,
+            "play.measure is 0, so no rows are generated for the classifier",
+            "set play.measure=1000",
+        ),
         label="evaluation classifier",
     )
-    test: dict[str, Any] | None = key(None, "For black boxes: the options that load a test set, such as `part: test`.")
+    test: dict[str, Any] | None = key(
+        None,
+        "For black boxes: the options that load a test set, such as `part: test`.",
+        _NEEDS_DRIVER,
+        Conflict(lambda s, e: s.source in OWN_FILES, means_nothing("data.source {s.source}")),
+    )
     test_share: float = key(
         0.0,
         "For black boxes: the fraction of each class to set aside as a test set.",
+        _NEEDS_DRIVER,
+        _NOT_WITH_SYNTHETIC,
+        Conflict(lambda s, e: s.test is not None, means_nothing("data.test")),
         label="test fraction of the rows",
         ge=0,
         lt=1,
     )
     test_groups: str | None = key(
-        None, "For black boxes: a categorical variable by which test accuracy is broken down."
+        None,
+        "For black boxes: a categorical variable by which test accuracy is broken down.",
+        _NEEDS_DRIVER,
+        NoEffect(
+            lambda s, e: s.test is None and not s.test_share,
+            "there are no test rows",
+            "set data.test or data.test_share",
+        ),
     )
     distil: bool = key(
         False,
         "For black boxes: adds copies of each player's rows, labelled by classifiers trained on the other players' "
         "rows.",
+        _NEEDS_DRIVER,
+        *_SHARES_ROWS,
+        NOT_WITH_FAMILY,
+        Conflict(lambda s, e: s.pool, means_nothing("data.pool")),
         label="distillation",
     )
     pool: bool = key(
         False,
         "Gives every player the rows of all players, as a centralised baseline for families and black boxes.",
+        _NEEDS_DRIVER,
+        *_SHARES_ROWS,
         label="pooled data",
     )
     players: dict[str, dict[str, Any]] = key(
-        {}, "Data set options by player or `default`. Players with equal options receive parts of the same data set."
+        {},
+        "Data set options by player or `default`. Players with equal options receive parts of the same data set.",
+        _NOT_WITH_SYNTHETIC,
+        _NOT_WITH_DISTIL,
+        Conflict(lambda s, e: s.judge, means_nothing("data.judge"), "play"),
     )
     observed: dict[str, list[str]] = key(
-        {}, "For black boxes, by player or `default`: the [variables that the player's rows contain](spaces.md)."
+        {},
+        "For black boxes, by player or `default`: the [variables that the player's rows contain](spaces.md).",
+        NOT_WITH_FAMILY,
     )
     missing: dict[str, dict[str, float]] = key(
         {},
         "For black boxes, by player or `default`: the fraction of rows that lack each variable.",
+        NOT_WITH_FAMILY,
+        _NOT_WITH_DISTIL,
         label="fraction of missing values",
     )
     where: Literal["driver", "players"] = key("driver", "Rows are read by the `driver` or, on `ray`, by the `players`.")
@@ -161,6 +292,17 @@ class DataSection(_WithSchema):
         None,
         "`{rows: 100}` draws 100 new private rows for each move. With `shared: true`, all players draw the same "
         "rows from the pooled data.",
+        Conflict(
+            lambda s, e: s.stream.shared and s.where == "players",
+            "data.stream gives each player the rows of all players, but with data.where=players no process has them "
+            "all; leave `shared` out, or set data.where=driver",
+        ),
+        Conflict(
+            lambda s, e: True,
+            "data.stream draws new private rows in each move, which no privacy budget covers; leave it out, or set "
+            "privacy.epsilon=.inf",
+            "budget",
+        ),
         parts={"rows": Key(label="new real data (rows per move)")},
     )
 

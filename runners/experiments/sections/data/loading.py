@@ -24,10 +24,9 @@ from .....games.data.texts import load_texts
 from .....games.space import is_text
 from .....topology import require_name
 from ...experiment import Experiment, ExperimentError, inputs_of
-from ...needs import NO_DATA_SET, require_unused
 from ..player_names import by_player
-from ..section import given
-from .keys import SizeRange
+from ..section import given, require_unused
+from .keys import NO_DATA_SET, SizeRange
 
 T = TypeVar("T")
 

@@ -2,12 +2,18 @@
 
 from typing import Any, Literal
 
-from pydantic import (
-    model_validator,
-)
+from pydantic import model_validator
 
 from .....games.step_size import StepSize
-from ..section import Key, Section, key
+from ..data.keys import NO_DATA_SET, NOT_WITH_FAMILY
+from ..section import Conflict, Key, NoEffect, Section, key, means_nothing
+
+_NEEDS_FAMILY = Conflict(lambda s, e: not s.family, means_nothing("black boxes"))
+_NEEDS_SYNTHETIC = NoEffect(
+    lambda s, e: e.data.source != "synthetic",
+    "data.source {e.data.source!r} determines the variables",
+    "set data.source=synthetic",
+)
 
 
 class ModelSection(Section):
@@ -19,6 +25,7 @@ class ModelSection(Section):
         "parameters are averaged), [`hvae`, `flow`, `diffusion`](neural.md), `gaussian-mixture`, `kernel-density`, "
         "`dependency-network`, `empirical`, [`ngram`](languages.md), [`causal-lm`](language-models.md), "
         "[`table`](spaces.md), `conditional-gaussian`, [`ppca`, `synthesizer` or your own](models.md).",
+        Conflict(lambda s, e: e.data.source == "synthetic", NO_DATA_SET),
         label="model",
     )
     family: str | None = key(
@@ -26,9 +33,22 @@ class ModelSection(Section):
         "`gaussian` (known variance), `gaussian-diagonal`, `gaussian-full`, `bernoulli`, `categorical`, `poisson`, "
         "`exponential` or `product` (one family per variable). Each accepts the prefix `class-conditional-`.",
     )
-    players: dict[str, dict[str, Any]] = key({}, "`kind` and `options` by player.")
-    dimension: int = key(4, "The dimension of `synthetic` data.", ge=1, le=10_000)
-    classes: int = key(3, "The number of classes of `synthetic` data.", label="number of classes", ge=1, le=10_000)
+    players: dict[str, dict[str, Any]] = key({}, "`kind` and `options` by player.", NOT_WITH_FAMILY)
+    dimension: int = key(4, "The dimension of `synthetic` data.", _NEEDS_FAMILY, _NEEDS_SYNTHETIC, ge=1, le=10_000)
+    classes: int = key(
+        3,
+        "The number of classes of `synthetic` data.",
+        _NEEDS_FAMILY,
+        _NEEDS_SYNTHETIC,
+        NoEffect(
+            lambda s, e: not str(s.family).startswith("class-conditional-") and ":" not in str(s.family),
+            "family {s.family!r} has no class label",
+            "use a class-conditional family",
+        ),
+        label="number of classes",
+        ge=1,
+        le=10_000,
+    )
     options: dict[str, Any] = key(
         {},
         "Options of the model, such as a network's learning rate `rate` and batch size `batch`. Every kind accepts "
@@ -42,12 +62,15 @@ class ModelSection(Section):
     smoothing: float = key(
         0.0,
         "The pseudo-count of the conjugate prior on private data.",
+        _NEEDS_FAMILY,
         label="smoothing (pseudo-counts)",
         ge=0,
         allow_inf_nan=False,
     )
     step: StepSize = key(
         StepSize(),
+        "",
+        _NEEDS_FAMILY,
         parts={
             "size": Key("An exponential family's initial learning rate.", label="step size η"),
             "horizon": Key(

@@ -4,16 +4,12 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Literal
 
-from pydantic import (
-    ValidationError,
-    field_validator,
-    model_validator,
-)
+from pydantic import ValidationError, field_validator, model_validator
 
 from ....network.durations import Duration
 from ....network.public_networks import GENERATED, PUBLIC_NETWORKS, is_on_disk
 from ....network.settings import Churn
-from ..section import ColumnRoles, Key, Section, key
+from ..section import ColumnRoles, Key, NoEffect, Section, key, only_with_kind
 
 
 def _duration(value: Any) -> Any:
@@ -26,12 +22,44 @@ def _duration(value: Any) -> Any:
     return {"mean": value} if isinstance(value, int | float) and not isinstance(value, bool) else value
 
 
+def _duration_keys(one: str, many: str, *of_mean: NoEffect, mean_label: str) -> dict[str, Key]:
+    """Returns the keys of a `Duration`, which figures call `one` in the singular and `many` in the plural."""
+    no_mean = NoEffect(
+        lambda s, e: s.kind != "trace" and not s.is_custom and not s.mean, "{at}mean is 0", "set {at}mean"
+    )
+    # 0 is the default mean of a latency
+    own_mean = NoEffect(lambda s, e: s.kind == "trace" and s.mean, "a trace has its own mean", "scale the trace")
+    no_trace = NoEffect(
+        lambda s, e: s.kind != "trace" and s.file is None, "{at}kind is {s.kind!r}", "set {at}kind=trace"
+    )
+    built_in = NoEffect(lambda s, e: not s.is_custom, "{at}kind is {s.kind!r}", "set {at}kind=my_module:Name")
+    return {
+        "kind": Key(conditions=(no_mean,), label=f"distribution of {many}"),
+        "mean": Key(conditions=(own_mean, *of_mean), label=mean_label),
+        "sigma": Key(conditions=(only_with_kind("lognormal"),), label=f"standard deviation of log {one}"),
+        "shape": Key(conditions=(only_with_kind("pareto"),), label=f"Pareto shape of {many}"),
+        "trace": Key(conditions=(no_trace,)),
+        "file": Key(conditions=(only_with_kind("trace"),)),
+        "options": Key(conditions=(built_in,)),
+    }
+
+
+_COMPUTE_KEYS = _duration_keys("compute time", "compute times", mean_label="mean compute time per move ({time})")
+_LATENCY_KEYS = _duration_keys(
+    "latency",
+    "latencies",
+    NoEffect(lambda s, e: s.is_custom and s.mean, "your function sets the latency", "pass it in {at}options"),
+    mean_label="mean latency ({time})",
+)
+_NEEDS_SITES = NoEffect(lambda s, e: s.file is None and not s.regions, "there are no sites", "set {at}file")
+
+
 class EdgeSection(Section):
     """The link settings of one edge. Omitted keys take the values of the `network` section."""
 
     sender: str
     listener: str
-    latency: Duration | None = None
+    latency: Duration | None = key(None, parts=_LATENCY_KEYS)
     bandwidth: float | None = None
     loss: float | None = None
     duplication: float | None = None
@@ -58,15 +86,27 @@ class SitesSection(Section):
     )
     regions: dict[str, dict[str, float]] = key({}, "Latencies between regions, instead of a file.")
     assignment: Literal["auto", "name", "order", "sample", "even"] | dict[str, str | list[str]] = key(
-        "auto", "How players are placed on sites.", label="placement of players on sites"
+        "auto", "How players are placed on sites.", _NEEDS_SITES, label="placement of players on sites"
     )
-    seed: int = key(0, "The seed of that placement.", ge=0)
-    unit: str | None = key(None, "The unit of a latency matrix.")
-    round_trip: bool = key(False, "Whether the matrix holds round-trip times.")
-    fill_zeros: bool = key(True, "Whether its zeros are filled in.")
+    seed: int = key(
+        0,
+        "The seed of that placement.",
+        _NEEDS_SITES,
+        NoEffect(lambda s, e: s.assignment != "sample", "no sites are drawn", "set {at}assignment=sample"),
+        ge=0,
+    )
+    unit: str | None = key(None, "The unit of a latency matrix.", _NEEDS_SITES)
+    round_trip: bool = key(False, "Whether the matrix holds round-trip times.", _NEEDS_SITES)
+    fill_zeros: bool = key(
+        True,
+        "Whether its zeros are filled in.",
+        _NEEDS_SITES,
+        NoEffect(lambda s, e: s.regions, "a zero in {at}regions is always a latency"),
+    )
     within: float | None = key(
         None,
         "The latency within a site (the diagonal).",
+        _NEEDS_SITES,
         label="latency within a site ({time})",
         ge=0,
         allow_inf_nan=False,
@@ -74,6 +114,7 @@ class SitesSection(Section):
     per_km: float | None = key(
         None,
         "The latency per km of a graph with distances (8.5 µs).",
+        _NEEDS_SITES,
         label="latency per km ({time})",
         ge=0,
         allow_inf_nan=False,
@@ -81,14 +122,23 @@ class SitesSection(Section):
     capacity: float | None = key(
         None,
         "The link bandwidth of such a graph (unlimited).",
+        _NEEDS_SITES,
         label="core link bandwidth (bytes per {tick})",
         gt=0,
         allow_inf_nan=False,
     )
     if_missing: Literal["download", "generate"] = key(
-        "download", "A missing public network is fetched (`download`) or replaced by a synthetic one (`generate`)."
+        "download",
+        "A missing public network is fetched (`download`) or replaced by a synthetic one (`generate`).",
+        _NEEDS_SITES,
+        NoEffect(
+            lambda s, e: (s.file or "").removeprefix(GENERATED) not in PUBLIC_NETWORKS,
+            "{at}file names no public network",
+        ),
     )
-    columns: ColumnRoles = key({}, "The [roles of the columns](file-columns.md) of a latency list or a map (inferred).")
+    columns: ColumnRoles = key(
+        {}, "The [roles of the columns](file-columns.md) of a latency list or a map (inferred).", _NEEDS_SITES
+    )
 
     @model_validator(mode="before")
     @classmethod
@@ -128,24 +178,14 @@ class NetworkSection(Section):
         Duration(),
         "The compute time of a move.",
         label="compute time per move ({time})",
-        parts={
-            "kind": Key(label="distribution of compute times"),
-            "mean": Key(label="mean compute time per move ({time})"),
-            "sigma": Key(label="standard deviation of log compute time"),
-            "shape": Key(label="Pareto shape of compute times"),
-        },
+        parts=_COMPUTE_KEYS,
     )
     speed: dict[str, float] = key({}, "Relative speeds by player.", label="relative speed of players")
     latency: Duration = key(
         Duration(mean=0.0),
         "The delay of a message.",
         label="latency ({time})",
-        parts={
-            "kind": Key(label="distribution of latencies"),
-            "mean": Key(label="mean latency ({time})"),
-            "sigma": Key(label="standard deviation of log latency"),
-            "shape": Key(label="Pareto shape of latencies"),
-        },
+        parts=_LATENCY_KEYS,
     )
     bandwidth: float | None = key(
         None, "The bandwidth of each link (unlimited).", label="link bandwidth (bytes per {tick})"
@@ -154,7 +194,18 @@ class NetworkSection(Section):
     duplication: float = key(
         0.0, "The probability that a message arrives twice.", label="message duplication probability"
     )
-    ordered: bool = key(False, "Whether a link keeps the order of messages.", label="in-order delivery")
+    ordered: bool = key(
+        False,
+        "Whether a link keeps the order of messages.",
+        NoEffect(
+            lambda s, e: (
+                s.latency.kind == "constant" and (s.bandwidth, s.sites.capacity) == (None, None) and not s.edges
+            ),
+            "with a constant latency messages always arrive in order",
+            "set network.latency.kind=exponential",
+        ),
+        label="in-order delivery",
+    )
     edges: list[EdgeSection] = key([], "These link settings for single edges.")
     churn: Churn | None = key(
         None,
@@ -174,8 +225,20 @@ class NetworkSection(Section):
     )
     events: list[tuple[float, str, str]] = key([], "Scheduled events `[[time, player, event], …]`.")
     events_file: Path | None = key(None, "A table of time, player and event.")
-    events_columns: ColumnRoles = key({}, "The [roles of its columns](file-columns.md) (inferred).")
-    time_origin: str | None = key(None, "The start time of the run on the clock of event files and contact lists.")
+    events_columns: ColumnRoles = key(
+        {},
+        "The [roles of its columns](file-columns.md) (inferred).",
+        NoEffect(lambda s, e: not s.events_file, "no file is read", "set network.events_file"),
+    )
+    time_origin: str | None = key(
+        None,
+        "The start time of the run on the clock of event files and contact lists.",
+        NoEffect(
+            lambda s, e: not (s.events_file or e.changes.events_file or e.changes.kind == "contacts"),
+            "no file of events or contacts is played",
+            "set network.events_file",
+        ),
+    )
     partitions: list[PartitionSection] = key([], "Periods in which messages stay within `groups`.")
     sites: SitesSection = SitesSection()
     uplink: float | dict[str, float] | None = key(

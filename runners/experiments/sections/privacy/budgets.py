@@ -11,8 +11,8 @@ from .....games import PlayerSpec, Privacy
 from .....games.data.registry import DATA_SETS
 from .....games.data.tables.schema import Schema
 from .....topology import self_weights
+from ...conditions import require_budgets
 from ...experiment import Experiment, ExperimentError
-from ...needs import require_budgets
 from ..data.loading import Purpose
 from ..player_names import by_player
 from ..topology.graph import graph_with_alpha, topology_graph

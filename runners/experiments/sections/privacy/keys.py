@@ -2,20 +2,52 @@
 
 from typing import Literal
 
-from ..section import Section, key
+from ..section import REPLACED_FOR_ALL, NoEffect, Section, key
+
+_NEEDS_BUDGET = NoEffect(
+    lambda s, e: s.epsilon == float("inf"), "{at}epsilon is not finite, so there is no privacy", "set {at}epsilon"
+)
 
 
 class OnePrivacySection(Section):
     """A player's differential privacy budget; see `games.Privacy`. An infinite ε means no privacy."""
 
-    epsilon: float = key(float("inf"), "The budget ε; infinity means no privacy.", label="privacy budget ε", gt=0)
-    delta: float = key(1e-5, "The parameter δ.", label="privacy parameter δ", gt=0, lt=1)
-    clip: float | None = key(None, "The clipping bound.", label="clipping bound C", gt=0, allow_inf_nan=False)
-    noise: float | None = key(None, "The noise multiplier.", label="noise multiplier σ", gt=0, allow_inf_nan=False)
+    epsilon: float = key(
+        float("inf"), "The budget ε; infinity means no privacy.", REPLACED_FOR_ALL, label="privacy budget ε", gt=0
+    )
+    delta: float = key(
+        1e-5, "The parameter δ.", _NEEDS_BUDGET, REPLACED_FOR_ALL, label="privacy parameter δ", gt=0, lt=1
+    )
+    clip: float | None = key(
+        None,
+        "The clipping bound.",
+        _NEEDS_BUDGET,
+        REPLACED_FOR_ALL,
+        label="clipping bound C",
+        gt=0,
+        allow_inf_nan=False,
+    )
+    noise: float | None = key(
+        None,
+        "The noise multiplier.",
+        _NEEDS_BUDGET,
+        REPLACED_FOR_ALL,
+        label="noise multiplier σ",
+        gt=0,
+        allow_inf_nan=False,
+    )
 
 
 class PrivacySection(OnePrivacySection):
     """The privacy budget of all players. `players` overrides it for individual players."""
 
     players: dict[str, OnePrivacySection] = key({}, "Overrides by player.")
-    noise_version: Literal[1, 2] = key(2, "1 for the runs that earlier versions stored; see `games.Privacy`.")
+    noise_version: Literal[1, 2] = key(
+        2,
+        "1 for the runs that earlier versions stored; see `games.Privacy`.",
+        NoEffect(
+            lambda s, e: s.epsilon == float("inf") and not s.players,
+            "there is no privacy budget",
+            "set privacy.epsilon",
+        ),
+    )

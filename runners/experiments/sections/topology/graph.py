@@ -12,8 +12,8 @@ from .....topology.data_graphs import MOST_PLAYERS
 from .....topology.generators import generator_parameters
 from .....topology.graph import isolated_players, name_some, names_of
 from ...experiment import Experiment, ExperimentError
-from ...needs import require_unused
 from ..player_names import by_player, players_named
+from ..section import require_unused
 from .file_roles import topology_roles
 from .graph_inputs import GRAPH_INPUTS, Specs
 from .keys import AlphaSection, TopologySection

@@ -3,14 +3,20 @@
 from pathlib import Path
 from typing import Any, Literal
 
-from pydantic import (
-    field_validator,
-    model_validator,
-)
+from pydantic import field_validator, model_validator
 
 from .....games.adversaries import RULES as WEIGHTING_RULES
+from .....games.fleet.graphs import ARRAY_GRAPHS
 from .....topology._support.plugins import check_reference
-from ..section import ColumnRoles, Key, Section, key
+from .....topology.generators import is_deterministic
+from ..section import ColumnRoles, Conflict, Key, NoEffect, Section, given, key, means_nothing
+
+_NOT_WITH_FILE = Conflict(lambda s, e: s.file, means_nothing("topology.file"))
+_NOT_WITH_RECURRING = Conflict(
+    lambda s, e: e.changes.recurring and (s.edges is not None or (e.changes.kind != "cycle" and s.scheme != "uniform")),
+    "{key} is set, but changes.kind {e.changes.kind} makes its own edges and weights; leave it out",
+    "play",
+)
 
 
 class TopologySection(Section):
@@ -23,15 +29,39 @@ class TopologySection(Section):
         label="graph",
     )
     arguments: dict[str, Any] = key(
-        {}, "The generator's arguments.", label="graph parameters", parts={"n": Key(label="graph size n")}
+        {},
+        "The generator's arguments.",
+        _NOT_WITH_FILE,
+        label="graph parameters",
+        parts={"n": Key(label="graph size n")},
     )
-    seed: int = key(0, "The generator's seed.", label="seed of the graph", ge=0, lt=1 << 32)
+    seed: int = key(
+        0,
+        "The generator's seed.",
+        _NOT_WITH_FILE,
+        NoEffect(
+            lambda s, e: is_deterministic(s.generator or ""),
+            "generator {s.generator!r} always makes the same graph",
+            "use a random generator such as small_world",
+        ),
+        label="seed of the graph",
+        ge=0,
+        lt=1 << 32,
+    )
     file: Path | None = key(None, "A [graph file](own-graph.md), instead of a generator.", label="graph file")
-    directed: bool | None = key(None, "Whether to read the file as directed.")
+    directed: bool | None = key(
+        None,
+        "Whether to read the file as directed.",
+        Conflict(lambda s, e: s.generator and s.generator not in ARRAY_GRAPHS, means_nothing("topology.generator")),
+    )
     isolated: Literal["alone", "drop"] = key(
         "alone", "Players without neighbours play `alone` or are removed (`drop`)."
     )
-    columns: ColumnRoles = key({}, "The [roles of the file's columns](file-columns.md) (inferred).")
+    columns: ColumnRoles = key(
+        {},
+        "The [roles of the file's columns](file-columns.md) (inferred).",
+        NoEffect(lambda s, e: not (s.file or e.changes.files), "no file is read", "set topology.file"),
+    )
     rules_version: Literal[1, 2] = key(
         2, "How graph, event and latency files are interpreted. Runs that were stored without this key keep version 1."
     )
@@ -50,6 +80,7 @@ class AlphaSection(Section):
         None,
         "The aggregation weights: `uniform`, `metropolis`, `degree`, `size`, `weight` or `explicit`. The default "
         "uses explicit α values if given, otherwise edge weights if given, and otherwise uniform weights.",
+        _NOT_WITH_RECURRING,
         label="weighting scheme",
     )
     self_weight: float | dict[str, float] = key(
@@ -58,13 +89,20 @@ class AlphaSection(Section):
         label="self-weight α (weight of own data)",
     )
     edges: list[tuple[str, str, float]] | None = key(
-        None, "Explicit weights `[[sender, receiver, α], …]`, including self-loops.", label="edge weights"
+        None,
+        "Explicit weights `[[sender, receiver, α], …]`, including self-loops.",
+        _NOT_WITH_RECURRING,
+        label="edge weights",
     )
     anchored: bool = key(True, "Whether real data must reach every player.", label="real data must reach all players")
     rule: str | dict[str, Any] | None = key(
         None,
         "A [rule](extending.md#a-weighting-rule) that changes the weights during play: "
         "[`learned`](choosing-weights.md), `screen`, `trust` or your own.",
+        Conflict(
+            lambda s, e: given(e.defence),
+            "alpha.rule and defence both set the weights of the players; leave one of them out",
+        ),
         label="weighting rule",
     )
 

@@ -5,11 +5,11 @@ from typing import Any
 
 from .....games.adversaries import SCORES, ByJudge, Verifier
 from ...experiment import Experiment, ExperimentError
-from ...needs import require_unused
 from ..data.loading import rows_to_deal
 from ..model.black_boxes import judge_of
 from ..player_names import by_player
 from ..plugins import plugin_at
+from ..section import require_unused
 from .keys import OneVerifierSection
 
 

@@ -2,18 +2,25 @@
 
 from typing import Any
 
-from ..section import Section, key
+from ..section import REPLACED_FOR_ALL, Section, key
 
 
 class OneVerifierSection(Section):
     """A player's verifier, which scores the received rows and filters them."""
 
-    kind: str | None = key(None, "A [filter on received rows](collapse.md): `near`, `classifier`, `judge` or your own.")
-    options: dict[str, Any] = key({}, "Its options.")
-    keep: float | None = key(
-        None, "The fraction of rows to keep (0.5).", label="fraction of rows that the verifier keeps", gt=0, le=1
+    kind: str | None = key(
+        None, "A [filter on received rows](collapse.md): `near`, `classifier`, `judge` or your own.", REPLACED_FOR_ALL
     )
-    least: float | None = key(None, "The minimum score, instead of a fraction.")
+    options: dict[str, Any] = key({}, "Its options.", REPLACED_FOR_ALL)
+    keep: float | None = key(
+        None,
+        "The fraction of rows to keep (0.5).",
+        REPLACED_FOR_ALL,
+        label="fraction of rows that the verifier keeps",
+        gt=0,
+        le=1,
+    )
+    least: float | None = key(None, "The minimum score, instead of a fraction.", REPLACED_FOR_ALL)
 
 
 class VerifierSection(OneVerifierSection):

@@ -1,0 +1,150 @@
+"""Checks the conditions that the keys of an experiment declare: their conflicts, and when they have no effect.
+
+A conflict that depends on the data, the graph or a single player is checked by the builder, with `require_unused`.
+"""
+
+from collections.abc import Iterator, Mapping
+from typing import Any, TypeAlias
+
+from ...games import FleetGame, Game, Gossip
+from ...games.data.registry import DATA_SETS
+from ...games.game import sampling_warning
+from ...topology import require_name
+from ...topology._support.ignored import warn_ignored
+from ..network.durations import Duration
+from ..network.public_networks import GENERATED, PUBLIC_NETWORKS
+from .capabilities import require_buildable, require_capabilities, review_capabilities
+from .experiment import Experiment, ExperimentError
+from .sections.data.keys import OWN_FILES
+from .sections.network.coverage import review_times
+from .sections.network.keys import SitesSection
+from .sections.network.timeline import Timeline, read_timeline
+from .sections.section import Conflict, Key, NoEffect, NoEffectInGame, Section, given, keys_of
+
+Review: TypeAlias = dict[str, str | None]
+"""The result of checking which settings of an experiment have an effect.
+
+It maps the dotted key of each checked non-default setting to a warning, or to None if the setting has an effect.
+"""
+
+
+def require_game(experiment: Experiment, *, warn: bool = True) -> None:
+    """Raises `ExperimentError` if the settings that define the game of an experiment conflict.
+
+    If `warn` is true, an `IgnoredSettingWarning` is issued for each valid setting that has no effect.
+    """
+    if ":" not in experiment.data.source:  # first, or a misspelt source would be reported as a conflict
+        require_name("data source", experiment.data.source, ["synthetic", *OWN_FILES, *DATA_SETS])
+    require_buildable(experiment)
+    _refuse(experiment, "game")
+    if warn:
+        for message in warnings_of(review_settings(experiment)).values():
+            warn_ignored(message)
+
+
+def require_budgets(experiment: Experiment) -> None:
+    """Raises `ExperimentError` for settings that would break a privacy budget. Call it if any player has a budget."""
+    _refuse(experiment, "budget")
+
+
+def require_play(experiment: Experiment) -> None:
+    """Raises `ExperimentError` for settings that the engine of an experiment does not support or would ignore."""
+    require_capabilities(experiment)
+    _refuse(experiment, "play")
+
+
+def review_settings(experiment: Experiment) -> Review:
+    """Finds the settings that have no effect, as far as this can be decided without building the game.
+
+    >>> from nashgossip.runners import load_experiment
+    >>> review_settings(load_experiment("ring", ["audit.stride=2"]))
+    {'audit.stride': 'audit.stride has no effect: no batches are kept; set audit.batches=20, or leave it out'}
+    """
+    parts = review_capabilities(experiment)
+    warnings = {key: warning for key, warning in parts.items() if warning}
+    return parts | _review(experiment, NoEffect) | warnings | _stand_in(experiment.network.sites)
+
+
+def _stand_in(sites: SitesSection) -> Review:
+    """Returns a warning if a generated network is played in place of a public network that was not found.
+
+    The result maps the setting that names the public network to the warning, and is otherwise empty.
+    """
+    name = (sites.file or "").removeprefix(GENERATED)
+    if sites.if_missing != "generate" or name == sites.file or name not in PUBLIC_NETWORKS:
+        return {}
+    public = PUBLIC_NETWORKS[name]
+    return {
+        f"network.sites.file={name}": f"the network {name} was not found, so the results are for a generated network "
+        f"of {public.sites} sites; for the measured one, put {public.file} into $NASHGOSSIP_DATA/{public.folder}, or "
+        f"set network.sites.file={name} and network.sites.if_missing=download"
+    }
+
+
+def review_for_game(experiment: Experiment, game: Game | FleetGame, timeline: Timeline | None = None) -> Review:
+    """Finds the settings of an experiment that have no effect on the given game and timeline.
+
+    If `timeline` is None, it is read from the experiment's files.
+    """
+    if not isinstance(game, Game):
+        return {}
+    # If the setting takes effect, its key is omitted instead of mapped to None. A study therefore warns even if only
+    # some of its models ignore the setting.
+    sampling = {"gossip.sampling": warning} if (warning := sampling_warning(game)) else {}
+    return (
+        _review(experiment, NoEffectInGame, game)
+        | review_capabilities(experiment, game)
+        | sampling
+        | review_times(experiment, timeline or read_timeline(experiment))
+    )
+
+
+def warnings_of(*reviews: Review) -> dict[str, str]:
+    """Merges several reviews of settings, and returns the warning of each key that has no effect.
+
+    A review maps each key to a warning, or to None if the key has an effect. A key gets no warning if at least one
+    review maps it to None.
+    """
+    effective = {key for review in reviews for key, warning in review.items() if warning is None}
+    return {key: warning for review in reviews for key, warning in review.items() if warning and key not in effective}
+
+
+def _refuse(experiment: Experiment, stage: str) -> None:
+    for prefix, name, section, declared in _settings(experiment, keys_of(Experiment), ""):
+        for one in declared.conditions:
+            if isinstance(one, Conflict) and one.stage == stage and one.when(section, experiment):
+                value = getattr(section, name)
+                raise ExperimentError(
+                    one.error.format(key=prefix + name, name=name, value=value, s=section, e=experiment)
+                )
+
+
+def _review(experiment: Experiment, kind: type[NoEffect | NoEffectInGame], *game: Game) -> Review:
+    review: Review = {}
+    for prefix, name, section, declared in _settings(experiment, keys_of(Experiment), ""):
+        key = prefix + name
+        for one in declared.conditions:
+            if isinstance(one, kind) and not review.get(key):
+                remedy = f"{one.remedy}, or leave it out" if one.remedy else "leave it out"
+                warning = f"{one.reason}; {remedy}".format(s=section, e=experiment, at=prefix)
+                review[key] = f"{key} has no effect: {warning}" if one.when(section, experiment, *game) else None
+    return review
+
+
+def _settings(section: Any, keys: Mapping[str, Key], prefix: str) -> Iterator[tuple[str, str, Any, Key]]:
+    """Yields each declared key that differs from its default, in a section and in those nested in it.
+
+    Each item has the dotted prefix of the key's section, the key's name, the section, and the key's declaration.
+    """
+    for name, value in given(section).items():
+        if name not in keys:
+            continue
+        yield prefix, name, section, keys[name]
+        parts = {name: value}
+        if name in ("players", "edges") and value:
+            parts = {f"{name}.{k}": v for k, v in (value.items() if isinstance(value, dict) else enumerate(value))}
+        for place, part in parts.items():
+            if isinstance(part, Section):
+                yield from _settings(part, keys_of(type(part)), f"{prefix}{place}.")
+            elif isinstance(part, Duration | Gossip):
+                yield from _settings(part, keys[name].parts, f"{prefix}{place}.")

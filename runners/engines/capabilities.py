@@ -198,7 +198,7 @@ EXCHANGE_SUPPORT: dict[str, Support] = {
 """The support of each exchange method. The exchange of rows is the game itself, so it supports every feature."""
 
 GRAPH_SUPPORT: dict[str, Support] = {
-    "networkx": Support("a graph of networkx", RUN_FEATURES.keys() - {"model.start=common"}),
+    "networkx": Support("a graph that is not generated as arrays", RUN_FEATURES.keys() - {"model.start=common"}),
     "arrays": Support(
         "a graph of arrays",
         {

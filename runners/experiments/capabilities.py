@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from ...games import FleetGame, Game, Gossip
@@ -124,8 +124,14 @@ class _Check:
         assert part is not None
         subjects = " and ".join(self._subject(name) for name in refused if self.setup.obstacle(name) == part)
         advice = ", or ".join(map(self._advice, remedies(self.setup, self.features, self.possible)))
+        if not advice:  # No engine plays these features on a graph of arrays.
+            plain = replace(self.setup, graph="networkx")
+            remedy = remedies(plain, self.features, self.possible)[0]
+            advice = "use a generator of networkx" + (
+                "" if remedy == Remedy(plain) else f", and {self._advice(remedy)}"
+            )
         error = _FleetExperimentError if part.error is NoShortcutError else ExperimentError
-        raise error(f"{subjects}, which {part.part} does not support; {advice or 'use a generator of networkx'}")
+        raise error(f"{subjects}, which {part.part} does not support; {advice}")
 
     def warning(self, key: str, name: str) -> str:
         """Returns the warning that a key of an ignored feature has no effect."""

@@ -48,6 +48,11 @@ class Setup:
             return None
         return engine_support(self.runner, self.mode, feature)
 
+    def stops(self, part: Support, feature: str) -> bool:
+        """Returns whether `part` is the obstacle of a feature, which it may be in one mode or in all."""
+        obstacle = self.obstacle(feature)
+        return obstacle is not None and part.part.startswith(obstacle.part)
+
     def having(self, status: str, features: Collection[str]) -> list[str]:
         """Returns those of the given and the implied features that are `ignored`, or those that are `refused`."""
         parts = {name: self.obstacle(name) for name in (*self.features, *features)}
@@ -146,7 +151,7 @@ def require_support(
     if refused := setup.having("refused", features):
         part = setup.obstacle(refused[0])
         assert part is not None
-        subjects = ", ".join(subject(name) for name in refused if setup.obstacle(name) == part)
+        subjects = ", ".join(subject(name) for name in refused if setup.stops(part, name))
         advice = ", or ".join(_advice(setup, remedy) for remedy in remedies(setup, features))
         raise part.error(f"{part.part} does not support {subjects}; {advice}")
     messages = [

@@ -122,7 +122,7 @@ class _Check:
             return
         part = self.setup.obstacle(refused[0])
         assert part is not None
-        subjects = " and ".join(self._subject(name) for name in refused if self.setup.obstacle(name) == part)
+        subjects = " and ".join(self._subject(name) for name in refused if self.setup.stops(part, name))
         advice = ", or ".join(map(self._advice, remedies(self.setup, self.features, self.possible)))
         if not advice:  # No engine plays these features on a graph of arrays.
             plain = replace(self.setup, graph="networkx")

@@ -132,7 +132,7 @@ def prepare(
 
 
 def _prepare(plan: Experiment, read: SpecReader | None, game: Game | FleetGame | None, *, examined: bool) -> Prepared:
-    static = warnings_of(review_settings(plan))
+    static, supplied = warnings_of(review_settings(plan)), game is not None
     warned = static if game is None else {}  # Building the game issues these warnings, so they are not repeated here.
     if game is None and plan.data.where == "players":
         if read is None:
@@ -148,6 +148,8 @@ def _prepare(plan: Experiment, read: SpecReader | None, game: Game | FleetGame |
     metric_names(game)
     timeline = read_timeline(plan)
     engine = build_engine(plan, game, timeline)
+    if supplied:  # The keys of the experiment do not describe this game.
+        engine.require(game)
     game = on_mean_graph(game, engine.traits.graphs)
     ignored = warnings_of(review_for_game(plan, game, timeline)) | static
     for key, message in ignored.items():
@@ -202,6 +204,8 @@ def build_engine(plan: Experiment, game: Game | FleetGame, timeline: Timeline | 
     require_capabilities(plan, game)
     if settings.runner == "fleet":
         fleet = Fleet(**fleet_options(plan))
+        with already_warned():
+            fleet.require(game)
         require_listeners(game if isinstance(game, FleetGame) else as_arrays(game), fleet.array_schedule())
         return fleet
     assert isinstance(game, Game)  # `require_game` has refused a game of arrays on every other engine.

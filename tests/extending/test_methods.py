@@ -188,7 +188,7 @@ class TestWeightingRules:
     def test_settings_that_would_ignore_the_rule_are_refused(self):
         with pytest.raises(GameError, match="a weighting rule and a defence"):
             ring(rule="trust", defence=Defence(clip=0.5))
-        with pytest.raises(ValueError, match="ignores weighting rules"):
+        with pytest.raises(ValueError, match="does not support a weighting rule"):
             play(ring(rule="trust"), exchange="fedavg")
         with pytest.raises(ValueError, match="has a weighting rule or a metric of its own"):
             play(ring(rule="trust"), "fleet")

@@ -135,5 +135,5 @@ def test_settings_that_mean_nothing_are_refused():
         Stream(0)
     with pytest.raises(GameError, match="smoothing or a privacy budget"):
         PlayerSpec(family=FAMILY, smoothing=1.0, stream=Stream(5))
-    with pytest.raises(ValueError, match="a fleet does not support an echo"):
+    with pytest.raises(ValueError, match="a fleet does not support gossip.echo"):
         FleetGame.of(game(echo=0.2))

@@ -119,5 +119,5 @@ def test_a_release_on_the_boundary_names_the_player_and_the_remedy() -> None:
 
 
 def test_arrays_do_not_account_for_privacy() -> None:
-    with pytest.raises(NoShortcutError, match="player 0 has a privacy budget, which a fleet does not account for"):
+    with pytest.raises(NoShortcutError, match=r"a fleet does not support a privacy budget \(player 0\)"):
         FleetGame.of(pair(spec()))

@@ -57,7 +57,7 @@ def test_an_experiment_warns_once_and_only_of_a_model_that_cannot_stratify(kind,
 
 
 def test_exchanging_parameters_ignores_the_sampling():
-    with pytest.warns(IgnoredSettingWarning, match="gossip.sampling has no effect, because exchange is 'parameters'"):
+    with pytest.warns(IgnoredSettingWarning, match="gossip.sampling .* no effect: the exchange 'parameters'"):
         play(game_of(*[{"family": FAMILY}] * 3), Rounds(exchange="parameters"), moves=1, measure=0)
 
 

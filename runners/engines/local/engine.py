@@ -13,11 +13,11 @@ from ....topology._support.units import Timed, quantity
 from ...network.settings import Link, Network, schedule_of
 from ..base import BuiltInEngine, StandIn, Traits
 from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage
-from ..compatibility import Setup, require_support
+from ..compatibility import require_support
 from ..observation import Measurements
 from ..published import PublishedBatches
 from .averaging import Exchange
-from .loop import Resume, Simulation, rounds_setup
+from .loop import Resume, Simulation, require_virtual, rounds_setup
 from .waiting import Mode, require_mode
 
 
@@ -146,7 +146,7 @@ class Virtual(BuiltInEngine):
 
     def require(self, game: Game | FleetGame, measurements: Measurements | None = None) -> bool:
         """Checks that this engine supports the features of a game, and returns whether any has no effect."""
-        return require_support(Setup("virtual", self.mode), game)
+        return require_virtual(game, self.network, self.mode, self.deadline)
 
     def played_schedule(self, game: Game) -> Schedule:
         """Returns the `Schedule` that theoretical predictions assume.
@@ -166,6 +166,8 @@ class Virtual(BuiltInEngine):
     def stand_in(self, game: Game) -> StandIn:
         """Returns a `Virtual` engine with the same network, graphs, mode and deadline."""
         network = self.network or Network()
+        if self.mode != "asynchronous":  # `read_at` has no effect, and the substitute must not warn about it again.
+            network = replace(network, read_at="end")
         engine = Virtual(network, self.graphs, mode=self.mode, deadline=self.deadline)
         return StandIn(engine, sizes_matter=network.has_bandwidth and network.message_size is None)
 

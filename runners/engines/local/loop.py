@@ -24,7 +24,7 @@ from ....agents.deferred_calls import DeferredCalls
 from ....agents.metrics.views import view_player
 from ....agents.models.protocol import limited_threads
 from ....agents.placement import Placements
-from ....games import Game
+from ....games import FleetGame, Game
 from ....games.phases import present_game
 from ....topology import GraphSequence
 from ....topology._support.ignored import warn_unknown
@@ -387,7 +387,7 @@ def virtual(
         raise ValueError(f"every is {every}, expected a finite number of units of time above 0")
     if mode != "asynchronous":
         require_whole(every=every)
-    require_support(Setup("virtual", mode), game)
+    require_virtual(game, network, mode, deadline)
     simulation = Simulation(game, seed, network or Network(), graphs, timed=True, mode=mode, deadline=deadline)
     simulation.on_delivery = on_delivery
     for observation in simulation._run(simulation.advance, moves, every, measurements, resume, keep_states, {}):
@@ -461,6 +461,12 @@ def rounds(
         yield from simulation._run(advance, moves, every, measurements, resume, keep_states, {"every": every})
     finally:
         pool.shutdown(wait=False, cancel_futures=True)  # An interrupted run does not wait for training to finish.
+
+
+def require_virtual(game: Game | FleetGame, network: Network | None, mode: Mode, deadline: object) -> bool:
+    """Checks the features of a game as `require_support` does, for a simulation with these arguments."""
+    used = {"network.read_at": network is not None and network.read_at != "end", "play.deadline": deadline is not None}
+    return require_support(Setup("virtual", mode), game, [name for name in used if used[name]])
 
 
 def rounds_setup(exchange: str) -> Setup:

@@ -381,7 +381,7 @@ WRONG_REQUESTS: dict[str, tuple[Sequence[str], Sequence[str]]] = {
     ),
     "what a fleet cannot play": (
         ["churn", "--runner", "fleet"],
-        ["the fleet cannot play network.churn", "set play.runner=virtual"],
+        ["network.churn is set", "which the runner 'fleet'", "set play.runner=virtual"],
     ),
 }
 
@@ -420,8 +420,8 @@ def test_a_family_that_a_fleet_cannot_shortcut_is_refused(desk: Path, monkeypatc
     specs = {player: PlayerSpec(model=Failing, data=data, samples=10) for player in graph}
     monkeypatch.setattr(preparing, "prepare", partial(preparing.prepare, game=Game(graph, specs)))
     message = complaint(call("run", "ring", "--runner", "fleet"))
-    assert "player 0 is a black box" in message
-    assert "a fleet needs all players to fit one of these families: bernoulli, " in message
+    assert "does not support a black-box model (player 0)" in message
+    assert "use the runner 'virtual'" in message
     assert left_behind(desk) == []
 
 

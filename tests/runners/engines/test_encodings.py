@@ -177,7 +177,7 @@ def test_a_value_beyond_the_range_names_the_player_and_the_remedy() -> None:
 def test_play_warns_of_coarse_rounding_and_of_an_ignored_encoding() -> None:
     with pytest.warns(RoundingWarning, match="too coarse for x"):
         play(ring("compact-16", GaussianDiagonal(), [500.0, 500.0**2 + 0.1]), moves=1)
-    with pytest.warns(IgnoredSettingWarning, match="the gossip encoding has no effect, because exchange is 'fedavg'"):
+    with pytest.warns(IgnoredSettingWarning, match="gossip.(encoding|sampling) .* no effect: the exchange 'fedavg'"):
         run(rounds, ring("compact-16"), exchange="fedavg")
 
 
@@ -190,7 +190,7 @@ def test_the_fleet_counts_the_bytes_of_rounds(family: ExponentialFamily, mean: f
 
 
 def test_the_fleet_refuses_rounding_and_mixed_encodings() -> None:
-    with pytest.raises(NoShortcutError, match="compact-32 rounds the values of each row, but a fleet sends only means"):
+    with pytest.raises(NoShortcutError, match="'fleet' does not support a gossip.encoding that rounds values"):
         next(fleet(ring("compact-32"), seed=0, moves=1))
     with pytest.raises(NoShortcutError, match="a fleet has one encoding"):
         next(fleet(with_player_0(ring("compact"), gossip=Gossip(sampling="stratified")), seed=0, moves=1))

@@ -93,7 +93,7 @@ def test_an_unknown_mode_is_refused_at_once():
 
 @pytest.mark.parametrize("engine", [Rounds(), Virtual(), Cluster()])
 def test_only_a_fleet_plays_arrays(engine):
-    with pytest.raises(ValueError, match="needs one object for each player"):
+    with pytest.raises(ValueError, match="does not support a graph of arrays; use the runner 'fleet'"):
         engine(FleetGame.of(GAME), seed=0, moves=1)
 
 

@@ -25,7 +25,7 @@ from nashgossip.runners.engines.fleet.simulation import fleet, prediction_schedu
 from nashgossip.runners.experiments.building import build_game
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.files.loading import load_experiment
-from nashgossip.runners.experiments.prepare import fleet_options
+from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.topology import GeneratorError, UnanchoredError, attach_alpha, generate_graph
 
 STANDARD_ERRORS = 4
@@ -255,13 +255,13 @@ def test_a_black_box_is_refused_and_the_families_are_named() -> None:
     rows = family.sample(family.reference, 20, np.random.default_rng(0))
     lone = attach_alpha(generate_graph("complete", n=2), 0.5)
     box = Game(lone, {p: replace(game.specs[0], model=lambda: _Box(Gaussian((3,)).space)) for p in lone})
-    with pytest.raises(NoShortcutError, match=r"player 0 is a black box.*bernoulli, .*poisson"):
+    with pytest.raises(NoShortcutError, match=r"a fleet does not support a black-box model \(player 0\)"):
         FleetGame.of(box)
     mixed = {
         0: PlayerSpec(family=family, data=rows),
         1: PlayerSpec(family=_Other((3,)), data=rows),
     }
-    with pytest.raises(NoShortcutError, match="learns another family"):
+    with pytest.raises(NoShortcutError, match="learns another family.*bernoulli, .*poisson"):
         FleetGame.of(Game(lone, mixed))
 
 
@@ -329,7 +329,7 @@ def test_a_game_of_arrays_refuses_what_does_not_fit() -> None:
         replace(game, samples=0)
     with pytest.raises(UnanchoredError, match="no real data reaches player"):
         replace(game, listening=game.listening * (1 / 0.7), self_weights=np.zeros(10))
-    with pytest.raises(ValueError, match="runner 'rounds' needs one object"):
+    with pytest.raises(ValueError, match="runner 'rounds' does not support a graph of arrays"):
         play(game, "rounds")
     with pytest.raises(GeneratorError, match="expected at least 1 and below n"):
         array_graph("array_k_out", np.random.default_rng(0), n=3, k=3)
@@ -341,12 +341,12 @@ def test_an_experiment_of_arrays_is_for_the_fleet_alone() -> None:
     small = "topology.arguments={n: 50, k: 4}"
     plan = load_experiment("fleet", [small])
     assert isinstance(build_game(plan), FleetGame)
-    with pytest.raises(ExperimentError, match="makes arrays"):
+    with pytest.raises(ExperimentError, match="a graph of arrays.*; set play.runner=fleet$"):
         build_game(load_experiment("fleet", [small, "play.runner=rounds"]))
-    with pytest.raises(ExperimentError, match=r"the fleet cannot play network.bandwidth, gossip.every"):
-        fleet_options(load_experiment("fleet", [small, "network.bandwidth=3.0", "gossip.every=2"]))
-    with pytest.raises(ValueError, match="belong to asynchronous play"):
-        fleet_options(load_experiment("fleet", [small, "network.loss=0.5"]))
+    with pytest.raises(ExperimentError, match="gossip.every is 2 and network.bandwidth is 3.0, which the runner 'fl"):
+        prepare(load_experiment("fleet", [small, "network.bandwidth=3.0", "gossip.every=2"]))
+    with pytest.raises(ValueError, match="network.loss is 0.5, .* 'fleet' in the mode 'synchronous'"):
+        prepare(load_experiment("fleet", [small, "network.loss=0.5"]))
 
 
 def test_threads_end_with_the_engine() -> None:

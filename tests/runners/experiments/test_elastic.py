@@ -166,11 +166,11 @@ def test_the_rule_and_the_graphs_are_those_of_the_experiment() -> None:
         (["changes.events=[]"], ExperimentError, "changes.kind is membership: give changes.events, "),
         (["changes.events=[[40, '8', join], [3, '9', join]]"], SequenceError, "event 2 is at time 3 and follows one"),
         (["changes.rule=selfish"], UnknownNameError, "unknown rule 'selfish'; did you mean 'self'"),
-        (["play.runner=rounds"], ExperimentError, "changes.kind is 'membership', which runner 'rounds' does not play"),
+        (["play.runner=rounds"], ExperimentError, "changes.kind is 'membership', which the runner 'rounds'"),
         (
             ["play.runner=ray", "changes.kind=rewiring"],
             ExperimentError,
-            "changes.kind is 'rewiring', which runner 'ray' does not play; set play.runner=virtual",
+            "changes.kind is 'rewiring', which the runner 'ray' does not support; set play.runner=virtual",
         ),
     ],
 )

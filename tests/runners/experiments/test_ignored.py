@@ -109,7 +109,7 @@ def test_a_setting_without_effect_beside_another_one_warns(name, settings, key):
 def test_settings_that_a_release_accepted_on_arrays_warn(setting):
     small = "topology.arguments.n=20"
     game, (message,) = warned(build_game, load_experiment("fleet", [small, setting]))
-    assert message.startswith(f"{setting.partition('=')[0]} has no effect: generator 'array_k_out' makes a graph")
+    assert message.startswith(f"{setting.partition('=')[0]} has no effect: a graph of arrays")
     assert (game.anchors == build_game(load_experiment("fleet", [small])).anchors).all()
 
 

@@ -86,7 +86,7 @@ def test_an_infinite_epsilon_changes_nothing() -> None:
         ([PRIVATE, "privacy.noise=1"], "privacy.noise 1, which does not apply to an exponential family"),
         ([PRIVATE, "defence.screen={}"], "leave `screen` and `trust` out of its defence, or leave privacy out"),
         ([PRIVATE, "model.family=poisson"], "set privacy.clip to a norm that most rows stay below"),
-        ([PRIVATE, "play.runner=fleet"], "a privacy budget, which a fleet does not account for"),
+        ([PRIVATE, "play.runner=fleet"], "which the runner 'fleet' does not support"),
         ([PRIVATE, "audit={batches: 2, canaries: 3}"], "set audit.canaries=0, or privacy.epsilon=.inf for all"),
         (
             ["privacy.players={'2': {epsilon: 1}}", "audit={batches: 2, canaries: 3}"],
@@ -94,7 +94,7 @@ def test_an_infinite_epsilon_changes_nothing() -> None:
         ),
         (
             [PRIVATE, "topology={generator: array_k_out, arguments: {n: 10, k: 2}}", "play.runner=fleet"],
-            "option 'privacy' means nothing with a graph of arrays",
+            "which a graph of arrays does not support; set privacy={}",
         ),
     ],
 )

@@ -96,5 +96,5 @@ def test_units_on_other_runners():
     fleet = load_experiment("ring", ["play.runner=fleet", "network.latency=50 ms", "network.compute=100 ms"])
     assert prepare(fleet, examined=False).options["schedule"].delay == 0.5
     timetable = load_experiment("ring", ["play.runner=ray", "changes={kind: membership, events: [[2 s, 0, leave]]}"])
-    with pytest.raises(ExperimentError, match="a time has a unit .* runner 'ray' has no simulated clock"):
+    with pytest.raises(ExperimentError, match="times with a unit.* runner 'ray' does not support"):
         prepare(timetable)

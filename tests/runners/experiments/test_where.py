@@ -335,7 +335,7 @@ def test_other_runners_have_no_processes_of_players(runner: str, tmp_path: Path)
     planted(tmp_path)
     plan = experiment(tmp_path)
     plan = plan.model_copy(update={"play": plan.play.model_copy(update={"runner": runner})})
-    words = f"data.where is 'players', but runner '{runner}' has no processes of players"
+    words = f"data.where is 'players', which the runner '{runner}' does not support"
     with pytest.raises(ExperimentError, match=words):
         build_lean_game(plan, answer_here)
     (tmp_path / "plan.yaml").write_text(dump_experiment(plan))
@@ -360,7 +360,7 @@ def test_what_needs_rows_in_the_laboratory_is_refused(key: str, value: Any, tmp_
 
 def test_a_graph_of_arrays_has_no_players() -> None:
     changes = [f"topology={{generator: {sorted(ARRAY_GRAPHS)[0]}, arguments: {{n: 20}}}}"]
-    with pytest.raises(ExperimentError, match=r"but generator '.*' makes arrays, without players"):
+    with pytest.raises(ExperimentError, match=r"a graph of arrays.* and data.where=driver"):
         build_lean_game(builtin("ring", "players", *changes), answer_here)
 
 

@@ -73,6 +73,7 @@ class ModelTraits:
         budget: the privacy budget with which the model trains; None for a model without differential privacy.
         stratifies: whether the model's method `generate` accepts stratified random numbers.
         device: the option `device` of a neural model, such as `auto`; None for other models.
+        lacks_parameters: whether the model is known to lack the methods of `agents.HasParameters`.
     """
 
     name: str
@@ -82,6 +83,7 @@ class ModelTraits:
     budget: Privacy | None
     stratifies: bool = False
     device: str | None = None
+    lacks_parameters: bool = False
 
     @staticmethod
     def of(model: Any) -> "ModelTraits":
@@ -94,6 +96,7 @@ class ModelTraits:
             budget=getattr(getattr(model, "accountant", None), "budget", None),
             stratifies=bool(getattr(model, "stratifies", False)),
             device=getattr(model, "_requested_device", None),
+            lacks_parameters=not (hasattr(model, "get_parameters") and hasattr(model, "set_parameters")),
         )
 
 

@@ -43,7 +43,7 @@ def page() -> str:
     setups = [setup for modes in engines.values() for setup in modes]
     rows = [["feature", *(f"`{name}`" for name in engines), *others]]
     for feature in RUN_FEATURES.values():
-        if feature.name not in ("arrays", "model.start=common"):
+        if feature.name not in ("arrays", "model.start=common", "no parameters"):
             by_engine = (_by_mode(feature, modes) for modes in engines.values())
             by_part = (_best(feature, [replace(one, **part) for one in setups]) for part in others.values())
             rows.append([_title(feature), *by_engine, *by_part])

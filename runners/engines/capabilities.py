@@ -8,6 +8,7 @@ from dataclasses import replace
 
 from ...games.features import FEATURES, Feature, Support
 from ...games.fleet.game import AS_ARRAYS
+from .local.averaging import ExchangeError
 
 MOST_MEASURED = 1000
 """The largest number of players for which a fleet generates sample rows and computes the held-out density."""
@@ -77,6 +78,7 @@ RUN_FEATURES: dict[str, Feature] = {
         *_EXECUTION,
         *_EVALUATION,
         *_CONSTRUCTION,
+        Feature("no parameters", "a model without `get_parameters` and `set_parameters`", keys="", removable=False),
         Feature("arrays", "a graph of arrays", keys="", removable=False),
         Feature("model.start=common", "a common random start"),
     )
@@ -100,7 +102,7 @@ _PLAYER = _names(_EVALUATION) | {
     *("gossip.style", "gossip.fan_out", "gossip.order", "gossip.every", "gossip.fresh", "gossip.memory"),
     *("gossip.echo", "gossip.weights", "gossip.sampling", "gossip.encoding", "rounding"),
     *("model.kind", "data.stream", "conduct", "defence", "verifier", "alpha.rule", "commons", "privacy"),
-    "play.metrics",
+    *("play.metrics", "no parameters"),
 }
 """The features that `agents.Player` implements, and that all engines with player objects therefore support."""
 
@@ -174,7 +176,7 @@ def runner_uses(runner: str, key: str) -> bool:
 
 # --- exchange methods and graphs -------------------------------------------------------------------------------------
 
-_OF_RUNS = RUN_FEATURES.keys() - FEATURES.keys()
+_OF_RUNS = RUN_FEATURES.keys() - FEATURES.keys() - {"no parameters"}
 
 
 def _averaging(name: str) -> Support:
@@ -185,8 +187,9 @@ def _averaging(name: str) -> Support:
         tolerated={
             *("gossip.style", "gossip.fan_out", "gossip.order", "gossip.every", "gossip.fresh", "gossip.memory"),
             *("gossip.echo", "gossip.weights", "gossip.sampling", "gossip.encoding", "rounding"),
-            *("conduct", "defence", "verifier", "commons"),
+            *("conduct", "defence", "verifier"),
         },
+        error=ExchangeError,
     )
 
 

@@ -138,6 +138,11 @@ def require_support(
     """
     if isinstance(game, FleetGame):
         setup = replace(setup, graph="arrays")
+    if (
+        isinstance(game, Game) and setup.exchange != "data"
+    ):  # Reading traits may build a model, so it is done only here.
+        traits = (spec.traits for spec in game.specs.values())
+        settings = [*settings, *["no parameters"] * any(one and one.lacks_parameters for one in traits)]
     suspects = [name for name in FEATURES if name in overridden or setup.obstacle(name)]
     players = features_of(game, suspects) if isinstance(game, Game) else {}
     if not players and not any(map(setup.obstacle, (*setup.features, *settings))):

@@ -109,7 +109,8 @@ class _Check:
                 used = [key for some in keys.values() for key in some]
                 keys["many measured"] = [key for key in ("play.measure", "data.judge") if key in used]
         setup = Setup(play.runner, play.mode, play.exchange, graph, strict=True)
-        return _Check(experiment, setup, keys, ("rounding",) if rounds else ())
+        possible = {"rounding": rounds, "no parameters": "model.kind" in keys}
+        return _Check(experiment, setup, keys, tuple(name for name in possible if possible[name]))
 
     @property
     def features(self) -> list[str]:

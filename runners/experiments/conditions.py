@@ -35,8 +35,8 @@ def require_game(experiment: Experiment, *, warn: bool = True) -> None:
     """
     if ":" not in experiment.data.source:  # first, or a misspelt source would be reported as a conflict
         require_name("data source", experiment.data.source, ["synthetic", *OWN_FILES, *DATA_SETS])
-    require_buildable(experiment)
     _refuse(experiment, "game")
+    require_buildable(experiment)
     if warn:
         for message in warnings_of(review_settings(experiment)).values():
             warn_ignored(message)

@@ -3,7 +3,7 @@
 import re
 import warnings
 from collections.abc import Hashable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass, field
 from inspect import signature
 from typing import Any, Literal
@@ -148,7 +148,7 @@ def _prepare(plan: Experiment, read: SpecReader | None, game: Game | FleetGame |
     metric_names(game)
     timeline = read_timeline(plan)
     engine = build_engine(plan, game, timeline)
-    if supplied:  # The keys of the experiment do not describe this game.
+    with nullcontext() if supplied else already_warned():  # The experiment's keys do not describe a supplied game.
         engine.require(game)
     game = on_mean_graph(game, engine.traits.graphs)
     ignored = warnings_of(review_for_game(plan, game, timeline)) | static

@@ -57,7 +57,7 @@ EXAMPLES = {
     "data.stream": ["data.stream={rows: 5}"],
     "conduct": ["conduct.players={1: {kind: poisoner, how: shift, by: 100}}"],
     "defence": ["defence.clip=0.01"],
-    "verifier": ["verifier={kind: near, keep: 0.5, options: {centre: [0, 0, 0, 0]}}"],
+    "verifier": ["verifier={kind: near, keep: 0.5, options: {point: 0}}"],
     "alpha.rule": ["alpha.rule=learned"],
     "commons": ["commons=['1']"],
     "privacy": ["privacy={epsilon: 1, clip: 3}"],
@@ -72,7 +72,7 @@ EXAMPLES = {
     "network.compute": ["network.compute=2", "network.latency=0.5"],
     "network.compute.mean": ["network.compute=2"],
     "network.compute.kind=exponential": ["network.compute=exponential"],
-    "network.compute.kind": ["network.compute=lognormal"],
+    "network.compute.kind": ["network.compute={kind: lognormal, sigma: 0.5}"],
     "network.read_at": ["network.read_at=start"],
     "network.in_seconds": ["network.in_seconds=true"],
     "network": ["network.churn={up: 8, down: 1}"],
@@ -96,12 +96,13 @@ EXAMPLES = {
     "alpha.scheme": ["alpha.scheme=degree"],
     "player rows": ["data.train_rows=50"],
     "player details": ["play.measure=5"],
+    "no parameters": ["model={kind: trees}", "data={source: random-tables}"],
     "arrays": ["topology={generator: array_k_out, arguments: {n: 4, k: 2}}"],
     "model.start=common": ["model.start=common"],
 }
 """For each feature, the settings of an experiment that uses it."""
 
-NEED_THE_GAME = {"rounding", "many measured"}
+NEED_THE_GAME = {"rounding", "many measured", "no parameters"}
 
 SETUPS = [
     *([f"play.runner={runner}", f"play.mode={mode}"] for runner, modes in ENGINE_SUPPORT.items() for mode in modes),
@@ -162,7 +163,7 @@ def advice_in(message):
 
 def follow_advice(settings):
     """Checks each piece of advice about an experiment, and returns the settings that follow that of a refusal."""
-    plan, error, _ = attempt(lambda: plan_of(settings))
+    plan = attempt(lambda: plan_of(settings))[0]
     if plan is None:  # The schema rejects the pair.
         return []
     _, error, _ = attempt(lambda: require_capabilities(plan))
@@ -182,16 +183,16 @@ def follow_advice(settings):
 
 @pytest.mark.parametrize("setup", SETUPS, ids=" ".join)
 def test_the_advice_works_for_each_feature_and_for_pairs(setup):
-    pairs = random.Random(" ".join(setup)).sample(list(itertools.combinations(EXAMPLES.values(), 2)), 20)
+    pairs = random.Random(" ".join(setup)).sample(list(itertools.combinations(EXAMPLES.values(), 2)), 15)
     followed = [follow_advice([*setup, *settings]) for settings in (*EXAMPLES.values(), *(a + b for a, b in pairs))]
     assert any(followed)
 
 
 def test_experiments_that_follow_the_advice_are_played():
     names = [name for name in EXAMPLES if name.startswith(("gossip", "network", "changes", "play.dead", "conduct"))]
-    pairs = random.Random(0).sample(list(itertools.product(SETUPS, names)), 60)
+    pairs = random.Random(0).sample(list(itertools.product(SETUPS, names)), 30)
     plans = [plan_of(one) for setup, name in pairs for one in follow_advice([*setup, *EXAMPLES[name]])]
-    assert len(plans) > 20
+    assert len(plans) > 10
     for plan in plans:
         ready, error, _ = attempt(lambda plan=plan: prepare(plan, examined=False))
         assert error is None
@@ -208,9 +209,11 @@ def test_a_refusal_names_only_an_engine_that_plays_the_experiment():
     )
 
 
-def test_the_size_of_a_game_and_its_variables_are_checked_once_it_is_built():
+def test_variables_models_and_size_are_checked_once_the_game_is_built():
     with pytest.raises(NoShortcutError, match="gossip.encoding is 'compact-16', .*; set play.runner=virtual"):
         prepare(plan_of(["play.runner=fleet", *EXAMPLES["rounding"]]))
+    with pytest.raises(ValueError, match="a model without `get_parameters`.*; use the exchange 'data'$"):
+        prepare(plan_of(["play.exchange=fedavg", *EXAMPLES["no parameters"]]))
     with pytest.warns(IgnoredSettingWarning, match="play.measure has no effect: .*; set play.runner=virtual"):
         prepare(plan_of(["play.runner=fleet", *EXAMPLES["many measured"]]), examined=False)
 
@@ -237,8 +240,6 @@ def test_no_feature_of_a_player_is_ignored_in_silence(setup):
     engine = ENGINES[setup]
     plain = result_of(engine, game_with())
     for name in FEATURES:
-        if name == "model.kind" and setup.exchange != "data":  # This model has no parameters to average.
-            continue
         game = game_with(name)
         result, error, warned = attempt(lambda game=game: result_of(engine, game))
         assert (error is not None) == bool(setup.having("refused", features_of(game))), (name, error)

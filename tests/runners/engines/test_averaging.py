@@ -56,7 +56,7 @@ def test_what_cannot_be_averaged_is_named() -> None:
     rows = FAMILY.space.batch({"x": np.zeros((3, 2))})
     specs = {i: PlayerSpec(model=lambda: EmpiricalModel(FAMILY.space), data=rows) for i in graph}
     with pytest.raises(
-        ExchangeError, match="EmpiricalModel has no `get_parameters`.*exponential families and neural models"
+        ExchangeError, match="does not support a model without `get_parameters`.*; use the exchange 'data'$"
     ):
         list(rounds(Game(graph, specs), seed=0, moves=1, exchange="fedavg"))
     pairs = attach_alpha(nx.Graph([(0, 1), (2, 3)]), 0.5)

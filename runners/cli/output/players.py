@@ -117,6 +117,8 @@ def _fitting_shares(players: Sequence[PlayerOutcome], room: int) -> tuple[dict[s
 def _cell(value: Any) -> str:
     if isinstance(value, dict):  # a regret estimate with its standard error
         return f"{value['gain']:.2g}±{value['error']:.1g}"
+    if isinstance(value, int):
+        return f"{value:,}"
     return value if isinstance(value, str) else number(value)
 
 

@@ -54,6 +54,11 @@ class Memory:
         return Memory(window=given)
 
 
+def _key(description: str, label: str | None = None) -> dict[str, Any]:
+    """Returns the metadata of a field: its description in the table of experiment keys, and its label in figures."""
+    return {"key": {"description": description, "label": label}}
+
+
 @dataclass(frozen=True)
 class Gossip:
     """A player's gossip policy: push or pull, fan-out, peer sampling, interval and memory.
@@ -88,16 +93,54 @@ class Gossip:
     Source: Demers et al., *Epidemic algorithms for replicated database maintenance*, 1987.
     """
 
-    style: Literal["push", "pull", "push-pull"] = "push"
-    fan_out: int | None = None
-    order: str | Mapping[str, Any] | Callable[..., Any] = field(default="random", hash=False)
-    every: int | None = 1
-    fresh: bool = False
-    memory: Memory | int | str | None = None
-    echo: float = 0.0
-    weights: Literal["alpha", "rows"] = "alpha"
-    sampling: Literal["independent", "stratified"] = "independent"
-    encoding: Encoding = "plain"
+    style: Literal["push", "pull", "push-pull"] = field(default="push", metadata=_key("`push`, `pull` or `push-pull`."))
+    fan_out: int | None = field(
+        default=None, metadata=_key("The number of peers of an exchange (all).", "fan-out (peers per exchange)")
+    )
+    order: str | Mapping[str, Any] | Callable[..., Any] = field(
+        default="random",
+        hash=False,
+        metadata=_key(
+            "Peer sampling: `random`, `round-robin` or [your own sampler](extending.md#peer-sampling).", "peer sampling"
+        ),
+    )
+    every: int | None = field(
+        default=1, metadata=_key("Moves between exchanges; null exchanges only once.", "exchange interval (moves)")
+    )
+    fresh: bool = field(
+        default=False,
+        metadata=_key("Generates a separate message for each receiver.", "separate rows for each receiver"),
+    )
+    memory: Memory | int | str | None = field(
+        default=None,
+        metadata=_key(
+            "[What is kept](collapse.md) from each neighbour (`replace`: the newest message).", "message memory"
+        ),
+    )
+    echo: float = field(
+        default=0.0, metadata=_key("The weight of the player's own last message.", "weight of the own last message")
+    )
+    weights: Literal["alpha", "rows"] = field(
+        default="alpha",
+        metadata=_key(
+            "`alpha` weights rows by the aggregation weights, and `rows` gives every row the same weight.",
+            "weighting of rows",
+        ),
+    )
+    sampling: Literal["independent", "stratified"] = field(
+        default="independent",
+        metadata=_key(
+            "`independent` or `stratified`, which is [more accurate](messages.md) and reveals more of the model.",
+            "sampling of messages",
+        ),
+    )
+    encoding: Encoding = field(
+        default="plain",
+        metadata=_key(
+            "`plain`, lossless `compact`, or `compact-32` and `compact-16`, which round floating-point values.",
+            "message encoding",
+        ),
+    )
 
     def __post_init__(self) -> None:
         require_encoding(self.encoding)

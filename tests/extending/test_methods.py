@@ -190,7 +190,7 @@ class TestWeightingRules:
             ring(rule="trust", defence=Defence(clip=0.5))
         with pytest.raises(ValueError, match="does not support a weighting rule"):
             play(ring(rule="trust"), exchange="fedavg")
-        with pytest.raises(ValueError, match="has a weighting rule or a metric of its own"):
+        with pytest.raises(ValueError, match="'fleet' does not support a weighting rule"):
             play(ring(rule="trust"), "fleet")
 
 

@@ -10,6 +10,7 @@ from functools import cache
 from pathlib import Path
 
 import pytest
+from typer.testing import CliRunner
 
 from nashgossip import Game, play
 from nashgossip.games import FleetGame, Gossip, features
@@ -26,6 +27,7 @@ from nashgossip.runners import (
     load_experiment,
     rounds,
 )
+from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines.capabilities import ENGINE_SUPPORT, EXCHANGE_SUPPORT, RUN_FEATURES
 from nashgossip.runners.engines.compatibility import Setup
 from nashgossip.runners.experiments.capabilities import _Check, require_capabilities, review_capabilities
@@ -207,6 +209,15 @@ def test_a_refusal_names_only_an_engine_that_plays_the_experiment():
         "network.churn is set, which the runner 'rounds' does not support; set play.runner=virtual, or set "
         "network.churn=null"
     )
+
+
+@pytest.mark.parametrize("command", [["run"], ["study"], ["slurm", "run"], ["slurm", "study"]], ids=" ".join)
+def test_commands_refuse_before_they_write_anything(command, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    result = CliRunner().invoke(app, [*command, "ring", "--set", "play.runner=fleet", "--set", "defence.clip=0.1"])
+    assert result.exit_code == 2
+    assert "defence.clip is 0.1, which the runner 'fleet' does not support" in " ".join(result.output.split())
+    assert list(tmp_path.iterdir()) == []
 
 
 def test_variables_models_and_size_are_checked_once_the_game_is_built():

@@ -19,7 +19,7 @@ import numpy as np
 from nashgossip import topology
 from nashgossip.games import Defence, Game, Gaussian, Gossip, LearnedWeights, PlayerSpec
 from nashgossip.games.adversaries import Screen, Trust
-from nashgossip.runners import Diagnosis, Duration, Link, Network, Virtual, play
+from nashgossip.runners import Churn, Diagnosis, Duration, Link, Network, Virtual, play
 
 PLAYERS, MOVES = 6, 60
 
@@ -50,9 +50,15 @@ ENGINES: Mapping[str, tuple[Network, str]] = {
     "rounds": (Network(link=Link(0.2)), "synchronous"),
     "asynchronous": (Network(_COMPUTE, link=Link(0.2)), "asynchronous"),
     "loss": (Network(_COMPUTE, link=Link(0.2, loss=0.2)), "asynchronous"),
+    "churn": (Network(_COMPUTE, link=Link(0.2), churn=Churn(8, 1)), "asynchronous"),
 }
 
-GOSSIP = {"push": Gossip(), "window": Gossip(memory=3), "stratified": Gossip(sampling="stratified")}
+GOSSIP = {
+    "push": Gossip(),
+    "pull": Gossip(style="pull"),
+    "window": Gossip(memory=3),
+    "stratified": Gossip(sampling="stratified"),
+}
 
 
 def main() -> None:
@@ -77,7 +83,7 @@ def play_one(rng: np.random.Generator) -> tuple[str, Diagnosis]:
     """Draws and plays a game, and returns its description and its diagnosis."""
     weights, engine, gossip = (str(rng.choice(list(options))) for options in (WEIGHTS, ENGINES, GOSSIP))
     change = str(rng.choice(list(CHANGES))) if weights == "fixed" or rng.random() < 0.5 else None
-    seed, spread, family = int(rng.integers(2**31)), rng.choice([0.1, 0.5, 2.0]), Gaussian((3,))
+    seed, spread, family = int(rng.integers(2**31)), rng.choice([0.1, 0.5, 2.0, 8.0]), Gaussian((3,))
     G = topology.attach_alpha(nx.circulant_graph(PLAYERS, [[1], [1, 3]][rng.integers(2)]), 0.3)
     specs = {
         player: PlayerSpec(

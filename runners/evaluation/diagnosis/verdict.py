@@ -24,6 +24,7 @@ from .comparison import SenderScores, score_senders
 from .confirmation import APPROXIMATE, beyond_noise, mean_distances
 from .evidence import Evidence, gather
 from .outcomes import SIGNIFICANCE, Diagnosis, classify, compare_with_theory, diagnose, judge_variety, with_objections
+from .signatures import BOTTLENECK
 from .unused_edges import unused_edges
 
 
@@ -136,7 +137,7 @@ def _without_reference(run: _Run) -> Diagnosis:
         moving = reference.graphs is not None and reference.phases is None
         if moving or any(spec.rule is not None for spec in run.game.specs.values()):
             return ()
-        return mean_distances(evidence, "shift that defences cause in the models")
+        return mean_distances(evidence, "mean distance to the undefended equilibrium")
 
     diagnosis = classify(evidence, confirm=shifted_by_defences)
     reason = "the weights changed during play, so the run is not compared with the equilibrium of the graph's weights"
@@ -222,6 +223,8 @@ def _of_last_graph(run: _Run) -> Diagnosis:
     """
     final, monitor, prediction, since = run.final, run.monitor, run.prediction, run.since
     whole = diagnose(final, monitor.trace, prediction)
+    if _edges_vary(run):  # Loss and delay are estimated from the number of messages that the last graph would carry.
+        whole = replace(whole, signatures=tuple(one for one in whole.signatures if one.name != BOTTLENECK))
     if whole.outcome not in ("converged", "budget reached") or prediction.noise_floor_rms == 0:
         return whole
     times = monitor.times
@@ -244,6 +247,13 @@ def _of_last_graph(run: _Run) -> Diagnosis:
         "too short to show that the players have settled"
     )
     return with_objections(replace(whole, reasons=compared, stationary=False, objections=()), (short,))
+
+
+def _edges_vary(run: _Run) -> bool:
+    """Returns whether the graphs that were played differ in their number of edges that carry messages."""
+    sequence = run.reference.graphs
+    played = () if sequence is None else {id(G): G for G in sequence.graphs[: run.monitor.period + 1]}.values()
+    return len({sum(j != i and alpha > 0 for j, i, alpha in G.edges(data="alpha")) for G in played}) > 1
 
 
 _TESTS: Mapping[Kind, Callable[[_Run], Diagnosis]] = {

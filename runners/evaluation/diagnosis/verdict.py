@@ -24,7 +24,7 @@ from .comparison import SenderScores, score_senders
 from .confirmation import APPROXIMATE, beyond_noise, mean_distances
 from .evidence import Evidence, gather
 from .outcomes import SIGNIFICANCE, Diagnosis, classify, compare_with_theory, diagnose, judge_variety, with_objections
-from .signatures import BOTTLENECK
+from .signatures import BOTTLENECK, POOR_DATA
 from .unused_edges import unused_edges
 
 
@@ -105,7 +105,15 @@ def _of_equilibrium(run: _Run) -> Diagnosis:
     )
     comparisons = compare_with_theory(run.game, trace, run.prediction)
     diagnosis = classify(evidence, comparisons, senders=sender_scores(run.monitor, run.prediction.replay))
-    return replace(diagnosis, final_weights=run.reference.final_weights)
+    if not run.reference.final_weights:
+        return diagnosis
+    # A sender's bias is inferred from the weights that its receivers gave it, and learned weights vary between moves.
+    return replace(_without(diagnosis, POOR_DATA), final_weights=True)
+
+
+def _without(diagnosis: Diagnosis, failure_mode: str) -> Diagnosis:
+    """Removes a failure mode whose test does not apply to the run."""
+    return replace(diagnosis, signatures=tuple(one for one in diagnosis.signatures if one.name != failure_mode))
 
 
 def sender_scores(monitor: Monitor, replay: Replay | None) -> SenderScores | None:
@@ -224,7 +232,7 @@ def _of_last_graph(run: _Run) -> Diagnosis:
     final, monitor, prediction, since = run.final, run.monitor, run.prediction, run.since
     whole = diagnose(final, monitor.trace, prediction)
     if _edges_vary(run):  # Loss and delay are estimated from the number of messages that the last graph would carry.
-        whole = replace(whole, signatures=tuple(one for one in whole.signatures if one.name != BOTTLENECK))
+        whole = _without(whole, BOTTLENECK)
     if whole.outcome not in ("converged", "budget reached") or prediction.noise_floor_rms == 0:
         return whole
     times = monitor.times

@@ -14,31 +14,17 @@ from ...topology.graph import name_some
 from ..errors import GameError
 from ..families.base import Array, BoundaryError, ExponentialFamily
 from ..families.registry import FAMILIES, synthetic_anchor
-from ..features import FEATURES, Support
+from ..features import FEATURES
 from ..game import Game
 from ..messages.encoding import Encoding, is_lossy, message_bytes, require_encoding
 from ..player_spec import PlayerSpec
 from ..theory.equilibrium import anchors_and_start
 from .blocks import block_rows
+from .support import AS_ARRAYS
+from .support import NoShortcutError as NoShortcutError
 
 _ROW_SUM = 1e-6
 """The tolerance within which the weights α of a player must sum to 1."""
-
-
-class NoShortcutError(ValueError):
-    """A game cannot be played as a `FleetGame`, because the mean of a message cannot be sampled without its rows.
-
-    It differs from `NoClosedFormError`, as such a game may still have an equilibrium in closed form.
-    """
-
-
-AS_ARRAYS = Support(
-    "a fleet",
-    {"gossip.fan_out", "gossip.fresh", "gossip.sampling", "gossip.encoding"},
-    tolerated={"gossip.style", "gossip.order", "gossip.every", "gossip.memory"},
-    error=NoShortcutError,
-)
-"""The features of players that a `FleetGame` and its `FleetSchedule` can represent."""
 
 
 @dataclass(frozen=True, eq=False)

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 
 from ...games.features import FEATURES, Feature, Support
-from ...games.fleet.game import AS_ARRAYS
+from ...games.fleet.support import AS_ARRAYS
 from .local.averaging import ExchangeError
 
 MOST_MEASURED = 1000

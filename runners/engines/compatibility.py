@@ -5,11 +5,15 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, replace
 from itertools import product
+from typing import TYPE_CHECKING
 
-from ...games import FleetGame, Game
+from ...games import Game
 from ...games.features import FEATURES, Support, features_of
 from ...topology._support.ignored import warn_ignored
 from .capabilities import ENGINE_SUPPORT, EXCHANGE_SUPPORT, EXECUTION, GRAPH_SUPPORT, RUN_FEATURES, engine_support
+
+if TYPE_CHECKING:
+    from ...games import FleetGame
 
 _SILENT = ContextVar("silent", default=False)
 
@@ -122,7 +126,7 @@ def _alternatives(setup: Setup, possible: Collection[str]) -> list[Setup]:
 
 
 def require_support(
-    setup: Setup, game: Game | FleetGame | None, settings: Collection[str] = (), overridden: Collection[str] = ()
+    setup: Setup, game: "Game | FleetGame | None", settings: Collection[str] = (), overridden: Collection[str] = ()
 ) -> bool:
     """Checks that a setup supports a game, and warns about each feature that has no effect.
 
@@ -136,7 +140,7 @@ def require_support(
     Raises:
         ValueError: a feature is refused. The message names an engine that supports the run.
     """
-    if isinstance(game, FleetGame):
+    if game is not None and not isinstance(game, Game):
         setup = replace(setup, graph="arrays")
     if (
         isinstance(game, Game) and setup.exchange != "data"

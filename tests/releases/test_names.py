@@ -358,12 +358,12 @@ def test_accountants_are_those_of_today():
 
 
 def test_names_that_moved_out_of_a_module_stay_importable_from_it():
-    from nashgossip.runners.experiments import data_view
-    from nashgossip.runners.experiments.sections.data import loading as data
+    from nashgossip.runners.experiments import experiment
+    from nashgossip.runners.experiments.sections.data import keys
 
-    with pytest.warns(DeprecationWarning, match="it is now nashgossip.runners.experiments.data_view.view_data"):
-        assert data.view_data is data_view.view_data
-    assert not hasattr(data, "no_such_name")
+    with pytest.warns(DeprecationWarning, match="it is now nashgossip.runners.experiments.sections.data.keys.SizeR"):
+        assert experiment.SizeRange is keys.SizeRange
+    assert not hasattr(experiment, "no_such_name")
 
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")

@@ -1,6 +1,8 @@
 """Each key is declared once, and the manual is generated from the declarations."""
 
 import runpy
+import subprocess
+import sys
 from pathlib import Path
 
 from nashgossip.games import Gossip
@@ -31,3 +33,8 @@ def test_every_kind_of_change_has_a_builder_and_every_key_a_kind():
     assert {key for kind in KINDS.values() for key in kind.keys.split()} == ChangesSection.model_fields.keys() - {
         "kind"
     }
+
+
+def test_the_conditions_of_keys_do_not_make_loading_import_scipy():
+    code = "import sys; from nashgossip import runners; runners.load_experiment('ring'); print('scipy' in sys.modules)"
+    assert subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout == "False\n"

@@ -7,8 +7,8 @@ from typing import Annotated, Any, Literal
 
 from pydantic import Field, ValidationError, field_validator, model_validator
 
+from .....games import fleet
 from .....games.data.tables.schema import Schema
-from .....games.fleet.graphs import ARRAY_GRAPHS
 from .....games.player_spec import Stream
 from ...files.plain_yaml import read_yaml
 from ..section import Conflict, Key, NoEffect, NoEffectInGame, Section, key, means_nothing
@@ -20,7 +20,8 @@ NO_DATA_SET = "data.source is 'synthetic', which makes rows only for an exponent
 """The error message for features that need a data set: black-box models, evaluation classifiers and test rows."""
 
 NOT_WITH_FAMILY = Conflict(
-    lambda s, e: e.model.family is not None and e.topology.generator not in ARRAY_GRAPHS, means_nothing("model.family")
+    lambda s, e: e.model.family is not None and e.topology.generator not in fleet.ARRAY_GRAPHS,
+    means_nothing("model.family"),
 )
 """The condition of the keys that only black-box models use."""
 

@@ -5,10 +5,9 @@ from typing import Any, Literal
 
 from pydantic import field_validator, model_validator
 
+from .....games import fleet
 from .....games.adversaries import RULES as WEIGHTING_RULES
-from .....games.fleet.graphs import ARRAY_GRAPHS
 from .....topology._support.plugins import check_reference
-from .....topology.generators import is_deterministic
 from ..section import ColumnRoles, Conflict, Key, NoEffect, Section, given, key, means_nothing
 
 _NOT_WITH_FILE = Conflict(lambda s, e: s.file, means_nothing("topology.file"))
@@ -17,6 +16,12 @@ _NOT_WITH_RECURRING = Conflict(
     "{key} is set, but changes.kind {e.changes.kind} makes its own edges and weights; leave it out",
     "play",
 )
+
+
+def _is_deterministic(generator: str | None) -> bool:
+    from .....topology.generators import is_deterministic  # It imports SciPy, which loading does not need.
+
+    return is_deterministic(generator or "")
 
 
 class TopologySection(Section):
@@ -40,7 +45,7 @@ class TopologySection(Section):
         "The generator's seed.",
         _NOT_WITH_FILE,
         NoEffect(
-            lambda s, e: is_deterministic(s.generator or ""),
+            lambda s, e: _is_deterministic(s.generator),
             "generator {s.generator!r} always makes the same graph",
             "use a random generator such as small_world",
         ),
@@ -52,7 +57,9 @@ class TopologySection(Section):
     directed: bool | None = key(
         None,
         "Whether to read the file as directed.",
-        Conflict(lambda s, e: s.generator and s.generator not in ARRAY_GRAPHS, means_nothing("topology.generator")),
+        Conflict(
+            lambda s, e: s.generator and s.generator not in fleet.ARRAY_GRAPHS, means_nothing("topology.generator")
+        ),
     )
     isolated: Literal["alone", "drop"] = key(
         "alone", "Players without neighbours play `alone` or are removed (`drop`)."

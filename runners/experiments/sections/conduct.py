@@ -75,16 +75,14 @@ def _attack(settings: Mapping[str, Any], key: str) -> Attack:
     options = {name: value for name, value in settings.items() if name != "kind"}
     attack = plugin_at(key, "attack", kind := str(settings["kind"]), ATTACKS, options)
     if kind not in ATTACKS and _is_factory(attack):
-        attack = attack()
+        try:
+            attack = attack()
+        except TypeError as error:
+            raise ExperimentError(f"{key} has options that cannot be used: {error}") from error
     return cast("Attack", attack)
 
 
 def _is_factory(plugin: Callable[..., Any]) -> bool:
-    """Returns whether a plug-in needs no `Occasion`, and is therefore a function that returns the attack."""
-    if not isfunction(plugin) and not ismethod(plugin) and not isinstance(plugin, partial):
-        return False
-    try:
-        signature(plugin).bind()
-    except TypeError:
-        return False
-    return True
+    """Returns whether a plug-in is a function that returns the attack. An attack has the argument `occasion`."""
+    is_function = isfunction(plugin) or ismethod(plugin) or isinstance(plugin, partial)
+    return is_function and "occasion" not in signature(plugin).parameters

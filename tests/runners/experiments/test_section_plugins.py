@@ -76,3 +76,8 @@ def test_own_part_plays_like_the_built_in_one(own, built_in):
 def test_misspelt_option_is_refused_before_play(setting, message):
     with pytest.raises(ValueError, match=f"unknown option of {message}"):
         game(setting)
+
+
+def test_attack_factory_without_a_required_option_is_refused_before_play():
+    with pytest.raises(ValueError, match="conduct.players.1 has options that cannot be used: .*'after'"):
+        game("conduct.players.1={kind: 'own_parts:make_silent'}")

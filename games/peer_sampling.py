@@ -101,11 +101,6 @@ def _has_released_signature(signature: inspect.Signature) -> bool:
     return takes(4) and (not takes(1) or names[0] == "n" or {"count", "turn", "rng"} <= set(names))
 
 
-def is_built_in(order: Any) -> bool:
-    """Returns whether a value of `Gossip.order` stands for a built-in peer sampler."""
-    return order in ("random", "round-robin", at_random, round_robin)
-
-
 @final
 class ByPosition:
     """Adapts a peer sampler that has the old signature `(n, count, turn, rng)` and returns the indices of peers."""

@@ -118,9 +118,9 @@ def test_recurring_graphs_with_trust_show_neither_loss_nor_oscillation(graphs, s
 
 
 def test_edges_that_appear_late_are_not_counted_as_lost_messages():
-    graphs = sequence([(0, RING), (MOVES - 2, attach_alpha(nx.complete_graph(6), 0.3))])
+    graphs = sequence([(0, RING), (9, attach_alpha(nx.complete_graph(6), 0.3))])
     game = with_specs(game_of(), start="data", samples=10)
-    assert play(game, in_rounds(graphs), moves=MOVES).diagnosis.signatures == ()
+    assert play(game, in_rounds(graphs), moves=10).diagnosis.signatures == ()
 
 
 def test_feature_that_the_theory_does_not_declare_gets_no_prediction(monkeypatch):

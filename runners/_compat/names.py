@@ -268,7 +268,10 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
                 stages="phases",
             ),
             old_members(
-                **{name: f"reference.{name}" for name in ("changing", "changing_weights", "graphs", "phases")},
+                changing="reference.changing",
+                changing_weights="reference.changing_weights",
+                graphs="reference.graphs",
+                phases="reference.phases",
                 prediction="reference.prediction",
                 compared_measurements="runners.evaluation.reference.replayed.compared_measurements",
                 looks="runners.evaluation.reference.replayed.compared_measurements",

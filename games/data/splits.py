@@ -325,7 +325,7 @@ def split_by_label(
     *,
     classes_per_player: int | None = None,
     classes: int | None = None,
-    assignment: Sequence[Sequence[int]] | Literal["random"] | None = None,
+    assignment: Sequence[Sequence[int]] | Literal["random", "niid-bench"] | None = None,
 ) -> list[Rows]:
     """Splits rows with label skew (non-IID), so that each player gets the rows of only some classes.
 
@@ -344,7 +344,8 @@ def split_by_label(
         assignment: the classes of each player, as an alternative to `classes_per_player`; or `random`, to draw
             `classes_per_player` classes for each player. The numbers of owners of the classes that have rows then
             differ by at most one. All of them have an owner if `players` · `classes_per_player` is at least their
-            number.
+            number. With `niid-bench`, player i owns class i modulo the number of classes, and its other classes are
+            drawn uniformly and independently of the other players.
 
     Returns:
         The row indices of each player. The sets are disjoint.
@@ -352,6 +353,9 @@ def split_by_label(
     Raises:
         SplitError: more classes are requested than exist, a class has fewer rows than owners, or the assignment or the
             labels are invalid.
+
+    Source: Q. Li, Y. Diao, Q. Chen and B. He, Federated Learning on Non-IID Data Silos: An Experimental Study, 2022
+    (NIID-Bench).
 
     >>> split_by_label([0, 0, 1, 1, 2, 2], 3, np.random.default_rng(0), classes_per_player=2)
     [array([0, 2]), array([3, 4]), array([1, 5])]
@@ -363,8 +367,13 @@ def split_by_label(
     if classes < number:
         raise SplitError(f"the labels hold class {number - 1}, expected 0 to {classes - 1}; correct classes")
     if isinstance(assignment, str):
-        require_name("assignment", assignment, ("random",))
-        assignment = _random_assignment(np.unique(labels), players, classes_per_player, rng)
+        draw, present = _ASSIGNMENTS[require_name("assignment", assignment, _ASSIGNMENTS)], np.unique(labels)
+        if not isinstance(classes_per_player, int) or not 1 <= classes_per_player <= len(present):
+            raise SplitError(
+                f"classes_per_player is {classes_per_player}, expected 1 to {len(present)} (classes with rows) for a "
+                "random assignment"
+            )
+        assignment = draw(present, players, classes_per_player, rng)
     elif assignment is None and classes_per_player is not None:
         if not isinstance(classes_per_player, int) or not 1 <= classes_per_player <= classes:
             raise SplitError(f"classes_per_player is {classes_per_player}, expected 1 to {classes} (classes)")
@@ -387,7 +396,13 @@ def split_by_label(
 
 
 def split_dirichlet(
-    labels: ArrayLike, players: int, rng: np.random.Generator, *, concentration: float, minimum: int = 1
+    labels: ArrayLike,
+    players: int,
+    rng: np.random.Generator,
+    *,
+    concentration: float,
+    minimum: int = 1,
+    capped: bool = False,
 ) -> list[Rows]:
     """Splits rows with Dirichlet label skew (non-IID): each class is divided in its own random proportions.
 
@@ -401,6 +416,8 @@ def split_dirichlet(
             `split_by_label`.
         concentration: the parameter a of the Dirichlet distribution, above 0.
         minimum: the smallest number of rows per player; 0 allows players without rows.
+        capped: whether to divide as NIID-Bench does. The classes are divided in order, and a player that already has
+            n / `players` rows gets no share of the remaining classes. The numbers of rows are the rounded proportions.
 
     Returns:
         The row indices of each player. Every row belongs to exactly one player.
@@ -408,8 +425,9 @@ def split_dirichlet(
     Raises:
         SplitError: a player stays below `minimum`, `concentration` is out of range, or there are too few rows.
 
-    Source: T.-M. H. Hsu, H. Qi and M. Brown, Measuring the Effects of Non-Identical Data Distribution for Federated
-    Visual Classification, 2019.
+    Sources: T.-M. H. Hsu, H. Qi and M. Brown, Measuring the Effects of Non-Identical Data Distribution for Federated
+    Visual Classification, 2019; Q. Li, Y. Diao, Q. Chen and B. He, Federated Learning on Non-IID Data Silos: An
+    Experimental Study, 2022 (NIID-Bench).
 
     >>> parts = split_dirichlet([0, 0, 0, 1, 1, 1], 2, np.random.default_rng(0), concentration=1.0)
     >>> sorted(np.concatenate(parts).tolist())
@@ -417,7 +435,10 @@ def split_dirichlet(
     """
     labels = _check_labels(labels)
     _check_share(len(labels), players, minimum)
-    counts = _draw_counts(np.unique(labels, return_counts=True)[1], players, rng, concentration, minimum)
+    if not isinstance(capped, bool):
+        raise SplitError(f"capped is {capped!r}, expected true or false")
+    totals = np.unique(labels, return_counts=True)[1]
+    counts = _draw_counts(_capped_counts if capped else _free_counts, totals, players, rng, concentration, minimum)
     order = rng.permutation(len(labels))
     order = order[np.argsort(labels[order], kind="stable")]  # by class, shuffled within
     owner = np.concatenate([np.repeat(np.arange(players), row) for row in counts])
@@ -469,7 +490,7 @@ def split_quantity(
         if sizes.min() < minimum:
             raise _too_few(sizes, minimum, "lower exponent")
     elif concentration is not None and exponent is None:
-        sizes = _draw_counts(np.array([n]), players, rng, concentration, minimum)[0]
+        sizes = _draw_counts(_free_counts, np.array([n]), players, rng, concentration, minimum)[0]
     else:
         raise SplitError("give exactly one of exponent and concentration")
     return [np.sort(part) for part in np.split(rng.permutation(n), np.cumsum(sizes)[:-1])]
@@ -601,19 +622,26 @@ def class_counts(labels: ArrayLike, parts: Sequence[Rows], classes: int | None =
 
 
 def _random_assignment(
-    classes: NDArray[np.int64], players: int, each: int | None, rng: np.random.Generator
+    classes: NDArray[np.int64], players: int, each: int, rng: np.random.Generator
 ) -> list[list[int]]:
     """Draws `each` of the `classes` for every player, always among the classes with the fewest owners so far."""
-    if not isinstance(each, int) or not 1 <= each <= len(classes):
-        raise SplitError(
-            f"classes_per_player is {each}, expected 1 to {len(classes)} (classes with rows) for a random assignment"
-        )
     owners, drawn = np.zeros(len(classes), np.int64), []
     for _ in range(players):
         chosen = np.lexsort((rng.random(len(classes)), owners))[:each]
         owners[chosen] += 1
         drawn.append(classes[chosen].tolist())
     return [drawn[k] for k in rng.permutation(players)]  # consecutive draws avoid each other's classes
+
+
+def _niid_bench_assignment(
+    classes: NDArray[np.int64], players: int, each: int, rng: np.random.Generator
+) -> list[list[int]]:
+    """Gives player i the class at position i modulo the number of `classes`, and `each` - 1 others at random."""
+    firsts = np.arange(players) % len(classes)
+    return [[int(classes[k]), *rng.choice(np.delete(classes, k), each - 1, replace=False).tolist()] for k in firsts]
+
+
+_ASSIGNMENTS = {"random": _random_assignment, "niid-bench": _niid_bench_assignment}
 
 
 def _class_owners(assignment: Sequence[Sequence[int]], players: int, classes: int) -> list[list[int]]:
@@ -635,21 +663,46 @@ def _class_owners(assignment: Sequence[Sequence[int]], players: int, classes: in
 
 
 def _draw_counts(
-    totals: NDArray[np.int64], players: int, rng: np.random.Generator, concentration: float, minimum: int
+    draw: Callable[[NDArray[np.int64], int, np.random.Generator, float], NDArray[np.int64]],
+    totals: NDArray[np.int64],
+    players: int,
+    rng: np.random.Generator,
+    concentration: float,
+    minimum: int,
 ) -> NDArray[np.int64]:
     """Divides each row count in `totals` among the players, in proportions drawn from a Dirichlet distribution.
 
-    Returns the numbers of rows, `[len(totals), players]`. The draw is repeated until every player has at least
+    Returns the numbers of rows, `[len(totals), players]`. `draw` is repeated until every player has at least
     `minimum` rows.
     """
     if not isinstance(concentration, int | float) or not 0 < concentration <= _MOST_CONCENTRATION:
         raise SplitError(f"concentration is {concentration!r}, expected above 0, at most {_MOST_CONCENTRATION:g}")
     for _ in range(_ATTEMPTS):
-        counts = rng.multinomial(totals, rng.dirichlet(np.full(players, concentration), size=len(totals)))
+        counts = draw(totals, players, rng, concentration)
         sizes = counts.sum(axis=0)
         if sizes.min() >= minimum:
             return counts
     raise _too_few(sizes, minimum, f"all {_ATTEMPTS} random draws failed: raise concentration")
+
+
+def _free_counts(
+    totals: NDArray[np.int64], players: int, rng: np.random.Generator, concentration: float
+) -> NDArray[np.int64]:
+    """Divides each total among all players, independently of the other totals."""
+    return rng.multinomial(totals, rng.dirichlet(np.full(players, concentration), size=len(totals)))
+
+
+def _capped_counts(
+    totals: NDArray[np.int64], players: int, rng: np.random.Generator, concentration: float
+) -> NDArray[np.int64]:
+    """Divides each total in turn among the players that have less than an equal share of all rows so far."""
+    counts = np.zeros((len(totals), players), np.int64)
+    for row, total in zip(counts, totals, strict=True):
+        below = np.flatnonzero(counts.sum(axis=0) * players < totals.sum())
+        # Renormalising some components of a Dirichlet vector gives a Dirichlet vector, so only these are drawn.
+        shares = rng.dirichlet(np.full(len(below), concentration))
+        row[below] = _largest_remainders(total * shares, int(total), below)
+    return counts
 
 
 def _too_few(sizes: NDArray[np.int64], minimum: int, remedy: str) -> SplitError:

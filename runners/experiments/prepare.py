@@ -145,6 +145,7 @@ def _prepare(plan: Experiment, read: SpecReader | None, game: Game | FleetGame |
     if game is None:
         game, parts = game_and_parts(plan)
         notes = data_notes(plan, game.players, parts)
+        del parts  # The players have copies of their rows, so the whole data set is freed before test rows are loaded.
     metric_names(game)
     timeline = read_timeline(plan)
     engine = build_engine(plan, game, timeline)

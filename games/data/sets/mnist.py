@@ -22,6 +22,7 @@ from ..npz import read_archive
 from .downloads import locate
 
 Part = Literal["all", "train", "test"]
+_MnistPart = Literal["all", "train", "test", "fit", "validation"]
 
 
 # --- MNIST and Fashion-MNIST ------------------------------------------------------------------------------------------
@@ -68,7 +69,7 @@ def load_mnist_format(
     *,
     root: str | Path | None = None,
     binarize: float | None = None,
-    part: Part = "all",
+    part: _MnistPart = "all",
     crop: int = 0,
     size: int | None = None,
     base_url: str | None = None,
@@ -88,7 +89,8 @@ def load_mnist_format(
         root: a local folder. If it is given, only this folder and its subfolder `name` are searched, and nothing is
             downloaded.
         binarize: the threshold in [0, 1] above which a pixel becomes 1; None to keep intensities.
-        part: `train` (60,000 rows), `test` (10,000 rows), or `all`, in which the training rows come first.
+        part: `train` (60,000 rows), `test` (10,000 rows), or `all`, in which the training rows come first. For tuning,
+            `validation` is the last sixth of the training rows (10,000), and `fit` is the rest (50,000).
         crop: the number of pixels to remove from each side. MNIST digits have a margin of 4.
         size: the height and width to which the cropped images are downsampled by area averaging; None to keep their
             size. Small images let small networks train quickly.
@@ -109,12 +111,12 @@ def load_mnist_format(
 
 
 def read_mnist_format(
-    name: str, *, root: str | Path | None = None, part: Part = "all", base_url: str | None = None
+    name: str, *, root: str | Path | None = None, part: _MnistPart = "all", base_url: str | None = None
 ) -> tuple[NDArray[np.uint8], NDArray[np.uint8]]:
     """Returns the images as bytes, `[n, rows, columns]`, and the labels 0 to 9, `[n]`; see `load_mnist_format`."""
     require_name("data set in MNIST's format,", name, PUBLISHED)
-    require_name("part", part, get_args(Part))
-    stems = {"train": _TRAIN, "test": _TEST, "all": _TRAIN + _TEST}[part]
+    require_name("part", part, get_args(_MnistPart))
+    stems = {"test": _TEST, "all": _TRAIN + _TEST}.get(part, _TRAIN)
     published = PUBLISHED[name]
     checksums = {f"{stem}.gz": f"md5:{published.md5[stem]}" for stem in stems}
     url = published.url if base_url is None else base_url
@@ -124,7 +126,9 @@ def read_mnist_format(
         sizes = [f"{images.shape[1:]} in {path}" for (images, _), path in zip(pairs, paths[::2], strict=True)]
         raise DatasetCorrupt(f"images for training and for tests differ in size: {' and '.join(sizes)}")
     images, labels = (np.concatenate(arrays) for arrays in zip(*pairs, strict=True))
-    return images, labels
+    cut = len(labels) - math.ceil(len(labels) / 6)
+    rows = {"fit": slice(cut), "validation": slice(cut, None)}.get(part, slice(None))
+    return images[rows], labels[rows]
 
 
 def _read_pair(images_path: Path, labels_path: Path) -> tuple[NDArray[np.uint8], NDArray[np.uint8]]:

@@ -610,3 +610,9 @@ def test_any_damage_to_npz_is_either_harmless_or_named(tmp_path: Path, data: st.
     (tmp_path / "own.npz").write_bytes(content[:start] + data.draw(st.binary(max_size=8)) + content[stop:])
     with suppress(DatasetCorrupt):
         assert len(load_npz(tmp_path / "own.npz")) >= 1
+
+
+def test_fit_and_validation_divide_the_training_rows(places: Path) -> None:
+    root = write(places / "own", tiny())
+    train, fit, validation = (load_mnist_format("mnist", root=root, part=p) for p in ("train", "fit", "validation"))
+    assert (fit.batch, validation.batch) == (train.batch.select(slice(5)), train.batch.select(slice(5, 6)))

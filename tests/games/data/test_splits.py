@@ -436,3 +436,37 @@ def test_a_random_assignment_follows_the_seed_and_not_the_position() -> None:
 def test_an_invalid_random_assignment_is_refused(options: dict[str, Any], message: str) -> None:
     with pytest.raises(ValueError, match=message):
         split_by_label([0, 0, 1, 1], 2, rng_of(), **options)
+
+
+@pytest.mark.parametrize("each", [1, 2, 3])
+def test_niid_bench_gives_player_i_class_i_and_divides_classes_equally(each: int) -> None:
+    labels = np.arange(1200) % 4
+    parts = split_by_label(labels, 6, rng_of(), classes_per_player=each, assignment="niid-bench")
+    check_parts(parts, 6, 1200)
+    counts = class_counts(labels, parts)
+    assert (counts[np.arange(6), np.arange(6) % 4] > 0).all()
+    assert ((counts > 0).sum(axis=1) == each).all()
+    assert all(np.ptp(column[column > 0]) <= 1 for column in counts.T)
+
+
+def test_niid_bench_draws_the_second_class_uniformly() -> None:
+    labels, players = np.arange(8000) % 4, 1200
+    parts = split_by_label(labels, players, rng_of(), classes_per_player=2, assignment="niid-bench")
+    owners = (class_counts(labels, parts)[::4, 1:] > 0).sum(axis=0)  # among the 300 players whose first class is 0
+    assert np.abs(owners - 100).max() < 4 * np.sqrt(300 * 1 / 3 * 2 / 3)
+
+
+@pytest.mark.parametrize("capped", [True, False])
+def test_a_capped_player_with_an_equal_share_gets_no_further_class(capped: bool) -> None:
+    labels = np.arange(6000) % 10
+    parts = split_dirichlet(labels, 10, rng_of(), concentration=0.5, minimum=10, capped=capped)
+    check_parts(parts, 10, 6000)
+    counts = class_counts(labels, parts)
+    full = counts.cumsum(axis=1) - counts >= 600
+    assert full.any()
+    assert counts[full].any() != capped
+
+
+def test_capped_is_true_or_false() -> None:
+    with pytest.raises(SplitError, match="capped is 600, expected true or false"):
+        split_dirichlet([0, 1], 2, rng_of(), concentration=0.5, capped=600)

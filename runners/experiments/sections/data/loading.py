@@ -47,6 +47,11 @@ _OF_NUMBERS = ("conditional-gaussian", "flow", "gaussian-mixture", "kernel-densi
 For these kinds and for exponential families, a table column of numeric codes is read as numbers, not as categories.
 """
 
+_OVERLAPPING_PARTS = [
+    pair for piece in ("fit", "validation") for pair in (("train", piece), (piece, "train"), (piece, "all"))
+]
+"""The pairs of the players' part and the test part that share rows, because `fit` and `validation` divide `train`."""
+
 BLIND_SPLITS = ("iid", "quantity")
 """The kinds of data split that assign each row to at most one player, independently of the row's values."""
 
@@ -363,7 +368,7 @@ def _require_other_rows(private: dict[str, Any], test: dict[str, Any] | None) ->
     if test is None:
         return
     part = private.get("part", "all")
-    if "part" in test and part in ("all", test["part"]):
+    if "part" in test and (part in ("all", test["part"]) or (part, test["part"]) in _OVERLAPPING_PARTS):
         raise ExperimentError(
             f"data.test is part {test['part']!r}, which is among the private rows (part {part!r}); "
             "set data.options.part"

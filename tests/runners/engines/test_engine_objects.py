@@ -140,8 +140,8 @@ def test_helpers_still_take_a_name_and_options():
         simulate_run(*how, moves=20) for how in [("virtual", GAME, {"network": LOSSY}), (Virtual(LOSSY), GAME)]
     )
     assert by_name.noise_floor_rms == by_object.noise_floor_rms > 0
-    with pytest.warns(DeprecationWarning, match="played_schedule is from an earlier version"):
-        from nashgossip.runners.evaluation.reference.prediction import played_schedule
+    with pytest.warns(DeprecationWarning, match="evaluation.prediction.* is from an earlier version"):
+        from nashgossip.runners.evaluation.prediction import played_schedule
     assert played_schedule("virtual", GAME, {"network": LOSSY}) == Schedule("rounds", delay=0.5, delivery=0.8)
 
 

@@ -253,7 +253,7 @@ def test_real_rows_examined_as_generated_ones_are_like_themselves() -> None:
         (['model.players={"0": {options: }}'], ExperimentError, "expected options by name"),
         (['model.players={"0": {kind: family}}'], UnknownNameError, "model kind"),
         (["model.step.size=0.5"], ExperimentError, "option 'step' means nothing with black boxes"),
-        (["model.start=common"], ExperimentError, "needs a generator of arrays"),
+        (["model.start=common"], ExperimentError, "not generated as arrays"),
         (["data.split.options.rows_per_class=400"], ValueError, "make rows_per_class smaller"),
     ],
 )

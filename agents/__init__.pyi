@@ -13,6 +13,7 @@ from .models.estimators import EstimatorModel as EstimatorModel
 from .models.estimators import GeneratorWithClassifier as GeneratorWithClassifier
 from .models.estimators import SynthesizerModel as SynthesizerModel
 from .models.exponential_family import ExponentialFamilyModel as ExponentialFamilyModel
+from .models.mixture.model import LowRankMixtureModel as LowRankMixtureModel
 from .models.ngram import NgramModel as NgramModel
 from .models.ppca import PPCAModel as PPCAModel
 from .models.protocol import GenerativeModel as GenerativeModel

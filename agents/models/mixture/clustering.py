@@ -1,0 +1,73 @@
+"""Weighted k-means and principal components of long vectors."""
+
+import numpy as np
+
+from ..protocol import Array
+from .columns import Indices, Matrix
+
+_DIMENSIONS, _SAMPLED_ROWS, _ITERATIONS = 30, 600, 10
+"""k-means takes this many iterations in this many principal components, which are estimated from a sample of rows."""
+
+_OVERSAMPLING = 8
+"""The number of additional directions in the randomised search for principal components."""
+
+
+def partition(x: Matrix, weights: Array, k: int, fewest: float, rng: np.random.Generator) -> list[Indices]:
+    """Divides weighted rows `[n, d]` into at most k clusters, and returns the row indices of each.
+
+    A cluster with fewer than `fewest` effective rows is dissolved, and its rows join the nearest other cluster. No row
+    is dropped, since dropping outliers would shrink the distribution at each refit.
+    """
+    if k <= 1:
+        return [np.arange(len(x))]
+    shares = weights / weights.sum()
+    sample = x[rng.choice(len(x), _SAMPLED_ROWS, p=shares)]
+    mean = sample.mean(axis=0)
+    if x.shape[1] > _DIMENSIONS:
+        axes = principal_factors(sample - mean, _DIMENSIONS, rng)
+        axes /= np.linalg.norm(axes, axis=1, keepdims=True).clip(min=1e-12)
+        z = x @ axes.T - mean @ axes.T
+    else:
+        z = x - mean
+    centres, weighted = z[rng.choice(len(z), k, replace=False, p=shares)], z * shares[:, None].astype(np.float32)
+    for _ in range(_ITERATIONS):
+        nearest = _nearest(z, centres)
+        masses = np.bincount(nearest, shares, len(centres))
+        sums = (nearest == np.arange(len(centres))[:, None]).astype(np.float32) @ weighted
+        centres = (sums[masses > 0] / masses[masses > 0, None]).astype(np.float32)
+    while True:
+        nearest = _nearest(z, centres)
+        masses, squares = (np.bincount(nearest, w, len(centres)) for w in (shares, shares**2))
+        sizes = masses**2 / squares.clip(min=1e-300)
+        if len(centres) == 1 or sizes.min() >= fewest:
+            return [np.flatnonzero(nearest == j) for j in range(len(centres))]
+        centres = np.delete(centres, sizes.argmin(), axis=0)
+
+
+def _nearest(z: Matrix, centres: Matrix) -> Indices:
+    return np.asarray((z @ centres.T - 0.5 * (centres**2).sum(axis=1)).argmax(axis=1))
+
+
+def principal_factors(centred: Matrix, rank: int, rng: np.random.Generator) -> Matrix:
+    """Returns W, `[rank, d]`, such that WᵀW is close to the best approximation of centredᵀ centred of this rank.
+
+    Source: Halko, Martinsson & Tropp, *Finding Structure with Randomness*, 2011.
+    """
+    if rank == 0:
+        return centred[:0]
+    if len(centred) > 2 * (rank + _OVERSAMPLING):
+        basis = rng.standard_normal((len(centred), rank + _OVERSAMPLING), np.float32)
+        for _ in range(2):
+            basis = np.linalg.qr(centred @ (centred.T @ basis)).Q
+        centred = basis.T @ centred
+    vectors = np.linalg.eigh(centred @ centred.T).eigenvectors
+    return np.asarray(vectors[:, : -rank - 1 : -1].T @ centred)
+
+
+def effective_rows(weights: Array) -> float:
+    """Returns Kish's effective sample size (Σ w)² / Σ w².
+
+    >>> effective_rows(np.array([0.5, 0.5, 0.0]))
+    2.0
+    """
+    return float(1 / ((weights / weights.sum()) ** 2).sum())

@@ -1,0 +1,85 @@
+"""The conversion between batches and the standardised matrices on which a mixture is fitted."""
+
+from collections.abc import Container, Iterator, Sequence
+from dataclasses import dataclass
+from typing import TypeAlias
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ....games import Batch, Variable
+from ..protocol import Array
+
+Matrix: TypeAlias = NDArray[np.float32]
+Indices: TypeAlias = NDArray[np.int64]
+
+CODES = 256
+"""The number of values that an entry of a quantile table can take, since it is stored in one byte."""
+
+_INSPECTED = 1_000_000
+"""The approximate number of values of a variable from which its scale and levels are estimated."""
+
+_LARGEST = 1e6
+"""The bound on standardised values. It keeps sums of squares within the range of float32."""
+
+
+@dataclass(frozen=True, eq=False)
+class Scale:
+    """The standardisation of one variable. All its values share it, so that nearly constant pixels stay small.
+
+    Arguments:
+        centre, spread: a standardised value is (value − centre) / spread.
+        levels: the sorted values of a discrete variable, such as the 256 grey levels; empty for a continuous one.
+    """
+
+    centre: float
+    spread: float
+    levels: Array
+
+    @staticmethod
+    def of(variable: Variable, batches: Sequence[Batch]) -> "Scale":
+        """Estimates the scale from the batches that have the variable. Without any, the variable is constant."""
+        arrays = [b[variable.name].reshape(len(b), -1) for b in batches if variable.name in b.space]
+        if not arrays:
+            value = float(np.clip(0, *variable.bounds))
+            return Scale(value, 1.0, np.array([value]))
+        stride = -(-sum(a.size for a in arrays) // _INSPECTED)
+        sample = np.concatenate([a[::stride] for a in arrays], dtype=np.float64).clip(-1e100, 1e100)
+        levels = np.array([0.0, 1.0]) if variable.kind == "binary" else np.unique(sample)
+        discrete = variable.kind == "binary" or len(levels) <= min(CODES, max(1, sample.size // 4))
+        spread = float(np.sqrt(sample.var(axis=0).mean()))
+        constant = spread <= 1e-12 * np.abs(levels).max()
+        return Scale(float(sample.mean()), 1.0 if constant else spread, levels if discrete else np.empty(0))
+
+
+@dataclass(frozen=True, eq=False)
+class Columns:
+    """The variables of a mixture other than the label, flattened into d columns."""
+
+    variables: tuple[Variable, ...]
+    scales: tuple[Scale, ...]
+
+    def __iter__(self) -> Iterator[tuple[Variable, Scale, slice]]:
+        start = 0
+        for variable, scale in zip(self.variables, self.scales, strict=True):
+            yield variable, scale, slice(start, start + variable.size)
+            start += variable.size
+
+    @property
+    def size(self) -> int:
+        """The number of columns d."""
+        return sum(v.size for v in self.variables)
+
+    def mask(self, names: Container[str]) -> NDArray[np.bool_]:
+        """Returns which columns belong to the named variables, `[d]`."""
+        return np.repeat([v.name in names for v in self.variables], [v.size for v in self.variables])
+
+    def standardised(self, batch: Batch, rows: Indices | slice = slice(None)) -> Matrix:
+        """Returns the chosen rows as a matrix `[n, d]`. The columns of variables that the batch lacks are 0."""
+        x = np.zeros((len(np.arange(len(batch))[rows]), self.size), np.float32)
+        for variable, scale, at in self:
+            if variable.name in batch.space:
+                values = batch[variable.name][rows].reshape(len(x), variable.size) - scale.centre
+                values /= scale.spread
+                np.clip(values, -_LARGEST, _LARGEST, out=x[:, at], casting="same_kind")
+        return x

@@ -1,0 +1,184 @@
+"""One component of a mixture: a low-rank Gaussian, and a quantile map for each column."""
+
+from dataclasses import dataclass
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+from scipy.linalg import solve_triangular
+from scipy.special import ndtr
+
+from ..protocol import Array
+from .clustering import effective_rows, principal_factors
+from .columns import CODES, Columns, Matrix
+
+_KNOTS = np.linspace(-3.0, 3.0, 48)
+"""The standard normal values at which a quantile map is tabulated."""
+
+_STEP = float(_KNOTS[1] - _KNOTS[0])
+_EDGES = np.concatenate([[0.0], ndtr(_KNOTS[:-1] + _STEP / 2), [1.0]])
+_MASSES = np.diff(_EDGES).astype(np.float32)
+"""The probability that each knot is the nearest one to a standard normal value."""
+
+_SLOPES = (-np.diff(np.exp(-0.5 * np.r_[np.inf, _KNOTS[:-1] + _STEP / 2, np.inf] ** 2)) / np.sqrt(2 * np.pi)).astype(
+    np.float32
+)
+"""E[z; the knot is nearest to z] for each knot. Its product with a quantile table q is the covariance of q(z) and z."""
+
+
+@dataclass(frozen=True, eq=False)
+class Component:
+    """A Gaussian N(mean, WᵀW + diag(residual)) over standardised columns, with the marginals of its training rows.
+
+    A row is drawn as x_j = q_j(z_j), where q_j is the quantile map of column j, and z is a Gaussian vector with unit
+    variances and low-rank correlations (a Gaussian copula).
+
+    Arguments:
+        label: the class.
+        weight: the total weight of the training rows.
+        rows: their effective number.
+        mean, residual: `[d]`.
+        directions, lengths: column j of W is `directions[:, j]`, `[rank, d]`, scaled to the length `lengths[j]`.
+        coupling: the correlation of z_j with its low-rank part, `[d]`.
+        codes: the quantile maps at the knots, `[d, knots]`. For a discrete variable a code is the index of a level.
+        low, step: for a continuous variable a code stands for the standardised value low + step × code, `[d]`.
+    """
+
+    label: int
+    weight: float
+    rows: float
+    mean: Matrix
+    residual: Matrix
+    directions: NDArray[np.int8]
+    lengths: Matrix
+    coupling: Matrix
+    codes: NDArray[np.uint8]
+    low: Matrix
+    step: Matrix
+
+    @staticmethod
+    def fit(
+        label: int, x: Matrix, weights: Array, columns: Columns, rank: int, rng: np.random.Generator
+    ) -> "Component":
+        """Fits a component to at least two standardised rows `[n, d]`.
+
+        With m effective rows the rank is at most (m − 1) / 2, so that the factors do not span the rows.
+        """
+        shares = weights.copy()
+        shares[shares.argmax()] = min(shares.max(), np.delete(shares, shares.argmax()).sum())  # no row has a majority
+        shares /= shares.sum()
+        rows, mean = effective_rows(shares), shares.astype(np.float32) @ x
+        centred = x - mean
+        centred *= np.sqrt(shares).astype(np.float32)[:, None]
+        variance = np.einsum("nd,nd->d", centred, centred)
+        factors = principal_factors(centred, min(rank, int((rows - 1) / 2 + 1e-6), x.shape[1]), rng)
+        lengths = np.linalg.norm(factors, axis=0)
+        directions = np.rint(127 * factors / np.abs(factors).max(axis=0, initial=1e-20)).astype(np.int8)
+        codes, low, step, quantiles = _tabulate(x, shares, mean, variance, columns, rng)
+        # A quantile map weakens correlations by its own correlation with z, so those of z are made stronger by as much.
+        deviations = quantiles - (quantiles @ _MASSES)[:, None]
+        linearity = (deviations @ _SLOPES) / np.sqrt(deviations**2 @ _MASSES).clip(min=1e-12)
+        coupling = np.minimum(lengths / (np.sqrt(variance) * linearity).clip(min=1e-12), 1) * directions.any(axis=0)
+        residual = (variance - lengths**2).clip(min=0)
+        return Component(
+            label, float(weights.sum()), rows, mean, residual, directions, lengths, coupling, codes, low, step
+        )
+
+    @property
+    def rank(self) -> int:
+        """The number of factors."""
+        return len(self.directions)
+
+    def draw(self, factors: Matrix, columns: Columns, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
+        """Draws one row for each vector of factors `[n, rank]`, and returns the values by variable, `[n, size]`."""
+        z = rng.standard_normal((len(factors), len(self.mean)), np.float32)
+        z *= np.sqrt(1 - self.coupling**2)
+        z += factors @ self._loadings(self.coupling)
+        z -= float(_KNOTS[0])
+        z /= _STEP
+        position, values = np.clip(z, 0, len(_KNOTS) - 1, out=z), {}
+        for variable, scale, at in columns:
+            codes, starts = self.codes[at].ravel(), np.arange(variable.size) * len(_KNOTS)
+            if len(scale.levels):
+                values[variable.name] = scale.levels.take(codes.take((position[:, at] + 0.5).astype(np.intp) + starts))
+            else:
+                left = np.minimum(position[:, at].astype(np.intp), len(_KNOTS) - 2)
+                right = position[:, at] - left
+                code = (1 - right) * codes.take(left + starts) + right * codes.take(left + starts + 1)
+                value = (self.low[at] + self.step[at] * code) * scale.spread + scale.centre
+                values[variable.name] = value.clip(*variable.bounds)
+        return values
+
+    def gaussian(self, columns: Columns, seen: NDArray[np.bool_]) -> "FactorGaussian":
+        """Returns the Gaussian of the columns in the mask `seen`, regularised for scoring new rows."""
+        noise = self.residual + np.float32(1 / (self.rows + 1))
+        for _, _, at in columns:
+            noise[at] += self.residual[at].mean()
+        return FactorGaussian(self.mean[seen], self._loadings(self.lengths)[:, seen], noise[seen])
+
+    def _loadings(self, lengths: Matrix) -> Matrix:
+        directions = self.directions.astype(np.float32)
+        return np.asarray(directions * (lengths / np.linalg.norm(directions, axis=0).clip(min=1)))
+
+
+class FactorGaussian:
+    """The distribution of x = mean + u W + e, with factors u ~ N(0, I) and noise e ~ N(0, diag(noise))."""
+
+    def __init__(self, mean: Matrix, loadings: Matrix, noise: Matrix) -> None:
+        self._mean, self._precision = mean, 1 / noise
+        scaled = loadings.astype(np.float64) / noise
+        lower = np.linalg.cholesky(np.eye(len(loadings)) + scaled @ loadings.T)
+        self._root = solve_triangular(lower, np.eye(len(lower)), lower=True).astype(np.float32)
+        self._projection = (self._root @ scaled).astype(np.float32).T
+        self._constant = -0.5 * np.log(2 * np.pi * noise.astype(np.float64)).sum() - np.log(np.diag(lower)).sum()
+
+    def log_density(self, x: Matrix) -> Array:
+        """Returns the log-density of each row, `[n]`, by the Woodbury identity."""
+        centred = x - self._mean
+        explained = ((centred @ self._projection) ** 2).sum(axis=1)
+        centred *= centred
+        return np.asarray(self._constant - 0.5 * (centred @ self._precision - explained), np.float64)
+
+    def draw_factors(self, x: Matrix, rng: np.random.Generator) -> Matrix:
+        """Draws the factors of each row from p(u | x), `[n, rank]`."""
+        whitened = (x - self._mean) @ self._projection
+        return np.asarray((whitened + rng.standard_normal(whitened.shape, np.float32)) @ self._root)
+
+
+def _tabulate(
+    x: Matrix, shares: Array, mean: Matrix, variance: Matrix, columns: Columns, rng: np.random.Generator
+) -> tuple[NDArray[np.uint8], Matrix, Matrix, Matrix]:
+    """Returns the `codes`, `low` and `step` of a component, and the standardised quantiles `[d, knots]`."""
+    n, d = x.shape
+    resampled = np.searchsorted(shares.cumsum(), (np.arange(n) + rng.random()) / n).clip(max=n - 1)
+    ordered = np.ascontiguousarray(x[resampled].T)
+    ordered.sort(axis=1)
+    codes, quantiles = np.empty((d, len(_KNOTS)), np.uint8), np.empty((d, len(_KNOTS)), np.float32)
+    low, step = np.zeros(d, np.float32), np.zeros(d, np.float32)
+    for variable, scale, at in columns:
+        if len(scale.levels):
+            # A fixed quantile in each cell would cut off the tails a little more at each refit. A random one does not.
+            ranks = (n * (_EDGES[:-1] + rng.random((variable.size, 1)) * _MASSES)).astype(np.intp).clip(max=n - 1)
+            quantiles[at] = ordered[at].ravel().take(ranks + n * np.arange(variable.size)[:, None])
+            middles = ((scale.levels[1:] + scale.levels[:-1]) / 2 - scale.centre) / scale.spread
+            codes[at] = np.searchsorted(middles.astype(np.float32), quantiles[at])
+        else:
+            quantiles[at] = _interpolated(ordered[at], mean[at], variance[at])
+            low[at], step[at] = quantiles[at, 0], (quantiles[at, -1] - quantiles[at, 0]) / (CODES - 1)
+            codes[at] = np.rint((quantiles[at] - low[at, None]) / step[at, None].clip(min=1e-20)).clip(0, CODES - 1)
+    return codes, low, step, quantiles
+
+
+def _interpolated(ordered: Matrix, mean: Matrix, variance: Matrix) -> Matrix:
+    """Returns the quantiles of continuous columns at the knots, `[d, knots]`, from their sorted values `[d, n]`.
+
+    Interpolation shrinks the variance, so each column is stretched back to its mean and variance. A column whose
+    smallest or largest value is repeated is not stretched, because that value is probably a bound.
+    """
+    position = ndtr(_KNOTS) * (ordered.shape[1] - 1)
+    left = position.astype(np.intp)
+    quantiles = ordered[:, left] + (position - left).astype(np.float32) * (ordered[:, left + 1] - ordered[:, left])
+    deviations = quantiles - (quantiles @ _MASSES)[:, None]
+    stretch = np.sqrt(variance / (deviations**2 @ _MASSES).clip(min=1e-20))
+    bounded = (ordered[:, 0] == ordered[:, 1]) | (ordered[:, -1] == ordered[:, -2])
+    return np.where(bounded[:, None], quantiles, mean[:, None] + stretch[:, None] * deviations)

@@ -1,0 +1,253 @@
+"""The model `low-rank-mixture`."""
+
+import copy
+from collections.abc import Sequence
+from typing import Any, final
+
+import numpy as np
+from numpy.typing import NDArray
+from scipy.special import logsumexp, softmax
+
+from ....games import Batch, Space, SpaceError, Variable
+from ....games.space import require_count
+from ..protocol import Array, Source, State, not_learned, require_at_least
+from .columns import Columns, Indices, Scale
+from .component import Component
+from .mixture import ANY_CLASS, Mixture
+
+_IMPUTATIONS = 3
+"""The number of times that missing variables are drawn from the model before it is refitted (stochastic EM)."""
+
+_BACKGROUND = 1e-6
+"""The weight in `log_density` of a broad Gaussian, which keeps the density of an unknown class finite."""
+
+
+@final
+class LowRankMixtureModel:
+    """A mixture of low-rank Gaussians for each class, with the marginal distributions of the training rows.
+
+    Each call of `learn` refits the model. The rows of a class are clustered by weighted k-means. Each cluster gets a
+    Gaussian with the covariance WᵀW + Ψ, where W has low rank and Ψ is diagonal, and a quantile map for each value.
+    Samples have the Gaussian's correlations and the cluster's marginals. If a variable has at most 256 distinct values,
+    as pixels do, only these values are generated. Otherwise the quantiles are interpolated.
+
+    `log_density`, `class_probabilities` and the conditioning in `complete` use the Gaussians without the quantile maps,
+    and treat binary values as real numbers.
+
+    A variable with at least 64 values is never generated as an exact copy of a training row, and repeated rows count
+    once. A class with only one distinct row is left out. This is not a privacy guarantee.
+
+    Arguments:
+        space: real-valued and binary variables of any shape, and at most one scalar categorical variable, which is the
+            class. The values within one variable should have similar scales.
+        rows_per_cluster: the effective number of rows per cluster in a class with private rows. Fewer rows give better
+            samples, and reveal more about the private rows. A class that is known only from received rows has at most
+            125 rows per cluster.
+        rank: the largest rank of W.
+
+    Raises:
+        SpaceError: the space has other variables.
+        ValueError: `rank` is not a positive integer, or `rows_per_cluster` is not an integer of at least 10.
+
+    Sources: Ghahramani & Hinton, *The EM Algorithm for Mixtures of Factor Analyzers*, 1996; Liu, Lafferty & Wasserman,
+    *The Nonparanormal*, 2009.
+
+    >>> space = Space((Variable("c", "categorical", categories=3), Variable("x", "real", (4,))))
+    >>> model, rng = LowRankMixtureModel(space), np.random.default_rng(0)
+    >>> rows = space.batch({"c": [0, 2, 2, 2] * 10, "x": rng.normal(size=(40, 4))})
+    >>> model.learn([Source(rows, 1.0, own=True)], rng)
+    >>> model.class_shares().round(2).tolist()
+    [0.25, 0.0, 0.75]
+    >>> model.complete(Space((space["c"],)).batch({"c": [0, 2]}), rng)["x"].shape
+    (2, 4)
+    """
+
+    def __init__(self, space: Space, *, rows_per_cluster: int = 400, rank: int = 32) -> None:
+        require_count("rows_per_cluster is", rows_per_cluster)
+        require_count("rank is", rank)
+        require_at_least(10, rows_per_cluster=rows_per_cluster)
+        if not self.supports(space):
+            raise SpaceError(
+                f"a low-rank mixture is over {', '.join(f'{v.name} ({v.kind})' for v in space)}, expected real or "
+                "binary variables and at most one scalar categorical one; select them with the option `variables`"
+            )
+        self.space, self._options = space, {"rows_per_cluster": rows_per_cluster, "rank": rank}
+        self._values = tuple(v for v in space if v.kind != "categorical")
+        self._label = next((v for v in space if v.kind == "categorical"), None)
+        self._mixture: Mixture | None = None
+
+    @staticmethod
+    def supports(space: Space) -> bool:
+        """Returns whether the model can be built over these variables."""
+        others = [v for v in space if v.kind not in ("real", "binary")]
+        return len(others) < len(space.names) and [v.name for v in others] == list(space.labels[:1])
+
+    def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
+        """Fits the model to the weighted rows. Variables that a source lacks are imputed by stochastic EM.
+
+        If no source has the label, all classes are equally likely and have the same distribution. Any other variable
+        that no source has is generated as a constant.
+
+        Raises:
+            ValueError: no class has two different rows.
+        """
+        sources = [s for s in sources if len(s.batch) and s.weight > 0 and self.space.intersection(s.batch.space)]
+        if not sources:
+            return
+        columns = Columns(self._values, tuple(Scale.of(v, [s.batch for s in sources]) for v in self._values))
+        labels = [self._labels(s.batch) for s in sources]
+        labelled = [s for s, y in zip(sources, labels, strict=True) if y[0] != ANY_CLASS]
+        if len({frozenset(self.space.names) & frozenset(s.batch.space.names) for s in sources}) == 1:
+            self._mixture = Mixture.fit(columns, sources, labels, rng, **self._options)
+            return
+        guessed = labels
+        if 0 < len(labelled) < len(sources):
+            first = self._fit_to_borrowed(columns, labelled, [self._labels(s.batch) for s in labelled], rng)
+            informative = {name for s in labelled for name in s.batch.space.names}
+            guessed = [
+                first.draw(_only(s.batch, informative), y, rng)[1] if y[0] == ANY_CLASS else y
+                for s, y in zip(sources, labels, strict=True)
+            ]
+        mixture = self._fit_to_borrowed(columns, sources, guessed, rng)
+        observed = [v for v in self._values if any(v.name in s.batch.space for s in sources)]
+        for _ in range(_IMPUTATIONS):
+            filled, guessed = [], []
+            for source, y in zip(sources, labels, strict=True):
+                rows = np.flatnonzero(np.isin(y, [ANY_CLASS, *mixture.labels]))
+                if len(rows):
+                    batch = source.batch.select(rows)
+                    values, drawn = mixture.draw(batch, y[rows], rng)
+                    whole = _joined(observed, {**batch.arrays, **values})
+                    filled.append(Source(whole, source.weight * len(rows) / len(y), source.own))
+                    guessed.append(drawn)
+            mixture = Mixture.fit(columns, filled, guessed, rng, **self._options)
+        self._mixture = mixture
+
+    def generate(self, n: int, rng: np.random.Generator) -> Batch:
+        """Draws n rows."""
+        return self._draw(_nothing(n), rng)
+
+    def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
+        """Draws the variables that the rows lack. Given only the label, it draws rows of these classes.
+
+        Raises:
+            ValueError: a row has a class whose share in `class_shares` is 0.
+        """
+        labels = self._labels(batch)
+        if len(unknown := [c for c in np.unique(labels) if c != ANY_CLASS and self.class_shares()[c] == 0]):
+            raise ValueError(
+                f"cannot complete rows of class {unknown[0]}, expected a class of which the model has learned at least "
+                "two different rows; see class_shares()"
+            )
+        return self._draw(batch, rng)
+
+    def class_shares(self) -> Array:
+        """Returns p(c), `[classes]`. It is 0 for a class that the model cannot generate.
+
+        Raises:
+            SpaceError: the model has no class.
+        """
+        return np.asarray(self._fitted.shares @ self._membership())
+
+    def class_probabilities(self, batch: Batch) -> Array:
+        """Returns p(c | the other variables that the rows have), `[n, classes]`.
+
+        Raises:
+            SpaceError: the model has no class.
+        """
+        membership = self._membership()
+        return np.asarray(softmax(self._fitted.log_joint(batch, np.full(len(batch), ANY_CLASS)), axis=1) @ membership)
+
+    def log_density(self, batch: Batch) -> Array:
+        """Returns the log-density of the variables that the rows have under the mixture of Gaussians, `[n]`."""
+        mixture, labels = self._fitted, self._labels(batch)
+        seen = mixture.columns.mask(batch.space)
+        guess = np.where(labels == ANY_CLASS, 0.0, -np.log(self._classes))
+        density = logsumexp(mixture.log_joint(batch, labels), axis=1) + guess * (mixture.labels[0] == ANY_CLASS)
+        x = mixture.columns.standardised(batch)
+        x -= mixture.shares.astype(np.float32) @ np.stack([c.mean for c in mixture.components])
+        background = guess - 0.5 * (np.einsum("nd,nd,d->n", x, x, seen) + seen.sum() * np.log(2 * np.pi))
+        jacobian = sum(v.size * np.log(scale.spread) for v, scale, _ in mixture.columns if v.name in batch.space)
+        return np.asarray(np.logaddexp(np.log1p(-_BACKGROUND) + density, np.log(_BACKGROUND) + background) - jacobian)
+
+    def state(self) -> State:
+        """Returns the parameters. Factors and quantiles take one byte per number."""
+        return {"mixture": None if self._mixture is None else self._mixture.state()}
+
+    def load(self, state: State) -> None:
+        """Restores the parameters from a result of `state()`."""
+        saved, self._mixture = copy.deepcopy(state["mixture"]), None
+        if saved is not None:
+            columns = Columns(self._values, tuple(Scale(**scale) for scale in saved["scales"]))
+            self._mixture = Mixture(columns, tuple(Component(**c) for c in saved["components"]), dict(saved["known"]))
+
+    @property
+    def _fitted(self) -> Mixture:
+        if self._mixture is None:
+            raise not_learned("LowRankMixtureModel")
+        return self._mixture
+
+    @property
+    def _classes(self) -> int:
+        return 1 if self._label is None else self._label.categories or 1
+
+    def _labels(self, batch: Batch) -> Indices:
+        if self._label is None or self._label.name not in batch.space:
+            return np.full(len(batch), ANY_CLASS)
+        return batch[self._label.name].astype(np.int64)
+
+    def _membership(self) -> Array:
+        """Returns p(c | component), `[K, classes]`."""
+        if self._label is None:
+            raise SpaceError("this model has no class variable, so it cannot classify")
+        labels = self._fitted.labels[:, None]
+        return np.where(labels == ANY_CLASS, 1 / self._classes, labels == np.arange(self._classes))
+
+    def _draw(self, given: Batch, rng: np.random.Generator) -> Batch:
+        mixture = self._fitted
+        if not len(given):
+            return self.space.empty()
+        values, labels = mixture.draw(given, self._labels(given), rng)
+        if self._label is not None:
+            values[self._label.name] = np.where(
+                labels == ANY_CLASS, rng.integers(self._classes, size=len(given)), labels
+            )
+        for array in values.values():
+            array.flags.writeable = False  # spares the batch a copy
+        return _joined(self.space.variables, {**given.arrays, **values})
+
+    def _fit_to_borrowed(
+        self, columns: Columns, sources: Sequence[Source], labels: Sequence[Indices], rng: np.random.Generator
+    ) -> Mixture:
+        """Fits a first mixture. Each missing variable is taken from a random row, if possible of the same class."""
+        observed = [v for v in self._values if any(v.name in s.batch.space for s in sources)]
+        arrays = [dict(s.batch.arrays) for s in sources]
+        for v in observed:
+            having = [k for k, s in enumerate(sources) if v.name in s.batch.space]
+            pool = np.concatenate([sources[k].batch[v.name] for k in having])
+            classes = np.concatenate([labels[k] for k in having])
+            for own, y in zip(arrays, labels, strict=True):
+                if v.name not in own:
+                    donors = rng.integers(len(pool), size=len(y))
+                    for c in np.intersect1d(y, classes):
+                        donors[y == c] = rng.choice(np.flatnonzero(classes == c), (y == c).sum())
+                    own[v.name] = pool[donors]
+        filled = [
+            s._replace(batch=_joined(observed, own) if observed else s.batch)
+            for s, own in zip(sources, arrays, strict=True)
+        ]
+        return Mixture.fit(columns, filled, labels, rng, **self._options)
+
+
+def _joined(variables: Sequence[Variable], arrays: dict[str, NDArray[Any]]) -> Batch:
+    return Space(tuple(variables)).batch({v.name: arrays[v.name] for v in variables})
+
+
+def _only(batch: Batch, names: set[str]) -> Batch:
+    kept = tuple(v for v in batch.space if v.name in names)
+    return batch.restrict(Space(kept)) if kept else _nothing(len(batch))
+
+
+def _nothing(n: int) -> Batch:
+    """Returns n rows that have none of a model's variables."""
+    return Space((Variable("", "binary"),)).batch({"": np.zeros(n, np.uint8)})

@@ -10,7 +10,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..games import Batch, Memory, Space
-from .saved_rows import saved_rows
+from ..games.messages.balanced import ClassWeights
+from .saved_rows import ByteRows, saved_rows
 from .streams import keyed_stream
 
 _MOST_EMPTY = 100
@@ -31,6 +32,8 @@ class Received(NamedTuple):
             The value is None if there is no budget.
         verified: whether the receiver's verifier has filtered the rows.
         in_transit: the number of moves that the receiver made between the sending and the arrival.
+        weights: the weight of each class if the message is class-balanced, and otherwise None.
+        packed: the form in which checkpoints store the rows if they were sent as bytes, and otherwise None.
     """
 
     sequence: int
@@ -39,17 +42,25 @@ class Received(NamedTuple):
     keys: NDArray[np.float64] | None = None
     verified: bool = False
     in_transit: int = 0
+    weights: ClassWeights | None = None
+    packed: ByteRows | None = None
+
+    def parts(self) -> list[tuple[Batch, float]]:
+        """Returns the rows in groups of equally weighted rows, each with its share of the message's weight."""
+        return [(self.batch, 1.0)] if self.weights is None else self.weights.split(self.batch)
 
     def select(self, kept: NDArray[np.bool_]) -> "Received":
         """Returns the message with the rows that the mask `kept`, `[n]`, selects."""
-        return self._replace(batch=self.batch.select(kept), keys=None if self.keys is None else self.keys[kept])
+        keys = None if self.keys is None else self.keys[kept]
+        return self._replace(batch=self.batch.select(kept), keys=keys, packed=None)
 
     def state(self) -> dict[str, Any]:
         """Returns the message as plain values and arrays, for a checkpoint."""
         return {
             "sequence": self.sequence,
             "arrived": self.arrived,
-            "arrays": saved_rows(self.batch),
+            **({"arrays": saved_rows(self.batch)} if self.packed is None else {"packed": self.packed.saved()}),
+            **({} if self.weights is None else {"weights": [self.weights.label, self.weights.shares.copy()]}),
             **({} if self.keys is None else {"keys": self.keys.copy()}),
             **({"verified": True} if self.verified else {}),
             **({"in_transit": self.in_transit} if self.in_transit else {}),
@@ -59,9 +70,13 @@ class Received(NamedTuple):
     def from_state(state: Mapping[str, Any], space: Space) -> "Received":
         """Restores a message from its `state()`."""
         keys = None if state.get("keys") is None else np.array(state["keys"], np.float64)
-        batch = space.batch(state["arrays"])
+        packed = ByteRows.restored(state["packed"], space) if "packed" in state else None
+        batch = space.batch(state["arrays"]) if packed is None else packed.batch
+        weights = ClassWeights(*state["weights"]).checked(batch) if "weights" in state else None
         verified, in_transit = bool(state.get("verified")), index(state.get("in_transit", 0))
-        return Received(index(state["sequence"]), batch, index(state["arrived"]), keys, verified, in_transit)
+        return Received(
+            index(state["sequence"]), batch, index(state["arrived"]), keys, verified, in_transit, weights, packed
+        )
 
 
 @final

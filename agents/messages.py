@@ -3,7 +3,7 @@
 `sender.Speaker` creates it, an engine transports it, and `Player.receive` validates it and stores it in the mailbox.
 """
 
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Container, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, final
 
@@ -11,12 +11,17 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..games import Batch, BatchError, Space
-from ..games.messages.encoding import Encoding, pack_rows, packed_bytes, unpack_rows
+from ..games.messages.balanced import ClassWeights
+from ..games.messages.encoding import Encoding, has_byte_values, pack_rows, packed_bytes, unpack_rows
+from .saved_rows import ByteRows
 
 _MADE = object()
 
 _PACKED = "<packed>"
 """The name of the byte array in a message with a compact encoding. Such a message is sent as this single array."""
+
+_WEIGHTS = "<weights>"
+"""The start of the name of the array that holds the weights of a class-balanced message. The class variable follows."""
 
 
 @final
@@ -36,6 +41,8 @@ class Message:
         sequence: the sequence number, which increases with each publication of the sender.
         content: the rows, as a validated `Batch`. For a message from another process, it is a mapping from variable
             names to unvalidated arrays.
+        weights: the weight of each class if the message is class-balanced, and otherwise None. For a message from
+            another process, it is known only after `checked`.
     """
 
     sender: Hashable
@@ -43,18 +50,26 @@ class Message:
     content: Batch | Mapping[str, Any]
     _token: object = None
     _compact: "_Compact | None" = field(default=None, repr=False)
+    weights: ClassWeights | None = field(default=None, repr=False)
 
     def __post_init__(self) -> None:
         if self._token is not _MADE:
             raise TypeError("messages are made by a player from what its model generates, or by Message.received")
 
     @staticmethod
-    def of(generated: Batch, *, sender: Hashable, sequence: int, encoding: Encoding = "plain") -> "Message":
+    def of(
+        generated: Batch,
+        *,
+        sender: Hashable,
+        sequence: int,
+        encoding: Encoding = "plain",
+        weights: ClassWeights | None = None,
+    ) -> "Message":
         """Creates a message from rows that the sender has just generated.
 
         The rows must already be rounded as the encoding requires.
         """
-        return Message(sender, sequence, generated, _MADE, None if encoding == "plain" else _Compact(encoding))
+        return Message(sender, sequence, generated, _MADE, None if encoding == "plain" else _Compact(encoding), weights)
 
     @staticmethod
     def received(sender: Hashable, sequence: int, content: Mapping[str, Any]) -> "Message":
@@ -65,10 +80,11 @@ class Message:
         """Returns the message in the form that is sent to another process: (sender, sequence number, arrays by name).
 
         `Message.received` rebuilds the message from these values. With the encoding `plain`, there is one array for
-        each variable. With a compact encoding, there is a single array of bytes.
+        each variable. With a compact encoding, there is a single array of bytes. The weights of a
+        class-balanced message are one more array.
         """
         arrays = self._arrays() if self._compact is None else {_PACKED: self._compact.payload(self.content)}
-        return self.sender, self.sequence, arrays
+        return self.sender, self.sequence, arrays | self._weight_arrays()
 
     def state(self) -> list[Any]:
         """Returns the sequence number, the rows and any packed bytes of a message in transit, for a checkpoint.
@@ -76,13 +92,15 @@ class Message:
         For a message with a compact encoding, the rows are saved in addition to the bytes. Unpacking the bytes requires
         the list of variables, and only the receiver knows that list.
         """
-        return [self.sequence, self._arrays(), *([] if self._compact is None else self.wire()[2].values())]
+        packed = [] if self._compact is None else [self._compact.payload(self.content)]
+        return [self.sequence, self._arrays() | self._weight_arrays(), *packed]
 
     @staticmethod
     def from_state(sender: Hashable, state: Sequence[Any]) -> "Message":
         """Restores a message from its `state()`."""
         sequence, arrays, *packed = state
-        return Message(sender, sequence, arrays, _MADE, _Compact(packed=packed[0]) if packed else None)
+        arrays, weights = _without_weights(arrays)
+        return Message(sender, sequence, arrays, _MADE, _Compact(packed=packed[0]) if packed else None, weights)
 
     def checked(self, space: Space, max_rows: int) -> Batch:
         """Validates the message and returns its rows.
@@ -100,12 +118,15 @@ class Message:
             raise BatchError("sequence", f"got a {type(number).__name__}, expected a whole number below 2**63")
         batch = self.content
         if not isinstance(batch, Batch):
-            arrays = _readable(batch)
+            (arrays, weights), compact = _without_weights(_readable(batch), space), self._compact
             if arrays.keys() == {_PACKED} and _PACKED not in space:
                 batch = unpack_rows(arrays[_PACKED], space, max_rows)
-                object.__setattr__(self, "_compact", _Compact(packed=arrays[_PACKED]))
+                compact = _Compact(packed=arrays[_PACKED])
             else:
                 batch = space.batch(_plain(arrays, space, max_rows))
+            if (weights := weights or self.weights) is not None:
+                object.__setattr__(self, "weights", weights.checked(batch))
+            object.__setattr__(self, "_compact", compact)
             object.__setattr__(self, "content", batch)  # validated once for all listeners in this process
         elif batch.space is not space and batch.space != space:
             raise BatchError("space", f"got variables {batch.space.names}, expected {space.names}")
@@ -116,11 +137,17 @@ class Message:
     @property
     def nbytes(self) -> int:
         """The size in bytes of the message's arrays, in the form in which they are sent (see `wire`)."""
+        weights = 0 if self.weights is None else self.weights.shares.nbytes
         if self._compact is not None:
-            return self._compact.size(self.content)
+            return self._compact.size(self.content) + weights
         if isinstance(self.content, Batch):
-            return self.content.nbytes
-        return sum(getattr(a, "nbytes", 0) for a in self.content.values())
+            return self.content.nbytes + weights
+        return sum(getattr(a, "nbytes", 0) for a in self.content.values()) + weights
+
+    @property
+    def packed(self) -> ByteRows | None:
+        """The rows of a validated message in the form for checkpoints, or None unless its encoding is `compact-8`."""
+        return None if self._compact is None else self._compact.byte_rows(self.content)
 
     @property
     def size_is_pending(self) -> bool:
@@ -136,6 +163,9 @@ class Message:
     def _arrays(self) -> dict[str, NDArray[Any]]:
         return dict((self.content if isinstance(self.content, Mapping) else self.content.arrays).items())
 
+    def _weight_arrays(self) -> dict[str, NDArray[Any]]:
+        return {} if self.weights is None else {_WEIGHTS + self.weights.label: self.weights.shares}
+
 
 @final
 class _Compact:
@@ -144,10 +174,19 @@ class _Compact:
     If the bytes are not given, the bytes and the size are each computed from the rows when they are first needed.
     """
 
-    __slots__ = ("_encoding", "_packed", "_size")
+    __slots__ = ("_byte_rows", "_encoding", "_packed", "_size")
 
     def __init__(self, encoding: Encoding = "compact", *, packed: NDArray[np.uint8] | None = None) -> None:
         self._encoding, self._packed, self._size = encoding, packed, None if packed is None else packed.nbytes
+        self._byte_rows: ByteRows | None = None
+
+    def byte_rows(self, rows: Any) -> ByteRows | None:
+        if self._byte_rows is None and self._encoding == "compact-8":
+            self._byte_rows = ByteRows(rows)
+        elif self._byte_rows is None and self._packed is not None and has_byte_values(self._packed):
+            # A copy, because a received array would keep its place in Ray's object store while it is in a mailbox.
+            self._byte_rows = ByteRows(rows, np.frombuffer(self._packed.tobytes(), np.uint8))
+        return self._byte_rows
 
     def payload(self, rows: Any) -> NDArray[np.uint8]:
         if self._packed is None:
@@ -171,6 +210,17 @@ def _readable(content: Any) -> dict[str, Any]:
     if any(type(name) is not str for name in arrays):
         raise BatchError("space", "got variable names that are not strings")
     return arrays
+
+
+def _without_weights(
+    arrays: Mapping[str, Any], variables: Container[str] = ()
+) -> tuple[dict[str, Any], ClassWeights | None]:
+    """Separates the unvalidated weights of a class-balanced message from its other arrays."""
+    rest = dict(arrays)
+    names = [name for name in rest if name.startswith(_WEIGHTS) and name not in variables]
+    if len(names) > 1:
+        raise BatchError("weights", f"got {len(names)} arrays of weights, expected at most one")
+    return rest, ClassWeights(names[0].removeprefix(_WEIGHTS), rest.pop(names[0])) if names else None
 
 
 def _plain(arrays: dict[str, Any], space: Space, max_rows: int) -> dict[str, Any]:

@@ -14,10 +14,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..games import Batch, BatchError, PlayerSpec, Space
+from ..games.balancing import ignores_weights
 from ..games.former_edges import weights_with_former
+from ..games.messages.balanced import ClassWeights
 from ..games.messages.encoding import is_lossy
 from ..games.messages.stratified import Stratified
 from ..games.player_spec import MAX_ROWS, Stream
+from .balancing import generate_balanced
 from .deferred_calls import call_model, flush, run_batched
 from .mailbox import Mailbox, Received
 from .messages import Message
@@ -180,7 +183,8 @@ class Player:
         The weights are rescaled to sum to 1, so the weight of a neighbour without a message goes to the other sources.
         If the gossip setting `weights` is `rows`, each source is instead weighted by its number of rows. If the player
         has a weighting rule, the rule chooses the weights. Unused messages of former neighbours are included, as
-        `games.former_edges` describes.
+        `games.former_edges` describes. A class-balanced message gives one source for each class, and these sources
+        divide the weight of the message.
 
         Arguments:
             commit: whether a move will train on the result. If False, the call changes no state.
@@ -211,11 +215,13 @@ class Player:
         else:
             sources = [*own_sources(new_rows(self.data, self.spec.stream, *self._place, self.moves + 1), own)]
         for alpha_ij, received in weighted.values():
-            if len(received) == 1:  # the usual case, which needs no count of rows
+            if len(received) == 1 and received[0].weights is None:  # the usual case, which needs no count of rows
                 sources.append((received[0].batch, alpha_ij, False))
-            else:  # all rows of a neighbour have equal weight
-                rows = sum([len(message.batch) for message in received])
-                sources += [(message.batch, alpha_ij * (len(message.batch) / rows), False) for message in received]
+                continue
+            rows = sum([len(message.batch) for message in received])
+            for message in received:  # the messages of a neighbour are weighted by their numbers of rows
+                weight = alpha_ij * (len(message.batch) / rows)
+                sources += [(part, weight * share, False) for part, share in message.parts()]
         total = sum([weight for _, weight, _ in sources])
         return [Source(batch, weight / total, own) for batch, weight, own in sources] if total > 0 else []
 
@@ -231,7 +237,8 @@ class Player:
         Returns:
             None if the message is valid. Otherwise the reason for the rejection, which is also counted in `rejected`.
             The reasons are `sender` (not a neighbour), `sequence` (not an integer from 0 to 2⁶³ − 1), `space`, `shape`,
-            `type`, `range`, `finite` and `size`.
+            `type`, `range`, `finite`, `size` and `weights` (invalid weights of classes, or weights that this player's
+            settings would ignore).
         """
         try:
             neighbour = self._senders.get(message.sender)
@@ -244,10 +251,13 @@ class Player:
             return "sender"
         try:
             batch = message.checked(neighbour.space, self.max_rows)
+            if message.weights is not None and (obstacle := ignores_weights(self.spec)):
+                raise BatchError("weights", f"got weights of classes, which {obstacle} would ignore")
         except BatchError as error:
             self.rejected[error.reason] += 1
             return error.reason
-        self.mailbox.put(message.sender, Received(message.sequence, batch, self.moves, None, False, in_transit))
+        stored = Received(message.sequence, batch, self.moves, None, False, in_transit, message.weights, message.packed)
+        self.mailbox.put(message.sender, stored)
         return None
 
     def answer(self, listener: Hashable) -> Message | None:
@@ -404,11 +414,11 @@ class Player:
         """Returns a new random generator that depends only on the seed, the player, the purpose and the move."""
         return keyed_stream(*self._place, PURPOSES.index(purpose), self.moves)
 
-    def _generate(self, n: int) -> Batch:
+    def _generate(self, n: int) -> tuple[Batch, ClassWeights | None]:
         rng = self.streams["generate"]
         rounding = self.speaker.rounding if self.spec.conduct is None else None  # an attack's output is rounded instead
-        rows: Batch = call_model(Request(self.name, self.moves, self.model, "generate", n, rng, self.threads, rounding))
-        return rows
+        request = Request(self.name, self.moves, self.model, "generate", n, rng, self.threads, rounding)
+        return generate_balanced(request) if self.spec.balanced else (call_model(request), None)
 
 
 def move_together(players: Mapping[Hashable, Player], *, first: bool = False) -> dict[Hashable, Move | ModelError]:

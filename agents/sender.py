@@ -4,12 +4,13 @@ from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from operator import index
-from typing import Any, Literal, final
+from typing import Any, Literal, TypeAlias, final
 
 import numpy as np
 
 from ..games import Batch, PlayerSpec, Space, SpaceError
 from ..games.adversaries import Occasion, Speech
+from ..games.messages.balanced import ClassWeights
 from ..games.messages.rounding import round_rows
 from ..games.peer_sampling import ByPosition, PeerContext, PeerSampler, load_sampler
 from .mailbox import Mailbox, Received
@@ -17,6 +18,9 @@ from .messages import Message
 from .models.protocol import ModelError
 from .plugins import Plugin
 from .saved_rows import saved_rows
+
+Generate: TypeAlias = Callable[[int], tuple[Batch, ClassWeights | None]]
+"""A function that generates n rows from a player's model. It also returns their weights if they are balanced."""
 
 
 @dataclass(frozen=True, eq=False, slots=True)
@@ -97,7 +101,7 @@ class Speaker:
                 )
         self._listeners, self._may_ask = dict(listeners), {**listeners, **(former or {})}
 
-    def publish(self, number: int, neighbours: Iterable[Hashable], generate: Callable[[int], Batch] | None) -> Move:
+    def publish(self, number: int, neighbours: Iterable[Hashable], generate: Generate | None) -> Move:
         """Creates the messages that the player sends in one move, and chooses the neighbours to request messages from.
 
         Arguments:
@@ -130,23 +134,24 @@ class Speaker:
         more: list[tuple[Hashable, Message]] = []
         last = None
         for audience in audiences:
-            if (speech := self._speak(number, generate)) is None:
+            speech, weights = self._speak(number, generate)
+            if speech is None:
                 continue
-            last = speech
+            last = Received(speech.sequence + speech.messages - 1, speech.batch, number, weights=weights)
             if speech.messages > 0:
-                messages |= self._address(speech.batch, audience, speech.sequence)
+                messages |= self._address(speech.batch, weights, audience, speech.sequence)
             for k in range(1, speech.messages):  # an attack may repeat its rows with increasing sequence numbers
-                more += self._address(speech.batch, audience, speech.sequence + k).items()
+                more += self._address(speech.batch, weights, audience, speech.sequence + k).items()
         if gossip.echo and last is not None:
-            self._mailbox.put(self._name, Received(last.sequence + last.messages - 1, last.batch, number))
+            self._mailbox.put(self._name, last)
         return Move(number, messages, requests, tuple(more))
 
-    def answer(self, listener: Hashable, number: int, generate: Callable[[int], Batch]) -> Message | None:
+    def answer(self, listener: Hashable, number: int, generate: Generate) -> Message | None:
         """Replies to a pull request. Returns None for an unknown requester, or if the attack sends nothing."""
-        speech = self._speak(number, generate) if listener in self._may_ask else None
+        speech, weights = self._speak(number, generate) if listener in self._may_ask else (None, None)
         if speech is None or speech.messages < 1:
             return None
-        return self._address(speech.batch, [listener], speech.sequence)[listener]
+        return self._address(speech.batch, weights, [listener], speech.sequence)[listener]
 
     def state(self) -> dict[str, Any]:
         """Returns the sender's state for a checkpoint, without the random streams.
@@ -173,18 +178,20 @@ class Speaker:
         if self._sampler is not None:
             self._sampler.load(state.get("sampler", {}), self._name, self._move)
 
-    def _speak(self, number: int, generate: Callable[[int], Batch]) -> Speech | None:
-        """Generates and numbers the next batch of rows to send. Returns None if the player's attack sends nothing."""
+    def _speak(self, number: int, generate: Generate) -> tuple[Speech | None, ClassWeights | None]:
+        """Generates and numbers the next rows to send, with their weights. An attack may send nothing (None)."""
         if self._attack is None:
-            honest = Speech(generate(self._samples), self.sequence)
+            rows, weights = generate(self._samples)
             self.sequence += 1
-            return honest
+            return Speech(rows, self.sequence - 1), weights
         heard = [received[0].batch for received in self._mailbox.read().values()]
         rng = self._streams["conduct"]
-        occasion = Occasion(generate, self._samples, self._space, number, self.sequence, heard, self._first, rng)
+        occasion = Occasion(
+            lambda n: generate(n)[0], self._samples, self._space, number, self.sequence, heard, self._first, rng
+        )
         try:
             if (speech := self._attack(occasion)) is None:
-                return None
+                return None, None
             if speech.batch.space != self._space:
                 raise ValueError(f"rows over {speech.batch.space.names}, expected over {self._space.names}")
             if self.rounding is not None:
@@ -196,9 +203,11 @@ class Speaker:
         if self._first is None:
             self._first = speech.batch.made()  # the sender keeps it in its state from now on
         self.sequence += speech.messages
-        return speech
+        return speech, None
 
-    def _address(self, batch: Batch, listeners: Sequence[Hashable], sequence: int) -> dict[Hashable, Message]:
+    def _address(
+        self, batch: Batch, weights: ClassWeights | None, listeners: Sequence[Hashable], sequence: int
+    ) -> dict[Hashable, Message]:
         """Returns a message for each receiver.
 
         Receivers share one message object if they are sent the same variables.
@@ -209,7 +218,9 @@ class Speaker:
             space = self._may_ask[listener]
             if id(space) not in by_space:
                 rows = batch.restrict(space)
-                by_space[id(space)] = Message.of(rows, sender=self._name, sequence=sequence, encoding=encoding)
+                by_space[id(space)] = Message.of(
+                    rows, sender=self._name, sequence=sequence, encoding=encoding, weights=weights
+                )
             messages[listener] = by_space[id(space)]
         return messages
 

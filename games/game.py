@@ -12,6 +12,7 @@ import numpy as np
 
 from .. import topology
 from .adversaries import Defence, FreeRider, Poisoner, clipped
+from .balancing import require_balanced_edge, require_balanced_sender
 from .errors import GameError
 from .families.base import Array, BoundaryError, ExponentialFamily
 from .gossip import Gossip, Memory
@@ -42,7 +43,8 @@ class Game:
         GameError: the parts of the game do not fit together. The nodes may differ from the keys of `specs`, a player
             with a positive self-weight may have no data, or a player's data and model may have different variables. An
             edge may carry no variable, or fewer variables than the receiver needs (see `edge_space`). A fan-out may
-            exceed the player's degree, or an attack or defence may need labels or rows that are missing.
+            exceed the player's degree, or an attack or defence may need labels or rows that are missing. A
+            player may be unable to send or use class-balanced messages.
         PrivacyError: a privacy budget cannot be guaranteed. This happens if δ is so large that a whole row may be
             disclosed, if a defence or verifier reads real rows, or if a black-box model was not created with the
             player's budget. It also happens if an exponential family has unbounded statistics or an explicit noise
@@ -216,6 +218,8 @@ class Game:
 
     def _check_gossip(self, player: Hashable) -> None:
         gossip = self.specs[player].gossip
+        if self.specs[player].balanced:
+            require_balanced_sender(player, self.specs[player])
         if gossip.weights == "rows" and self.specs[player].weighting is not None:
             raise GameError(
                 f"player {player} gives all rows equal weight, but its defence weights messages; leave out gossip "
@@ -254,6 +258,8 @@ class Game:
 
     def _check_edge(self, sender: Hashable, listener: Hashable) -> None:
         space, spec = self.edge_space(sender, listener), self.specs[listener]  # raises if too few variables are sent
+        if self.specs[sender].balanced:
+            require_balanced_edge(sender, self.specs[sender], listener, spec, space)
         if spec.neighbour_limit and self.specs[sender].gossip.pushes:
             raise GameError(
                 f"player {listener} limits its incoming edges, but player {sender} pushes messages to it; give that "

@@ -83,11 +83,15 @@ class Gossip:
             without the attribute `stratifies` generates independent rows, and a warning is issued.
         encoding: `plain` sends the arrays of a batch. `compact` loses nothing: it packs bits, and sends categories and
             counts in the smallest integer type. `compact-32` and `compact-16` also round continuous values
-            stochastically to 32 or 16 bits. The rounding adds noise but keeps the means unbiased.
+            stochastically to 32 or 16 bits. The rounding adds noise but keeps the means unbiased. `compact-8` rounds
+            them to one byte, and sends pixels on the grid k/255 exactly.
+        balanced: whether a message has equally many rows of each class that the sender knows, and one importance
+            weight for each class. Rare classes then arrive with many rows, and the equilibrium is unchanged. The model
+            must be a class-conditional family, or have `class_shares` and `complete`.
 
     Raises:
         ValueError: a number is below 1, the echo is outside [0, 1], or the style, the weights, the sampling or the
-            encoding is unknown.
+            encoding is unknown, or balanced messages are stratified.
         UnknownNameError: the order is unknown.
 
     Source: Demers et al., *Epidemic algorithms for replicated database maintenance*, 1987.
@@ -137,8 +141,15 @@ class Gossip:
     encoding: Encoding = field(
         default="plain",
         metadata=_key(
-            "`plain`, lossless `compact`, or `compact-32` and `compact-16`, which round floating-point values.",
+            "`plain`, lossless `compact`, or `compact-32`, `compact-16` and `compact-8`, which round real values.",
             "message encoding",
+        ),
+    )
+    balanced: bool = field(
+        default=False,
+        metadata=_key(
+            "Sends [equally many rows of each class](messages.md#class-balanced-messages), with importance weights.",
+            "class-balanced messages",
         ),
     )
 
@@ -146,6 +157,10 @@ class Gossip:
         require_encoding(self.encoding)
         if self.sampling not in ("independent", "stratified"):
             raise ValueError(f"gossip sampling is {self.sampling!r}, expected independent or stratified")
+        if not isinstance(self.balanced, bool):
+            raise ValueError(f"gossip balanced is {self.balanced!r}, expected true or false")
+        if self.balanced and self.sampling == "stratified":
+            raise ValueError("gossip is balanced and stratified, but classes are sampled independently; leave one out")
         if self.weights not in ("alpha", "rows"):
             raise ValueError(f"gossip weights are {self.weights!r}, expected alpha or rows")
         if isinstance(self.echo, bool) or not 0 <= self.echo <= 1:

@@ -74,6 +74,7 @@ class ModelTraits:
         stratifies: whether the model's method `generate` accepts stratified random numbers.
         device: the option `device` of a neural model, such as `auto`; None for other models.
         lacks_parameters: whether the model is known to lack the methods of `agents.HasParameters`.
+        class_variable: the variable by which the model can balance its messages, or None; see `class_variable_of`.
     """
 
     name: str
@@ -84,6 +85,7 @@ class ModelTraits:
     stratifies: bool = False
     device: str | None = None
     lacks_parameters: bool = False
+    class_variable: str | None = None
 
     @staticmethod
     def of(model: Any) -> "ModelTraits":
@@ -97,7 +99,21 @@ class ModelTraits:
             stratifies=bool(getattr(model, "stratifies", False)),
             device=getattr(model, "_requested_device", None),
             lacks_parameters=not (hasattr(model, "get_parameters") and hasattr(model, "set_parameters")),
+            class_variable=class_variable_of(model),
         )
+
+
+def class_variable_of(model: Any) -> str | None:
+    """Returns the name of a model's class variable, or None if the model cannot send class-balanced messages.
+
+    The model needs `class_shares`, and `complete` or `generate_classes`. If it has several scalar categorical
+    variables, its attribute `label` must name the class.
+    """
+    shares, *generators = (callable(getattr(model, m, None)) for m in ("class_shares", "complete", "generate_classes"))
+    if not (shares and any(generators)):
+        return None
+    labels, named = model.space.labels, getattr(model, "label", None)
+    return named if isinstance(named, str) and named in labels else labels[0] if len(labels) == 1 else None
 
 
 @final

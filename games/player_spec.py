@@ -231,6 +231,11 @@ class PlayerSpec:
         return bool(getattr(self.family, "stratifies", False))
 
     @property
+    def balanced(self) -> bool:
+        """Whether the player sends class-balanced messages. An attacker sends the rows of its attack, unweighted."""
+        return self.gossip.balanced and self.conduct is None
+
+    @property
     def rounded(self) -> bool:
         """Whether the encoding of the player's messages rounds any of their values."""
         return self.gossip.encoding not in ("plain", "compact") and is_lossy(self.variables, self.gossip.encoding)

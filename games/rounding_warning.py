@@ -1,4 +1,4 @@
-"""The warning that the 32-bit or 16-bit floats of a message encoding are too coarse for the players' data."""
+"""The warning that the rounded values of a message encoding are too coarse for the players' data."""
 
 import warnings
 from collections.abc import Iterable, Iterator
@@ -8,6 +8,7 @@ import numpy as np
 from .families.base import Array, ExponentialFamily
 from .families.composite import ClassConditional, Product
 from .families.real import Exponential, Gaussian, GaussianDiagonal, GaussianFull
+from .messages.byte_grid import ByteGrid
 from .messages.encoding import Encoding
 from .messages.rounding import rounding_variance, spacing
 from .player_spec import PlayerSpec
@@ -23,6 +24,9 @@ _FREQUENT = 0.1
 """The minimum fraction of rows in which a value must occur to count as a point mass."""
 
 _MOST_NAMED = 5
+
+_MOST_ROWS = 500
+"""The approximate number of rows that are tested for being pixels."""
 
 
 class RoundingWarning(UserWarning):
@@ -46,7 +50,7 @@ def warn_of_rounding(specs: Iterable[PlayerSpec]) -> None:
                 found.setdefault((spec.gossip.encoding, harm), {})[name] = None
     for (encoding, harm), names in found.items():
         more = f" and {len(names) - _MOST_NAMED} more" if len(names) > _MOST_NAMED else ""
-        wider = "compact-32 or compact" if encoding == "compact-16" else "compact"
+        wider = "compact" if encoding == "compact-32" else "compact-32 or compact"
         warnings.warn(
             f"gossip.encoding={encoding} is too coarse for {', '.join([*names][:_MOST_NAMED])}{more}: {harm}; set "
             f"gossip.encoding={wider}",
@@ -78,13 +82,21 @@ def _harms(spec: PlayerSpec) -> Iterator[tuple[str, str]]:
     for part in spec.parts:
         for variable in part.space:
             if variable.kind == "real" and variable.publish and variable.name not in safe:
-                values = part.matrix([variable.name])
+                values = part[variable.name].reshape(len(part), -1)
+                if family is None and spec.gossip.encoding == "compact-8" and _are_bytes(variable, values):
+                    continue
                 step = spacing(values, spec.gossip.encoding)
                 varies = np.ptp(values, axis=0) > 0
                 if (varies & ((step**2).mean(axis=0) / 6 > _NOTICEABLE * values.var(axis=0))).any():
                     yield variable.name, "rounding inflates the variance that receivers learn by more than 1 %"
-                elif family is None and _changes_cells(variable, values, step):
+                elif family is None and _changes_cells(variable, values, step, spec.gossip.encoding):
                     yield variable.name, "exact values, such as a frequent 0, arrive as other numbers"
+
+
+def _are_bytes(variable: Variable, values: Array) -> bool:
+    """Returns whether values are pixels on the grid k/255, up to the precision of float32."""
+    grid, some = ByteGrid.of(variable, values), values[:: max(1, len(values) // _MOST_ROWS)] * 255
+    return (grid.low, grid.high) == (0, 1) and bool(np.abs(some - np.rint(some)).max() < 1e-4)
 
 
 def _with_mean_only(family: ExponentialFamily) -> Iterator[str]:
@@ -101,7 +113,7 @@ def _with_mean_only(family: ExponentialFamily) -> Iterator[str]:
         yield from family.space.names
 
 
-def _changes_cells(variable: Variable, values: Array, step: Array) -> bool:
+def _changes_cells(variable: Variable, values: Array, step: Array, encoding: Encoding) -> bool:
     """Returns whether rounding in messages would noticeably change the cells of a table's column.
 
     If the column has a resolution, such as 0.1, the rounding error is compared with that resolution. Otherwise the test
@@ -110,7 +122,8 @@ def _changes_cells(variable: Variable, values: Array, step: Array) -> bool:
     """
     if (units := variable.units) is None:
         return False
-    inexact = values % step > 0
+    as_bytes = encoding == "compact-8"
+    inexact = ~np.isin(values, ByteGrid.of(variable, values).levels) if as_bytes else values % step > 0
     if units.step:  # a receiver rounds to the resolution, which undoes errors of less than half a step
         return bool((inexact & (step * units.deviation > units.step / 2)).mean() >= _NOTICEABLE)
     repeats = np.unique(values[inexact], return_counts=True)[1].max(initial=0)

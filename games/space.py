@@ -39,8 +39,8 @@ class SpaceError(ValueError):
 class BatchError(ValueError):
     """Rows do not match their space. Receivers count rejected messages by the attribute `reason`.
 
-    The reasons are `space` (a variable is missing or unknown), `shape`, `type`, `range`, `finite` and `size`. Invalid
-    definitions of variables raise `SpaceError` instead.
+    The reasons are `space` (a variable is missing or unknown), `shape`, `type`, `range`, `finite`, `size` and
+    `weights` (of a class-balanced message). Invalid definitions of variables raise `SpaceError` instead.
     """
 
     def __init__(self, reason: str, text: str) -> None:

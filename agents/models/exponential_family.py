@@ -31,7 +31,7 @@ class ExponentialFamilyModel:
 
     `JointTable`, `NaiveBayesModel` and `ConditionalGaussianModel` are special cases of this model, each with its own
     family. With a `ClassConditional` family, the model also has `class_probabilities`, which classifies rows by Bayes'
-    rule.
+    rule, and it can send class-balanced messages.
 
     Arguments:
         smoothing: the pseudo-count λ of the conjugate prior on the private rows.
@@ -88,6 +88,10 @@ class ExponentialFamilyModel:
         self._steps = 0
         if isinstance(family, ClassConditional) and not hasattr(self, "class_probabilities"):
             self.class_probabilities = self._bayes_rule  # set per instance, so that other families are not `HasClasses`
+        if isinstance(family, ClassConditional) and self._inherits_generate:
+            self._offer_classes(family.label)
+            if not hasattr(self, "generate_classes"):
+                self.generate_classes = self._generate_classes
 
     @property
     def space(self) -> Space:
@@ -205,6 +209,22 @@ class ExponentialFamilyModel:
         self._steps = int(state["steps"])
         if self.accountant is not None:
             self.accountant.load(state)
+
+    def _offer_classes(self, label: str) -> None:
+        """Adds `label` and `class_shares`, unless a subclass has them. μ must begin with the class probabilities."""
+        self._class_count = self.space[label].categories
+        for name, value in (("label", label), ("class_shares", self._class_shares)):
+            if not hasattr(type(self), name):
+                vars(self).setdefault(name, value)
+
+    def _class_shares(self) -> Array:
+        """Returns the class probabilities p(c), `[classes]`."""
+        return self.mean_parameters[: self._class_count].copy()
+
+    def _generate_classes(self, batch: Batch, rng: np.random.Generator) -> Batch:
+        """Samples one row from p(x | c) for each class c in `batch`, under a class-conditional family."""
+        family = cast("ClassConditional", self.family)
+        return self.space.batch(family.draw_classes(self.mean_parameters, batch[family.label], rng))
 
     def _bayes_rule(self, batch: Batch) -> Array:
         """Returns p(c | x) for each row under a class-conditional family, `[n, classes]`."""

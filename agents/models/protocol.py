@@ -43,6 +43,10 @@ class GenerativeModel(Protocol):
     `check_model` tests an implementation. A model may set the attribute `stratifies = True` to declare that it supports
     stratified sampling (`gossip.sampling: stratified`). In that case, `generate` must draw every array of random
     numbers with the rows along the first axis.
+
+    For class-balanced messages (`gossip.balanced`), a model needs the method `class_shares()`, which returns p(c),
+    `[classes]`. It also needs `complete`, which is called with rows that have only the class. A model that cannot
+    impute other variables may offer this one case as `generate_classes(batch, rng)` instead.
     """
 
     @property
@@ -253,8 +257,8 @@ class Request(NamedTuple):
     Arguments:
         player, move: the player and the move, for error messages.
         model: the player's model.
-        method: `learn` or `generate`.
-        what: the sources to learn from, or the number of rows to generate.
+        method: the name of the method. Only `learn` and `generate` can be deferred.
+        what: the sources to learn from, the number of rows to generate, or the rows to complete.
         rng: the random generator.
         threads: the maximum number of threads (see `limited_threads`); None for the defaults of the libraries.
         rounding: a function that rounds generated rows to the precision of the message encoding, or None for no
@@ -264,7 +268,7 @@ class Request(NamedTuple):
     player: Hashable
     move: int
     model: Any
-    method: Literal["learn", "generate"]
+    method: Literal["learn", "generate", "complete", "generate_classes"]
     what: Any
     rng: np.random.Generator
     threads: int | None = None
@@ -295,11 +299,11 @@ class Request(NamedTuple):
         """
         if self.method == "learn":
             return None
-        n, space = self.what, self.model.space
+        n, space = self.what if self.method == "generate" else len(self.what), self.model.space
         if not isinstance(answer, Batch) or answer.space != space or len(answer) != n:
             is_batch = isinstance(answer, Batch)
             given = f"{len(answer)} rows over {answer.space.names}" if is_batch else type(answer).__name__
-            cause = f"generate({n}) gave {given}, expected {n} rows over {space.names}"
+            cause = f"{self.method}({n}) gave {given}, expected {n} rows over {space.names}"
             raise ModelError(str(self.player), self.move, cause)
         try:
             return answer if self.rounding is None else self.rounding(answer)

@@ -207,6 +207,8 @@ class NaiveBayesModel(ExponentialFamilyModel):
         self, space: Space, *, label: str | None = None, smoothing: float = 1.0, step: StepSize | None = None
     ) -> None:
         super().__init__(IndependentColumns(space, label), smoothing=smoothing, step=step)
+        if label is not None:
+            self._offer_classes(label)
 
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
         """Imputes the missing variables of each row with one sample from p(missing | observed)."""
@@ -372,6 +374,8 @@ class ConditionalGaussianModel(ExponentialFamilyModel):
         require_choice("covariance", covariance, ("shared", "per-class"))
         family = ConditionalGaussian(space, shared=covariance == "shared", components=components)
         super().__init__(family, smoothing=smoothing, step=step)
+        if family.label is not None:
+            self._offer_classes(family.label.name)
 
     @property
     def parameters(self) -> "ClassGaussians":

@@ -255,8 +255,11 @@ class ClassConditional(ExponentialFamily):
         return self._join(shares, self.family.project(means))
 
     def draw(self, mu: Array, n: int, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
+        return self.draw_classes(mu, draw_categories(self.class_shares(mu), n, rng), rng)
+
+    def draw_classes(self, mu: Array, labels: NDArray[Any], rng: np.random.Generator) -> dict[str, NDArray[Any]]:
+        """Draws one row from p_μ(x | c) for each class c in `labels`, `[..., n]`."""
         shares, means = self.members(mu)
-        labels = draw_categories(shares, n, rng)
         first = self._k * np.arange(shares[..., 0].size).reshape(shares.shape[:-1])
         chosen = means.reshape(-1, self.family.size).take(first[..., None] + labels, axis=0)
         rows = self.family.draw(chosen, 1, stratify_by(rng, labels))

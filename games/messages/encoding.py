@@ -4,10 +4,11 @@ A payload has three parts. Variables are in the order of their names, and number
 
     header   bytes of a real value (1 byte), rows (4), CRC-32 of the variables' definitions (4),
              and for each count variable the bytes of one of its values (1)
-    numbers  the values of each variable that is not binary, row by row
+    numbers  the values of each variable that is not binary, row by row; real values of one byte are preceded
+             by the two ends of their grid (16)
     bits     the values of all binary variables, eight to a byte; the last byte is padded with zeros
 
-Packing loses nothing. For the encodings with 32-bit or 16-bit floats, `games.messages.rounding` rounds the rows
+Packing loses nothing. For the encodings with real values of 32, 16 or 8 bits, `games.messages.rounding` rounds the rows
 beforehand.
 """
 
@@ -21,22 +22,27 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..space import Batch, BatchError, Space, Variable
+from .byte_grid import ByteGrid
 
-Encoding: TypeAlias = Literal["plain", "compact", "compact-32", "compact-16"]
+Encoding: TypeAlias = Literal["plain", "compact", "compact-32", "compact-16", "compact-8"]
 """The encoding of a message.
 
-A message is sent either as the arrays of its batch, or packed with floats of 64, 32 or 16 bits.
+A message is sent either as the arrays of its batch, or packed with real values of 64, 32, 16 or 8 bits.
 """
 
-_REAL_BYTES = {"plain": 8, "compact": 8, "compact-32": 4, "compact-16": 2}
+_REAL_BYTES = {"plain": 8, "compact": 8, "compact-32": 4, "compact-16": 2, "compact-8": 1}
 
 _HEADER = struct.Struct("<BII")
+
+_GRID = struct.Struct("<dd")
 
 
 def require_encoding(encoding: object) -> None:
     """Raises a `ValueError` if the encoding is unknown."""
     if encoding not in get_args(Encoding):
-        raise ValueError(f"gossip encoding is {encoding!r}, expected plain, compact, compact-32 or compact-16")
+        raise ValueError(
+            f"gossip encoding is {encoding!r}, expected plain, compact, compact-32, compact-16 or compact-8"
+        )
 
 
 def is_lossy(space: Space, encoding: Encoding) -> bool:
@@ -91,7 +97,10 @@ def pack_rows(batch: Batch, encoding: Encoding) -> NDArray[np.uint8]:
     parts = [_HEADER.pack(real, len(batch), _fingerprint(variables))]
     parts.append(bytes(counts[v.name] for v in variables if v.kind == "count"))
     for variable in variables:
-        if variable.kind != "binary":
+        if variable.kind == "real" and real == 1:
+            grid = ByteGrid.of(variable, batch[variable.name])
+            parts += [_GRID.pack(grid.low, grid.high), grid.codes(batch[variable.name]).tobytes()]
+        elif variable.kind != "binary":
             values, dtype = batch[variable.name], _dtype(variable, real, counts)
             shorten = variable.kind == "real" and real < 8
             parts.append((_shortened(variable, values, dtype) if shorten else values.astype(dtype)).tobytes())
@@ -124,8 +133,8 @@ def unpack_rows(payload: object, space: Space, max_rows: int) -> Batch:
     counts = dict(zip(counted, header[_HEADER.size :], strict=True))
     if fingerprint != _fingerprint(variables):
         raise BatchError("space", f"received variables other than {', '.join(space.names)}")
-    if real not in (2, 4, 8) or not {*counts.values()} <= {1, 2, 4, 8}:
-        raise BatchError("type", "received numbers of unknown size, expected 2, 4 or 8 bytes, or 1 for counts")
+    if not {real, *counts.values()} <= {1, 2, 4, 8}:
+        raise BatchError("type", "received numbers of unknown size, expected 1, 2, 4 or 8 bytes")
     if not 0 < rows <= max_rows:
         raise BatchError("size", f"received {rows} rows, expected 1 to {max_rows}")
     if len(payload) != (size := _size(space, rows, real, counts)):
@@ -133,7 +142,12 @@ def unpack_rows(payload: object, space: Space, max_rows: int) -> Batch:
 
     data, arrays = payload.tobytes(), {}
     for variable in variables:
-        if variable.kind != "binary":
+        if variable.kind == "real" and real == 1:
+            grid = ByteGrid(variable, *_GRID.unpack_from(data, start))
+            codes = np.frombuffer(data, np.uint8, rows * variable.size, start + _GRID.size)
+            start += _GRID.size + codes.nbytes
+            arrays[variable.name] = grid.values(codes.reshape(rows, *variable.shape))
+        elif variable.kind != "binary":
             values = np.frombuffer(data, _dtype(variable, real, counts), rows * variable.size, start)
             start += values.nbytes
             values = _widened(variable, values) if variable.kind == "real" else values
@@ -148,6 +162,11 @@ def unpack_rows(payload: object, space: Space, max_rows: int) -> Batch:
     return space.batch(arrays)
 
 
+def has_byte_values(payload: NDArray[np.uint8]) -> bool:
+    """Returns whether a valid payload has the encoding `compact-8`."""
+    return bool(payload[0] == 1)
+
+
 def _size(space: Space, rows: int, real: int, counts: Mapping[str, int]) -> int:
     """Returns the size of a packed message in bytes.
 
@@ -155,7 +174,8 @@ def _size(space: Space, rows: int, real: int, counts: Mapping[str, int]) -> int:
     variable.
     """
     bits = sum(8 * v.size * _value_bytes(v, real, counts) if v.kind != "binary" else v.size for v in space)
-    return _HEADER.size + len(counts) + (rows * bits + 7) // 8
+    grids = _GRID.size * sum(v.kind == "real" for v in space) if real == 1 else 0
+    return _HEADER.size + len(counts) + grids + (rows * bits + 7) // 8
 
 
 def _value_bytes(variable: Variable, real: int, counts: Mapping[str, int]) -> int:

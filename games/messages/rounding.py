@@ -1,4 +1,4 @@
-"""Stochastic rounding of continuous values to the 32-bit or 16-bit floats of a message, and the noise that it adds.
+"""Stochastic rounding of continuous values to the 32, 16 or 8 bits of a message, and the noise that it adds.
 
 A value x between the neighbouring floats a and b becomes b with probability (x − a)/(b − a), and a otherwise. Its
 expectation is x, and its variance is s(x) = (x − a)(b − x). Values are rounded independently, so means and products of
@@ -16,6 +16,7 @@ from ..families.base import Array, ExponentialFamily
 from ..families.composite import ClassConditional, Product
 from ..families.real import Exponential, Gaussian, GaussianDiagonal, GaussianFull
 from ..space import Batch, BatchError, Variable
+from .byte_grid import ByteGrid
 from .encoding import Encoding, is_lossy
 
 
@@ -68,15 +69,20 @@ def round_rows(batch: Batch, encoding: Encoding, rng: np.random.Generator) -> Ba
     for variable in batch.space:
         if variable.kind == "real" and variable.publish:
             arrays[variable.name] = _rounded(variable, arrays[variable.name], encoding, rng)
-    return batch.space.batch(arrays)
+    return batch if all(arrays[name] is batch[name] for name in arrays) else batch.space.batch(arrays)
 
 
 def spacing(values: Array, encoding: Encoding) -> Array:
     """Returns the distance between the two adjacent floats that enclose each value, in a 32-bit or 16-bit encoding.
 
+    For `compact-8` it is the distance between the levels of a message that has these values.
+
     >>> spacing(np.array([1.0, 500.0, -600.0]), "compact-16").tolist()
     [0.0009765625, 0.25, 0.5]
     """
+    if encoding == "compact-8":
+        grid = ByteGrid.of(Variable("x", "real"), values)
+        return np.broadcast_to((grid.high - grid.low) / 255, values.shape)
     eps, tiny, _ = _FLOATS[encoding]
     power = (np.asarray(values, np.float64).view(np.int64) & _EXPONENT).view(np.float64)
     step: Array = np.maximum(power, tiny) * eps
@@ -97,7 +103,7 @@ def rounding_variance(family: ExponentialFamily, mu: Array, encoding: Encoding) 
 
     Arguments:
         family: the family. For a family that is not built in, the result is estimated from 2,000 rows with a fixed
-            seed.
+            seed. The same holds for `compact-8`, whose grid is somewhat finer in shorter messages.
         mu: mean parameters, `[..., size]`.
         encoding: the message encoding; see `Gossip.encoding`.
 
@@ -110,6 +116,8 @@ def rounding_variance(family: ExponentialFamily, mu: Array, encoding: Encoding) 
     mu = np.asarray(mu, np.float64)
     if not is_lossy(family.space, encoding):
         return np.zeros(mu.shape)
+    if encoding == "compact-8":  # the grid depends on the values of all classes
+        return np.apply_along_axis(lambda member: _simulated(family, member, encoding), -1, mu)
     if isinstance(family, Product):
         parts = np.split(mu, np.cumsum([block.size for block in family.blocks])[:-1], axis=-1)
         blocks = zip(family.blocks, parts, strict=True)
@@ -146,6 +154,8 @@ def rounding_variance(family: ExponentialFamily, mu: Array, encoding: Encoding) 
 
 
 def _rounded(variable: Variable, values: Array, encoding: Encoding, rng: np.random.Generator) -> Array:
+    if encoding == "compact-8":
+        return ByteGrid.of(variable, values).rounded(values, rng)
     largest = _FLOATS[encoding].largest
     if np.abs(values).max(initial=0.0) > largest:
         wider = "compact-32" if np.abs(values).max() <= _FLOATS["compact-32"].largest else "compact"

@@ -10,7 +10,7 @@ from ..game import Game
 from ..player_spec import PlayerSpec
 from ..privacy import release_noise
 from .equilibrium import ClosedForm
-from .message_noise import rounding_variances, typical_spread
+from .message_noise import balanced_variance, rounding_variances, typical_spread
 from .prediction import lyapunov_series
 from .true_means import estimate_true_means
 
@@ -124,6 +124,8 @@ class GameErrors:
             rows = self.samples[chosen].astype(np.int64)
             spread = typical_spread(variance[chosen] / rows[:, None], rows)  # keeps the error smooth in the weights
             noise[chosen] = self.family.stratified_variance(equilibrium[chosen], rows, spread) @ self.importance
+        for k in np.flatnonzero(noisy & [spec.balanced for spec in self.specs]):
+            noise[k] = balanced_variance(self.family, equilibrium[k], int(self.samples[k])) @ self.importance
         noise += noisy * (rounding_variances(self.family, equilibrium, self.specs) @ self.importance)
         return replace(self.without_noise, noise=noise)
 

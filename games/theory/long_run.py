@@ -167,7 +167,7 @@ def _message_noise(game: Game, closed_form: ClosedForm) -> tuple[Array, Array]:
     binary or categorical variables, and 0 otherwise.
     """
     inverse = 1 / effective_rows(game, closed_form)
-    independent = np.array([not game.specs[player].stratified for player in game.players])
+    independent = np.array([not (game.specs[p].stratified or game.specs[p].balanced) for p in game.players])
     return inverse, inverse * independent * is_of_bits(closed_form)
 
 

@@ -2,17 +2,20 @@
 
 For independent rows, this variance is V(μ)/n. For stratified binary and categorical variables, it depends on the
 fractional part of nμ. It is therefore averaged over the fluctuations of μ around the equilibrium. These fluctuations
-are in turn caused by the noise of the messages.
+are in turn caused by the noise of the messages. A class-balanced message has exact class shares π_c, and its n_c rows
+of class c give the statistics of that class the variance π_c² V_c/n_c.
 """
 
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, cast
 
 import numpy as np
 from numpy.typing import NDArray
 
 from ..families.base import Array, ExponentialFamily, IndependentValues, stratified_means
+from ..families.composite import ClassConditional
 from ..game import Game
+from ..messages.balanced import balanced_counts
 from ..messages.rounding import rounding_variance
 from ..player_spec import PlayerSpec
 from .equilibrium import ClosedForm
@@ -66,7 +69,7 @@ def effective_rows(game: Game, closed_form: ClosedForm) -> Array:
 
 def has_plain_noise(game: Game) -> bool:
     """Returns whether every message has the variance V(μ)/n of n independent, unrounded rows."""
-    return not any(spec.stratified or spec.rounded for spec in game.specs.values())
+    return not any(spec.stratified or spec.rounded or spec.balanced for spec in game.specs.values())
 
 
 def message_variances(game: Game, closed_form: ClosedForm) -> Array:
@@ -76,13 +79,33 @@ def message_variances(game: Game, closed_form: ClosedForm) -> Array:
     """
     specs = [game.specs[player] for player in game.players]
     family, at = closed_form.family, closed_form.equilibrium
-    settings = tuple((spec.samples, spec.stratified, spec.step.size, spec.gossip.encoding) for spec in specs)
+    settings = tuple((s.samples, s.stratified, s.step.size, s.gossip.encoding, s.balanced) for s in specs)
     if settings not in closed_form.known_variances:
-        rows, stratified, steps, _ = map(np.array, zip(*settings, strict=True))
+        rows, stratified, steps, _, balanced = map(np.array, zip(*settings, strict=True))
         variances = sampling_variances(family, at, rows, stratified, closed_form.listening, steps)
+        for k in np.flatnonzero(balanced):
+            variances[k] = balanced_variance(family, at[k], int(rows[k]))
         closed_form.known_variances.clear()  # a search over message sizes must not fill the memory
         closed_form.known_variances[settings] = variances + rounding_variances(family, at, specs)
     return closed_form.known_variances[settings].copy()
+
+
+def balanced_variance(family: ExponentialFamily, mu: Array, rows: int) -> Array:
+    """Returns the variance of each weighted mean statistic of a class-balanced message, `[size]`.
+
+    Arguments:
+        family: a class-conditional family.
+        mu: the sender's mean parameters, `[size]`.
+        rows: the number of rows of the message.
+
+    >>> from nashgossip.games import Gaussian
+    >>> balanced_variance(ClassConditional(2, Gaussian()), np.array([0.9, 0.1, 0.0, 0.0]), 20)
+    array([0.   , 0.   , 0.081, 0.001])
+    """
+    shares, means = cast("ClassConditional", family).members(mu)
+    factors = shares**2 / np.maximum(balanced_counts(shares, rows), 1)
+    within = factors[:, None] * cast("ClassConditional", family).family.variance(means)
+    return np.concatenate([np.zeros(len(shares)), within.ravel()])
 
 
 def rounding_variances(family: ExponentialFamily, at: Array, specs: Sequence[PlayerSpec]) -> Array:
@@ -91,6 +114,11 @@ def rounding_variances(family: ExponentialFamily, at: Array, specs: Sequence[Pla
     for encoding in {spec.gossip.encoding for spec in specs if spec.rounded}:
         senders = np.array([spec.gossip.encoding == encoding for spec in specs])
         variances[senders] = rounding_variance(family, at[senders], encoding) / rows[senders, None]
+    for k, spec in enumerate(specs):
+        if spec.rounded and spec.balanced:  # the weights multiply the noise of class c by π_c n / n_c
+            shares = cast("ClassConditional", family).class_shares(at[k])
+            factors = shares * spec.samples / np.maximum(balanced_counts(shares, spec.samples), 1)
+            variances[k, len(shares) :] *= factors.repeat(family.size // len(shares) - 1)
     return variances
 
 
@@ -99,7 +127,7 @@ def message_covariances(game: Game, closed_form: ClosedForm) -> Array:
 
     The players' models are assumed to be near the equilibrium. The variances come from `message_variances`. For
     independent rows, the correlations equal the correlations of a single row's statistics. For stratified rows, the
-    correlations are estimated from simulated messages.
+    correlations are estimated from simulated messages. The classes of a class-balanced message are independent.
     """
     family, at = closed_form.family, closed_form.equilibrium
     covariances = np.array(family.covariance(at))
@@ -110,20 +138,29 @@ def message_covariances(game: Game, closed_form: ClosedForm) -> Array:
             copies = np.broadcast_to(at[k], (count, family.size))
             errors = stratified_means(family, copies, rows, np.random.default_rng(0)) - at[k]
             covariances[k] = errors.T @ errors
+        elif spec.balanced and isinstance(family, ClassConditional):
+            from scipy.linalg import block_diag
+
+            within = family.family.covariance(family.members(at[k])[1])
+            covariances[k] = block_diag(np.zeros((family.classes, family.classes)), *within)
     before, after = np.diagonal(covariances, axis1=1, axis2=2), message_variances(game, closed_form)
     scale = np.sqrt(np.divide(after, before, out=np.zeros_like(after), where=before > 0))
     return np.asarray(covariances * scale[:, :, None] * scale[:, None, :], np.float64)
 
 
-def simulated_errors(family: ExponentialFamily, mu: Array, rows: int | None = None) -> Array:
+def simulated_errors(family: ExponentialFamily, mu: Array, rows: int | None = None, *, balanced: bool = False) -> Array:
     """Simulates 400 messages from the distribution p_μ, and returns the errors of their mean statistics, `[400, size]`.
 
     These sampling errors show how the noise of different statistics is correlated. Each message has `rows` stratified
     rows, or a single row if `rows` is None. Messages of more than 101 rows are approximated by messages of 101 rows.
-    The errors are centred, and the seed is fixed.
+    With `balanced`, a message has one row of each class. The errors are centred, and the seed is fixed.
     """
     rng = np.random.default_rng(0)
-    if rows is None:
+    if balanced and isinstance(family, ClassConditional):
+        shares, means = family.members(mu)
+        within = family.family.sample_mean(np.broadcast_to(means, (SIMULATED, *means.shape)), 1, rng)
+        drawn = np.hstack([np.tile(shares, (SIMULATED, 1)), (shares[:, None] * within).reshape(SIMULATED, -1)])
+    elif rows is None:
         drawn = family.statistics(family.sample(mu, SIMULATED, rng))
     else:
         drawn = stratified_means(family, np.broadcast_to(mu, (SIMULATED, family.size)), min(rows, _MOST_SIMULATED), rng)

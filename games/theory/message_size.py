@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from typing import Literal
 
 from ...topology.graph import is_nonnegative
+from ..balancing import balanced_classes
 from ..game import Game
 from ..player_spec import MAX_ROWS
 from .equilibrium import NoClosedFormError
@@ -70,7 +71,7 @@ def rows_for_error(
 
     Returns:
         The message size with its predicted noise floor, or None if stratified rows are requested and the model of a
-        player cannot generate them.
+        player cannot generate them, or the player sends class-balanced messages.
 
     Raises:
         ValueError: the target is not a finite number above 0, the sampling is unknown, or a step size decreases.
@@ -85,6 +86,8 @@ def rows_for_error(
     (4007, 35)
     """
     require_target_error(target_error)
+    if sampling == "stratified" and any(spec.gossip.balanced for spec in game.specs.values()):
+        return None
     specs = {p: replace(spec, gossip=replace(spec.gossip, sampling=sampling)) for p, spec in game.specs.items()}
     _require_noise_floor(game)
     if sampling == "stratified" and not all(spec.stratified for spec in specs.values()):
@@ -100,7 +103,8 @@ def rows_for_error(
             )
         return found
 
-    return _search(floor, target_error, max(spec.samples for spec in specs.values()), _EXPONENTS[sampling])
+    least = max(max(balanced_classes(spec), 1) for spec in specs.values())
+    return _search(floor, target_error, max(spec.samples for spec in specs.values()), _EXPONENTS[sampling], least)
 
 
 def require_target_error(target_error: float) -> None:
@@ -124,13 +128,13 @@ def _require_noise_floor(game: Game) -> None:
         )
 
 
-def _search(floor: Callable[[int], float], target: float, rows: int, exponent: float) -> MessageSize:
+def _search(floor: Callable[[int], float], target: float, rows: int, exponent: float, least: int = 1) -> MessageSize:
     """Searches for the number of rows per message at which the noise floor falls to the target.
 
     Each evaluation of `floor` can take seconds. To keep the number of evaluations small, the search applies the secant
     method to the logarithms of the number of rows and of the floor.
     """
-    too_few, enough = 0, MAX_ROWS + 1
+    too_few, enough = least - 1, MAX_ROWS + 1
     floors: dict[int, float] = {}
     previous, rows = None, min(rows, MAX_ROWS)
     while True:

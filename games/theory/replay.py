@@ -20,6 +20,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..families.base import Array, ExponentialFamily
+from ..families.composite import ClassConditional
 from ..former_edges import weights_with_former
 from ..game import Game, drawing_noise, own_rows, rows_held
 from ..gossip import Gossip
@@ -438,8 +439,9 @@ class _States:
         specs = [game.specs[player] for player in game.players]
         self._samples = np.array([spec.samples for spec in specs], np.float64)
         self._effective = self._samples if rng is None else effective_rows(game, closed_form)
-        self._independent = np.array([not spec.stratified for spec in specs])
-        self.stratified_rows = None if self._independent.any() else int(np.median(self._samples))
+        self._independent = np.array([not (spec.stratified or spec.balanced) for spec in specs])
+        self.stratified_rows = int(np.median(self._samples)) if all(spec.stratified for spec in specs) else None
+        self.balanced = any(spec.balanced for spec in specs)
         self._keeps = [spec.gossip.keeps for spec in specs]
         self._shares_rows = np.array([spec.stream is not None and spec.stream.shared for spec in specs])
         self._bits = rng is not None and is_of_bits(closed_form)
@@ -697,7 +699,11 @@ class _Errors:
         self._states, self._equilibrium, self._since = states, equilibrium, since
         self._vector = None if vector is None else vector.conj()
         family, self._fixed = states.closed_form.family, states.closed_form.equilibrium
-        rows = simulated_errors(family, self._fixed.mean(axis=0), states.stratified_rows)
+        typical = self._fixed.mean(axis=0)
+        if states.balanced and isinstance(family, ClassConditional):
+            # The noise lies in a sender's frequent classes, and the mean over players would spread it over all classes.
+            typical = self._fixed[np.argmax((family.class_shares(self._fixed) ** 2).sum(axis=1))]
+        rows = simulated_errors(family, typical, states.stratified_rows, balanced=states.balanced)
         scale = np.sqrt((rows**2).mean()) or 1.0
         self._independent, _ = _independent_statistics(rows)
         rng = np.random.default_rng(0)
@@ -777,17 +783,23 @@ class _Errors:
 
 
 def independent_statistics(
-    family: ExponentialFamily, mu: Array, unit: Array | float = 1.0, stratified_rows: int | None = None
+    family: ExponentialFamily,
+    mu: Array,
+    unit: Array | float = 1.0,
+    stratified_rows: int | None = None,
+    *,
+    balanced: bool = False,
 ) -> tuple[float, float]:
     """Returns two effective degrees of freedom for a family's mean square sampling error.
 
     The first number, (tr V)² / tr V², matches the variance of the mean square. The second number, (tr V²)³ / (tr V³)²,
     matches its skewness. The covariance V of the statistics is estimated from 400 rows of p_μ, or from 400 messages of
     `stratified_rows` rows. `unit` is the scale of each statistic. Both `mu` and `unit` have the shape `[size]`.
+    With `balanced`, V is that of class-balanced messages.
 
     Source: Pearson, *Note on an approximation to the distribution of non-central χ²*, 1959, for the second value.
     """
-    return _independent_statistics(simulated_errors(family, mu, stratified_rows) / unit)
+    return _independent_statistics(simulated_errors(family, mu, stratified_rows, balanced=balanced) / unit)
 
 
 def _independent_statistics(rows: Array) -> tuple[float, float]:

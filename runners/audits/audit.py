@@ -72,6 +72,11 @@ _FIRST_MESSAGE = (
     "audit it alone, play with --set audit.batches=1 --set audit.stride=1000000."
 )
 
+_BALANCED = (
+    "Messages are class-balanced. The attacks use their rows but not their weights, which disclose the exact class "
+    "shares of the sender's model."
+)
+
 _STRATIFIED = (
     "Messages are stratified, so a single one can reveal its sender's parameters almost exactly. These attacks do not "
     "use the order statistics of real values, from which an attacker can learn more than from their mean."
@@ -177,6 +182,8 @@ def audit_batches(
         notes.append(_FIRST_MESSAGE)
     if any(spec.stratified for spec in game.specs.values()):
         notes.append(_STRATIFIED)
+    if any(spec.balanced for spec in game.specs.values()):
+        notes.append(_BALANCED)
     return concluded(experiment, tuple(findings), played, notes, budgets_of(game), untested)
 
 

@@ -7,6 +7,7 @@ from typing import Any, Literal
 from rich.table import Table
 
 from ...games import FleetGame, Game, Prediction, predict
+from ...games.balancing import balanced_classes
 from ...games.messages.encoding import message_bytes
 from ...games.theory.message_size import rows_for_error
 from ...games.theory.schedule import Schedule
@@ -45,15 +46,16 @@ def advise_message_size(ready: Prepared, prediction: Prediction, target_error: f
     floor = _floor_as_played(ready.engine, game, prediction, ready.plan.play.moves)
     spaces = {game.edge_space(j, i) for j, i, edge in game.graph.edges(data=True) if i != j and edge["alpha"] > 0}
     advice: dict[str, Any] = {"target_error": target_error, "encoding": encoding}
-    notes = []
+    notes, weights = [], 8 * max(map(balanced_classes, game.specs.values()))
     for sampling in _SAMPLINGS:
         size = rows_for_error(game, target_error, sampling, floor)
         if size is None:
             advice[sampling] = None
-            notes.append(f"The model cannot generate {sampling} rows.")
+            subject = "Class-balanced messages cannot have" if weights else "The model cannot generate"
+            notes.append(f"{subject} {sampling} rows.")
             continue
         largest = max((message_bytes(space, size.rows, encoding) for space in spaces), default=0)
-        advice[sampling] = {**asdict(size), "bytes": largest}
+        advice[sampling] = {**asdict(size), "bytes": largest + weights}
         if not size.meets_target:
             notes.append(
                 f"With {sampling} rows the target is out of reach: the largest message, of {size.rows:,} rows, "

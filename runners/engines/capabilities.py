@@ -100,7 +100,7 @@ ENGINE_KEYS = ("network", "play.mode", "play.deadline", "play.exchange", *(one.n
 
 _PLAYER = _names(_EVALUATION) | {
     *("gossip.style", "gossip.fan_out", "gossip.order", "gossip.every", "gossip.fresh", "gossip.memory"),
-    *("gossip.echo", "gossip.weights", "gossip.sampling", "gossip.encoding", "rounding"),
+    *("gossip.echo", "gossip.weights", "gossip.sampling", "gossip.encoding", "gossip.balanced", "rounding"),
     *("model.kind", "data.stream", "conduct", "defence", "verifier", "alpha.rule", "commons", "privacy"),
     *("play.metrics", "no parameters"),
 }

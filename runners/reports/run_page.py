@@ -147,6 +147,8 @@ def _messages(gossip: Gossip, rows: int) -> Iterator[str]:
             f"Each message has {rows:,} rows, which are stratified if the model supports it. Such a message reveals "
             "more about its sender than independent rows do."
         )
+    if gossip.balanced:
+        yield "Each message has equally many rows of each class that its sender knows, with importance weights."
     if gossip.encoding != "plain":
         yield f"Messages have the encoding {gossip.encoding}."
 

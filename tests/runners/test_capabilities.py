@@ -54,6 +54,7 @@ EXAMPLES = {
     "gossip.weights": ["gossip.weights=rows"],
     "gossip.sampling": ["gossip.sampling=stratified"],
     "gossip.encoding": ["gossip.encoding=compact"],
+    "gossip.balanced": ["gossip.balanced=true", "model={family: class-conditional-gaussian, smoothing: 1}"],
     "rounding": ["gossip.encoding=compact-16"],
     "model.kind": ["model={kind: table}", "data={source: random-tables}"],
     "data.stream": ["data.stream={rows: 5}"],

@@ -500,7 +500,10 @@ def score_senders(
         if not accused:
             scores[heard] = ratios
         best = int(np.argmax(ratios))
-        degrees, skewed = independent_statistics(family, at[heard[best]], unit, stratified.get(heard[best]))
+        balanced = game is not None and game.specs[game.players[heard[best]]].balanced
+        degrees, skewed = independent_statistics(
+            family, at[heard[best]], unit, stratified.get(heard[best]), balanced=balanced
+        )
         scaled = 1 + (ratios[best] - 1) * np.sqrt(degrees / skewed)  # match a χ² with the same skewness
         if n * fdtrc(skewed, drawn, scaled) > FALSE_ALARMS or ratios[best] < _REST * scores.max() * bool(accused):
             break

@@ -5,6 +5,7 @@ from dataclasses import replace
 from functools import partial
 
 import numpy as np
+from numpy.typing import NDArray
 
 from ....agents import Source, State
 from ....games import Batch, Game, PlayerSpec
@@ -25,7 +26,9 @@ def stub_game(game: Game, stand_in: StandIn) -> Game:
             privacy=None,
             metrics={},
             samples=rows or spec.samples,
-            gossip=replace(spec.gossip, sampling="independent", **stand_in.gossip),
+            gossip=replace(
+                spec.gossip, sampling="independent", balanced=spec.balanced and rows is None, **stand_in.gossip
+            ),
         )
         for player, spec in game.specs.items()
     }
@@ -51,6 +54,16 @@ class _Mute:
             raise NoClosedFormError("a player is not an exponential family: the equilibrium has no closed form")
         self.space = family.space
         self._rows = family.sample(family.reference, rows, np.random.default_rng(0))
+        self.label = getattr(family, "label", None)
+
+    def class_shares(self) -> NDArray[np.float64]:
+        """Returns equal shares, so that class-balanced messages have their real size."""
+        classes = self.space[str(self.label)].categories or 1
+        return np.full(classes, 1 / classes)
+
+    def generate_classes(self, batch: Batch, rng: np.random.Generator) -> Batch:
+        """Returns the fixed rows with the given classes."""
+        return self.space.batch({**self._rows.arrays, **batch.arrays})
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Does nothing."""

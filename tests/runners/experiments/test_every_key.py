@@ -157,6 +157,7 @@ PROBES = {
     "gossip.weights": ("rows",),
     "gossip.sampling": ("stratified",),
     "gossip.encoding": ("compact-16",),
+    "gossip.balanced": ("true", "model={family: class-conditional-gaussian, smoothing: 1}"),
     **durations("network.compute"),
     **durations("network.latency"),
     "network.speed": ("{0: 3}",),

@@ -1,0 +1,37 @@
+"""Generates the rows and the weights of a class-balanced message; see `games.messages.balanced`."""
+
+import numpy as np
+
+from ..games import Batch, Space
+from ..games.messages.balanced import ClassWeights, balanced_counts, checked_shares
+from ..games.model_traits import class_variable_of
+from .deferred_calls import flush
+from .models.protocol import ModelError, Request
+
+
+def generate_balanced(request: Request) -> tuple[Batch, ClassWeights]:
+    """Answers a request for `generate` with equally many rows of each class that the model knows, and their weights.
+
+    The call is not deferred, because the classes to generate depend on the trained model.
+
+    Raises:
+        ModelError: the model failed, lacks the abilities, or returned invalid shares or rows of other classes.
+    """
+    player, move, model = request.player, request.move, request.model
+    if (label := class_variable_of(model)) is None:
+        raise ModelError(str(player), move, "gossip.balanced needs `class_shares`, `complete` and one class variable")
+    flush(model)
+    variable = model.space[label]
+    try:
+        shares = checked_shares(np.array(model.class_shares(), np.float64), variable.categories)
+    except Exception as error:
+        raise ModelError.of(player, move, "class_shares", error) from error
+    labels = np.repeat(np.arange(len(shares)), balanced_counts(shares, request.what))
+    given = Space((variable,)).batch({label: labels})
+    asked = request._replace(
+        method="generate_classes" if hasattr(model, "generate_classes") else "complete", what=given
+    )
+    rows: Batch = asked.answer()
+    if not np.array_equal(rows[label], labels):
+        raise ModelError(str(player), move, f"{asked.method} changed {label!r}, expected rows of the given classes")
+    return rows, ClassWeights(label, shares)

@@ -8,14 +8,14 @@ from numpy.typing import NDArray
 
 PURPOSES = (
     *("learn", "generate", "pace", "measure", "gossip", "network"),
-    *("inspect", "conduct", "screen", "memory", "rows", "weights", "metrics", "rounding"),
+    *("inspect", "conduct", "screen", "memory", "rows", "weights", "metrics", "rounding", "personal"),
 )
 """The names of the random streams. Each purpose has its own stream, so that purposes do not affect each other.
 
 The stream `network` belongs to the simulated network, and all other streams belong to the player. Attacks use
 `conduct`, screening and trust use `screen`, a memory with a row budget uses `memory`, and the sampling of new private
 rows uses `rows`. Weighting rules use `weights`, player metrics use `metrics`, and encodings with short floats use
-`rounding`.
+`rounding`. A personal model uses `personal`.
 """
 
 

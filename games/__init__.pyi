@@ -22,6 +22,7 @@ from .gossip import Memory as Memory
 from .learned_weights import LearnedWeights as LearnedWeights
 from .messages.stratified import stratify_by as stratify_by
 from .peer_sampling import PeerContext as PeerContext
+from .personal import Personal as Personal
 from .player_spec import PlayerSpec as PlayerSpec
 from .player_spec import Stream as Stream
 from .privacy import Privacy as Privacy

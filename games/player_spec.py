@@ -18,6 +18,7 @@ from .gossip import Gossip
 from .learned_weights import NOT_PRIVATE, LearnedWeights
 from .messages.encoding import is_lossy
 from .model_traits import ModelFactory, ModelTraits, Tabulated
+from .personal import Personal
 from .privacy import Privacy, released_mean
 from .space import Batch, Space, require_count
 from .step_size import StepSize
@@ -96,6 +97,8 @@ class PlayerSpec:
             the graph.
         metrics: player metrics by name. Each is a function or object that gets an `agents.MetricContext` whenever
             metrics are recorded, and returns a number.
+        personal: a second model that learns from the private and the received rows, and never sends anything. Test
+            scores and gains then refer to it. Give a `Personal`, or just its `kind`, such as a `torch.nn.Module`.
     """
 
     family: ExponentialFamily | None = None
@@ -122,6 +125,7 @@ class PlayerSpec:
     holdout_with_gaps: tuple[Batch, ...] = ()
     rule: Callable[..., Any] | LearnedWeights | Screen | Trust | Reference | None = None
     metrics: Mapping[str, Callable[..., float | None] | Reference] = field(default_factory=dict)
+    personal: Personal | Any = None
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         vars(self).update({"metrics": {}, **state})  # pickles of released versions lack this field
@@ -143,6 +147,10 @@ class PlayerSpec:
             raise GameError(f"gossip is {self.gossip!r}, expected a games.Gossip, such as Gossip(fan_out=2)")
         if self.model is not None and not isinstance(self.model, ModelFactory):
             object.__setattr__(self, "model", ModelFactory(self.model))
+        if self.personal is not None and not isinstance(self.personal, Personal):
+            object.__setattr__(self, "personal", Personal(self.personal))
+        if self.personal is not None and self.commons:
+            raise GameError("a commons does not train a model, so it cannot have a personal one; leave one out")
         if self.rule is not None and self.defence is not None:
             raise GameError("a player has a weighting rule and a defence, which both set its weights; leave one out")
         if self.rule is not None and not isinstance(self.rule, LearnedWeights | Screen | Trust):

@@ -33,6 +33,9 @@ Baseline: TypeAlias = bool | Literal["auto"]
 With `auto`, the baseline is computed only for models that are cheap to train.
 """
 
+NO_ROWS = "there are no held-out or test rows; set data.holdout, or give a very small player more rows"
+BASELINE_OFF = "the baseline is off (play.baseline=false, data.pool, data.distil, or the split `whole`)"
+
 _REFITTED = (TreeModel, NgramModel)
 """The models that each call of `learn` refits from scratch. They use the previous fit only to impute missing values."""
 
@@ -93,23 +96,39 @@ def compare_with_baseline(
     """
     if (obstacle := _obstacle(player, baseline, test)) is not None:
         return BaselineResult(Gains(note=obstacle))
-    model, held_out, results = player.model, player.spec.holdout_parts, list[Gains]()
+    model, held_out = player.model, player.spec.holdout_parts
     try:
         with model_failures(player, "the baseline"):
             train = partial(train_alone, player, streamed=streamed, last_fits=baseline == "auto")
             alone, noisy = train(private=False), None if accountant_of(model) is None else train(private=True)
-            compare_on = partial(compare, model, alone, noisy=noisy)
-            if held_out:
-                results.append(compare_on(held_out, "held_out", class_variable(model, player.spec)))
-            if test is not None and (parts := visible_rows(model, test, label, visible_variables(player.data))):
-                results.append(compare_on(parts, "test", label or None, most_densities(model.space)))
+            own_label = class_variable(model, player.spec)
+            gains = compare_on_own_rows(player, model, alone, held_out, own_label, test, label, noisy=noisy)
     except ModelError as error:
         return BaselineResult(Gains(note=error.cause))
-    notes = [one.note for one in results if one.note] if results else ["the test rows hold no variable of the model"]
-    gains = Gains(tuple(gain for one in results for gain in one.measured), notes[0] if notes else None)
-    if not states or not _is_cheap(model):
+    if not states or not is_cheap(model):
         return BaselineResult(gains)
     return BaselineResult(gains, (model.state(), alone.state()), None if noisy is None else noisy.state())
+
+
+def compare_on_own_rows(
+    player: Player,
+    model: GenerativeModel,
+    alone: GenerativeModel,
+    held_out: Sequence[Batch],
+    own_label: str | None,
+    test: Batch | Sequence[Batch] | None,
+    label: str,
+    *,
+    noisy: GenerativeModel | None = None,
+) -> Gains:
+    """Compares two models on a player's held-out rows and test rows, whose classes are `own_label` and `label`."""
+    compare_on, results = partial(compare, model, alone, noisy=noisy), list[Gains]()
+    if held_out:
+        results.append(compare_on(held_out, "held_out", own_label))
+    if test is not None and (parts := visible_rows(model, test, label, visible_variables(player.data))):
+        results.append(compare_on(parts, "test", label or None, most_densities(model.space)))
+    notes = [one.note for one in results if one.note] if results else ["the test rows hold no variable of the model"]
+    return Gains(tuple(gain for one in results for gain in one.measured), notes[0] if notes else None)
 
 
 def train_alone(
@@ -163,21 +182,21 @@ def _obstacle(player: Player, baseline: Baseline, test: Batch | Sequence[Batch] 
     if spec.commons:
         return "a commons does not train a model"
     if test is None and not spec.holdout_parts:
-        return "there are no held-out or test rows; set data.holdout, or give a very small player more rows"
+        return NO_ROWS
     if baseline is False:
-        return "the baseline is off (play.baseline=false, data.pool, data.distil, or the split `whole`)"
+        return BASELINE_OFF
     if not isinstance(player.model, HasLogDensity) and not isinstance(player.model, HasClasses):
         return f"{name} has no log-density and does not classify"
     if not player.ready or not (player.data or spec.model is None or spec.start == "reference"):
         return "a player without private rows has no model of its own to compare with"
-    if baseline == "auto" and not _is_cheap(player.model):
+    if baseline == "auto" and not is_cheap(player.model):
         return (
             f"the baseline trains each {name} again; request it with play.baseline=true or Measurements(baseline=True)"
         )
     return None
 
 
-def _is_cheap(model: GenerativeModel) -> bool:
+def is_cheap(model: GenerativeModel) -> bool:
     """Returns whether a model is cheap to retrain on the private rows alone, with a few fits in closed form."""
     return type(model) in _REFITTED or _is_family(model)
 

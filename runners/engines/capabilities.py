@@ -117,7 +117,7 @@ def _in_mode(mode: str, support: Support) -> Support:
     return replace(support, part=f"{support.part} in the mode {mode!r}")
 
 
-_BUILT_IN = _PLAYER | {"play.mode", "audit.batches", "play.checkpoint_seconds"}
+_BUILT_IN = _PLAYER | {"model.personal", "play.mode", "audit.batches", "play.checkpoint_seconds"}
 _NETWORK = {feature.name for feature in _SCHEDULING if feature.name.startswith("network")} - {"network.read_at"}
 _CHANGES = {"changes.kind=membership", "changes.kind=recurring"}
 _VIRTUAL = _BUILT_IN | _NETWORK
@@ -156,9 +156,9 @@ def engine_support(runner: str, mode: str, feature: str | None = None) -> Suppor
     """Returns the support of an engine in a mode, or in its first mode if it does not have the given one.
 
     If the modes of the engine differ in their support for `feature`, the name of the part includes the mode. A user's
-    engine receives the game itself, and is assumed to support all features of players.
+    engine receives the game itself, and is assumed to support all features of players, except personal models.
     """
-    modes = ENGINE_SUPPORT.get(runner) or {mode: _engine(runner, {*FEATURES, *_PLAYER})}
+    modes = ENGINE_SUPPORT.get(runner) or {mode: _engine(runner, {*FEATURES, *_PLAYER} - {"model.personal"})}
     mode = mode if mode in modes else next(iter(modes))
     differ = feature is not None and len({support.status(feature) for support in modes.values()}) > 1
     return _in_mode(mode, modes[mode]) if differ else modes[mode]

@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 from ...agents import Player, State
 from ...agents.metrics import measures
 from ...agents.metrics.baseline import Baseline, BaselineResult, compare_with_baseline
+from ...agents.metrics.personal import measure_personal
 from ...agents.metrics.regret import RegretEstimate, estimate_regret
 from ...agents.metrics.scores import Scores, score
 from ...agents.metrics.views import PlayerView as PlayerView
@@ -45,6 +46,7 @@ class Observation:
             last observation has these comparisons.
         simulated_time: the time on the simulated clock, in the network's unit of time, or None if the engine has no
             simulated clock.
+        personal_states: the state of each trained personal model. Only the last observation has them.
     """
 
     time: float
@@ -63,9 +65,10 @@ class Observation:
     aside: Mapping[Hashable, str] = field(default_factory=dict)
     baselines: Mapping[Hashable, BaselineResult] = field(default_factory=dict)
     simulated_time: float | None = None
+    personal_states: Mapping[Hashable, State] = field(default_factory=dict)
 
     def __setstate__(self, state: dict[str, Any]) -> None:
-        vars(self).update({"baselines": {}, **state})  # pickles of released versions lack this field
+        vars(self).update({"baselines": {}, "personal_states": {}, **state})  # released pickles lack these fields
 
     @property
     def held_out(self) -> Mapping[Hashable, float | None]:
@@ -302,11 +305,14 @@ def measured(
     last: bool,
     streamed: bool = True,
     states: bool = True,
+    personal: bool = False,
 ) -> dict[str, Any]:
     """Measures players in this process, and returns the results as fields of an `Observation`.
 
     `streamed` is whether a player that has a stream of rows drew new rows for each move. `states` is whether the
-    comparisons with the baselines may include model states. Both are passed to `compare_with_baseline`.
+    comparisons with the baselines may include model states. Both are passed to `compare_with_baseline`. `personal` is
+    whether any player of the game has a personal model. Only personal models then get scores and gains, so that no mean
+    mixes them with generators.
     """
     fields: dict[str, Any] = {}
     if measurements.rows:
@@ -314,7 +320,7 @@ def measured(
     if measurements.asks_regrets(first=first):
         steps = measurements.regret_steps
         fields["regret_estimates"] = {name: estimate_regret(p, steps) for name, p in players.items()}
-    if measurements.test is not None:
+    if measurements.test is not None and not personal:
         fields["scores"] = {
             name: score(p, rows, measurements.label)
             for name, p in players.items()
@@ -322,7 +328,18 @@ def measured(
         }
     if measurements.asks_figures(first=first, last=last):
         fields["figures"] = {name: measures.figures(p) for name, p in players.items()}
-    if last:
+    if personal and measurements.asks_figures(first=first, last=last):
+        results = {
+            name: measure_personal(
+                p, measurements.baseline, measurements.test_of(name), measurements.label, last=last, states=states
+            )
+            for name, p in players.items()
+        }
+        fields["scores"] = {name: one.scores for name, one in results.items() if one.scores is not None}
+        if last:
+            fields["baselines"] = {name: one.baseline for name, one in results.items()}
+            fields["personal_states"] = {name: one.state for name, one in results.items() if one.state is not None}
+    elif last:
         fields["baselines"] = {
             name: compare_with_baseline(
                 p,

@@ -27,6 +27,7 @@ from ...games import FleetGame, Game
 from ..engines.observation import LazySequence, total_moves
 from .quality.examiner import Variety
 from .quality.gain_summary import ROWS, gains_as_json
+from .quality.personal_summary import scored_personal
 from .trace import RECORD_METRICS
 
 if TYPE_CHECKING:
@@ -68,11 +69,11 @@ def player_columns(players: Sequence["PlayerOutcome"]) -> list["Column[PlayerOut
 def outcome_rows(players: Sequence["PlayerOutcome"]) -> list[dict[str, Any]]:
     """Returns the rows of `players.json`, one for each player.
 
-    Some columns hold the names of owners or classes. Such a column is omitted if it is empty for every player.
+    Some columns hold the names of owners, models or classes. Such a column is omitted if it is empty for every player.
     """
     columns = [column for column in player_columns(players) if column.written]
     rows = [{column.name: column.read(player) for column in columns} for player in players]
-    for name in ("owner", "own_class_names", "shares_by_class", "predicted_by_class"):
+    for name in ("owner", "personal_model", "own_class_names", "shares_by_class", "predicted_by_class"):
         if all(row[name] is None for row in rows):
             for row in rows:
                 del row[name]
@@ -178,6 +179,13 @@ PLAYER_COLUMNS: tuple[Column["PlayerOutcome"], ...] = (
     Column("player", "player", lambda p: str(p.player), kind=str),
     _attribute("owner", "data owner", kind=str | None),
     _attribute("conduct", "attack", kind=str | None, terminal=("conduct", "the attack of a Byzantine player")),
+    Column(
+        "personal_model",
+        "personal model",
+        attrgetter("personal"),
+        kind=str | None,
+        terminal=("personal", "the model that accuracy, AUC and gain describe; other columns describe the generator"),
+    ),
     _attribute("present", "present at the end", kind=bool),
     _attribute("moves", "moves", kind=int, limits=NON_NEGATIVE),
     _attribute(
@@ -392,6 +400,14 @@ RUN_COLUMNS: tuple[Column["Outcome"], ...] = (
     Column("predicted.long_run", "source of the long-run mean", lambda o: o.prediction.long_run, kind=str | None),
     Column("measured.rate", "slope of the log-distance", lambda o: o.rate, heading="measured slope", clock="rate"),
     *(_over_players(column, key) for column in PLAYER_COLUMNS for key in column.aggregates),
+    Column(
+        "personal_models",
+        "personal models over which scores and gains are averaged",
+        lambda o: scored_personal(examined_players(o)),
+        kind=Count,
+        limits=NON_NEGATIVE,
+        heading="personal models scored",
+    ),
     _key("gain.mean", "mean gain over training alone", unit=_ROW_NATS, short="mean gain (nats)"),
     _key("gain.error", "standard error of the mean gain", limits=NON_NEGATIVE),
     _key("gain.worst", "worst gain over training alone", unit=_ROW_NATS, short="worst gain (nats)"),
@@ -454,6 +470,7 @@ RUN_COLUMNS: tuple[Column["Outcome"], ...] = (
 
 OPTIONAL_COLUMNS = (
     "metrics",
+    "personal_models",
     "class_names",
     "copied_rows",
     "predicted.long_run",

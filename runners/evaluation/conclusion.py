@@ -92,6 +92,7 @@ def conclude(
         privacy_caveats=privacy_caveats(game) if isinstance(game, Game) else (),
         copying=copying,
         _shares=monitor.shares,
+        personal_states=last.personal_states,
     )
 
 
@@ -156,6 +157,7 @@ def _with_measurements(
             variety=measurement.varieties[i] if measurement.varieties else None,
             owner=None if spec.owner == str(name) else spec.owner,
             class_names=class_names,
+            personal=None if spec.personal is None else spec.personal.name,
             classes_present=examiner.classes_present(last.samples.get(name)),
             gains=measurement.gains.get(str(name), _SET_ASIDE if name in last.aside else None),
         )

@@ -26,6 +26,7 @@ from .diagnosis.outcomes import NOT_TESTED, Diagnosis
 from .quality.copying import Copying
 from .quality.examiner import Examiner, Measurement, Quality, References, Variety
 from .quality.gain_summary import gain_headline, summarise_gains
+from .quality.personal_summary import personal_sentence
 from .quality.table_quality import TableQuality, table_quality
 from .reference.costs import honesty_sentence
 from .shares import Share, weights_frame
@@ -76,6 +77,8 @@ class PlayerOutcome:
         staleness_since_sent: the mean age of the messages that it holds, counted from when they were sent. It is None
             if the engine does not know the sending times.
         counts: its counters by name; see `agents.metrics.recorded`.
+        personal: the name of its personal model, or None. If any player has one, `scores` and `gains` describe personal
+            models only, and the other metrics describe the generator.
     """
 
     player: Hashable
@@ -103,6 +106,7 @@ class PlayerOutcome:
     gains: Gains | None = None
     staleness_since_sent: float | None = None
     counts: Mapping[str, int] = field(default_factory=dict)
+    personal: str | None = None
 
     def __repr__(self) -> str:
         figures = {"error": self.error, "regret": self.regret, "accuracy": self.accuracy}
@@ -205,6 +209,7 @@ class Outcome:
         privacy_caveats: sentences that each name something that the players' privacy guarantee ε does not cover.
         copying: which players' private rows were found among generated rows, or None unless the data is a table.
         clock: the units of `time` and of `simulated_time` in the records.
+        personal_states: the states of the trained personal models, from which `load_personal` restores them.
     """
 
     runner: str
@@ -232,6 +237,7 @@ class Outcome:
     copying: Copying | None = None
     _shares: Iterable[Share] = field(default=(), repr=False)
     clock: Clock = field(default_factory=Clock)
+    personal_states: Mapping[Hashable, State] = field(default_factory=dict, repr=False)
 
     def __repr__(self) -> str:
         return f"<Outcome of {len(self.players):,} players on {self.runner}, seed {self.seed}: {self._ending()}>"
@@ -268,7 +274,8 @@ class Outcome:
     @property
     def headline(self) -> str:
         """A short summary of how the run ended, and of which players gained or lost over training alone."""
-        return f"{self._ending()} {gain_headline(self.gain)}".rstrip()
+        personal = personal_sentence(examined_players(self))
+        return " ".join(filter(None, (self._ending(), personal, gain_headline(self.gain))))
 
     def _ending(self) -> str:
         """Returns a sentence on how the run ended."""

@@ -35,6 +35,7 @@ from .sections.data.private_rows import (
 from .sections.defence import defences_of
 from .sections.model.black_boxes import black_box
 from .sections.model.devices import on_present_devices
+from .sections.model.personal import personal_sections, with_personal
 from .sections.player_names import by_player, players_named
 from .sections.privacy.budgets import budgets_of, private_learning
 from .sections.privacy.scope import exclusions
@@ -101,6 +102,11 @@ def specs_and_parts(
         batches = [batch for spec in specs.values() for batch in spec.parts]
         all_rows = Batch.concatenate(batches) if len({batch.space for batch in batches}) == 1 else tuple(batches)
         specs = {player: replace(spec, data=all_rows) if spec.parts else spec for player, spec in specs.items()}
+    personal = personal_sections(experiment, players)
+    for k in wanted:
+        if (section := personal.get(players[k])) is not None:
+            dataset = parts[k].dataset if k in parts else None
+            specs[players[k]] = with_personal(experiment, section, k, specs[players[k]], dataset)
     return plant_canaries(experiment, players, specs), parts
 
 
@@ -120,7 +126,7 @@ def model_factories(
     overrides = by_player(model.players, players, "model.players")
     for player, override in overrides.items():
         for key in override:
-            require_name(f"key of model.players.{player},", key, ("kind", "options"))
+            require_name(f"key of model.players.{player},", key, ("kind", "options", "personal"))
     factories = []
     for k, dataset in datasets.items():
         own = overrides.get(players[k], {})

@@ -11,6 +11,7 @@ from typing import Any, Literal
 import numpy as np
 
 from ...agents.models.text_judge import LanguageIdentifier
+from ...agents.personal.building import require_personal
 from ...games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space
 from ...games.fleet.game import as_arrays
 from ...games.fleet.prediction import FleetSchedule
@@ -151,6 +152,8 @@ def _prepare(plan: Experiment, read: SpecReader | None, game: Game | FleetGame |
     engine = build_engine(plan, game, timeline)
     with nullcontext() if supplied else already_warned():  # The experiment's keys do not describe a supplied game.
         engine.require(game)
+    if isinstance(game, Game):
+        require_personal(game)
     game = on_mean_graph(game, engine.traits.graphs)
     ignored = warnings_of(review_for_game(plan, game, timeline)) | static
     for key, message in ignored.items():

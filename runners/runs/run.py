@@ -71,6 +71,10 @@ _LARGEST_LOADED = 32_000_000
 """The size on disk, in bytes, up to which `read_run` loads the player records immediately."""
 
 
+PERSONAL_MODELS = "personal"
+"""The folder of a run that holds the trained personal models."""
+
+
 class RunDirectoryError(ValueError):
     """A run directory exists already, is missing or invalid, cannot be created, or contains a damaged file.
 
@@ -372,7 +376,7 @@ class Run:
             anew: whether the run restarts from the beginning, in which case its records are moved too.
         """
         before = self.folder / _BEFORE
-        for name in (*_RESULTS, _WORDS, "models", *(["records", _WRITTEN] if anew else [])):
+        for name in (*_RESULTS, _WORDS, "models", PERSONAL_MODELS, *(["records", _WRITTEN] if anew else [])):
             if (self.folder / name).exists():
                 before.mkdir(exist_ok=True)
                 set_aside(self.folder / name, before / name)

@@ -42,6 +42,7 @@ from ..storage.growing_table import RecordsError
 from .checkpointing import checkpointing_of
 from .generate import keep_columns, keep_models
 from .interruption import interruptible
+from .personal import keep_personal
 from .progress import Progress, optional_display, showing_play
 from .records import RecordWriter, read_measurements, read_trace
 from .run import Run
@@ -224,6 +225,8 @@ class Session:
             if last is not None and plan.data.where == "driver":  # Remote models may hold private rows.
                 with self._optional("no rows can be generated from the models of this run"):
                     keep_models(run.folder, game, last)
+                with self._optional("the personal models of this run cannot be loaded"):
+                    keep_personal(run.folder, game, last)
             outcome = self._write_results(steps)
             observers.close(outcome)
             return outcome

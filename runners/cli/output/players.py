@@ -20,6 +20,7 @@ _CLASSES_SHOWN = 12
 
 _FIRST = (
     "conduct",
+    "personal_model",
     "error_ratio",
     "gain",
     "regret_estimate",

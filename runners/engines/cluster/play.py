@@ -22,6 +22,7 @@ from numpy.typing import NDArray
 from ....agents import Player
 from ....agents.actors.plan import Report, tell
 from ....agents.metrics.views import PlayerView
+from ....agents.personal.building import require_personal
 from ....games import Batch, Game
 from ....games.theory.replay import stack_moves
 from ....topology import GraphSequence
@@ -98,6 +99,7 @@ def cluster(
     warn_unknown("mode", mode, ("asynchronous", "synchronous"), treated_as="asynchronous")
     synchronous = mode == "synchronous"
     require_support(Setup("ray", "synchronous" if synchronous else "asynchronous"), game)
+    require_personal(game)
     require_whole(moves=moves, every=(every or 1) if synchronous else 1)
     deployment = deployment or Deployment()
     if deployment.on_failure == "restart" and deployment.storage is None:
@@ -639,12 +641,13 @@ class Supervisor:
         """
         without_tests = replace(self._measurements, test=None)
         states = self._layout.deployment.source is None  # a driver without rows gets only aggregates
+        personal = sum(spec.personal is not None for spec in self._game.specs.values())
 
         # Ray sends this function by value, with all that it refers to: it must not refer to `self`.
         def ask(player: Player, tests: Mapping[Hashable, int], *rows: Batch | Sequence[Batch]) -> dict[str, Any]:
             test = {player.name: rows[tests[player.name]]} if player.name in tests else None
             asked = replace(without_tests, test=test)
-            return measured({player.name: player}, asked, first=first, last=last, states=states)
+            return measured({player.name: player}, asked, first=first, last=last, states=states, personal=personal > 0)
 
         def arguments(index: int) -> tuple[Any, ...]:
             tests = {p: self._tests[p] for p in self._layout.players_of(index) if p in self._tests}
@@ -655,6 +658,7 @@ class Supervisor:
         fields: dict[str, Any] = {"samples": dict.fromkeys(self._game.players)} if self._measurements.rows else {}
         # A requested baseline repeats all moves of a player within this one call.
         repeated = self._budget if last and self._measurements.baseline is True else 0
+        repeated += 0 if first else personal  # One actor may have to train all personal models.
         for answer in self._by_player("measure", each=arguments, patience=self._patience * (1 + repeated)).values():
             for name, values in answer.items():
                 fields.setdefault(name, {}).update(values)

@@ -23,6 +23,7 @@ from ....agents import Message, Move, Player, blueprints
 from ....agents.deferred_calls import DeferredCalls
 from ....agents.metrics.views import view_player
 from ....agents.models.protocol import limited_threads
+from ....agents.personal.building import has_personal, require_personal
 from ....agents.placement import Placements
 from ....games import FleetGame, Game
 from ....games.phases import present_game
@@ -79,6 +80,8 @@ class Simulation:
         deadline: float | None = None,
     ) -> None:
         require_mode(mode, deadline, changing=graphs is not None)
+        require_personal(game)
+        self._personal = has_personal(game)
         self.players: dict[Hashable, Player] = {
             blueprint.name: blueprint.build() for blueprint in blueprints(game, seed)
         }
@@ -262,7 +265,9 @@ class Simulation:
         here = {name: p for name, p in self.players.items() if name not in absent}
         answers = {}
         if measurements is not None:
-            answers = measured(here, measurements, first=first, last=last, streamed=not self._alone)
+            answers = measured(
+                here, measurements, first=first, last=last, streamed=not self._alone, personal=self._personal
+            )
         return Observation(
             time=self.time,
             seconds=wall.perf_counter() - began,

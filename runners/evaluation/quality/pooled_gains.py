@@ -5,12 +5,15 @@ Only the driver has access to the rows of all players.
 
 from collections.abc import Hashable, Mapping
 from dataclasses import replace
+from typing import cast
 
 from ....agents.blueprint import model_of
 from ....agents.metrics.baseline import BaselineResult
 from ....agents.metrics.gains import Gains, class_variable, compare
 from ....agents.metrics.scores import most_densities, thinned
-from ....agents.models.protocol import State, lift_budget
+from ....agents.models.protocol import GenerativeModel, HasLogDensity, State, lift_budget
+from ....agents.personal.building import build_personal, personal_variables
+from ....agents.personal.training import rows_over
 from ....games import Batch, Game, PlayerSpec
 from ....games.model_traits import building_on_cpu
 
@@ -40,16 +43,29 @@ def _on_pool(spec: PlayerSpec, states: tuple[State, State], noisy_state: State |
         return Gains()
     try:
         with building_on_cpu():
-            played, alone = model_of(spec), model_of(spec)
+            played, alone = _scored_model(spec), _scored_model(spec)
             noisy = None if noisy_state is None else model_of(spec)
         lift_budget(alone)
         for model, state in zip((played, alone, noisy), (*states, noisy_state), strict=True):
             if model is not None and state is not None:
                 model.load(state)
-        gains = compare(played, alone, pool, "pooled", class_variable(played, spec), noisy=noisy)
+        label = class_variable(played, spec)
+        if spec.personal is not None:
+            pool = [rows for part in pool if (rows := rows_over(played.space, part))]
+            label = personal_variables(spec)[1]
+        gains = compare(played, alone, pool, "pooled", label, noisy=noisy)
+        if spec.personal is not None and gains.measured and not isinstance(played, HasLogDensity):
+            return replace(gains, note=None)  # A classifier is not expected to have a log-density.
     except Exception as error:
         gains = Gains(note=f"the model raised {type(error).__name__}: {error}")
     return replace(gains, note=gains.note and f"on the held-out rows of all players, {gains.note}")
+
+
+def _scored_model(spec: PlayerSpec) -> GenerativeModel:
+    """Returns a new model of the kind to which a player's gains refer: its personal model, or else its generator."""
+    if spec.personal is None:
+        return model_of(spec)
+    return cast("GenerativeModel", build_personal(spec.personal, *personal_variables(spec), 0))
 
 
 def _pooled_rows(game: Game) -> list[Batch]:

@@ -74,6 +74,7 @@ class Purpose(IntEnum):
     TRAIN_ROWS = 1009
     CANARIES = 1021
     PRIVACY = 1031
+    PERSONAL = 1051
 
 
 def spawned_rng(experiment: Experiment, purpose: Purpose, *key: int) -> np.random.Generator:

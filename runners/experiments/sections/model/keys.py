@@ -4,6 +4,7 @@ from typing import Any, Literal
 
 from pydantic import model_validator
 
+from .....games.personal import ClassWeights, OwnRows
 from .....games.step_size import StepSize
 from ..data.keys import NO_DATA_SET, NOT_WITH_FAMILY
 from ..section import Conflict, Key, NoEffect, Section, key, means_nothing
@@ -14,6 +15,56 @@ _NEEDS_SYNTHETIC = NoEffect(
     "data.source {e.data.source!r} determines the variables",
     "set data.source=synthetic",
 )
+
+
+_NEEDS_PERSONAL = NoEffect(
+    lambda s, e: s.kind is None and not any(own.get("personal") for own in e.model.players.values()),
+    "no player has a personal model",
+    "set model.personal.kind",
+)
+
+
+class PersonalSection(Section):
+    """The section `model.personal`, which gives players a second model that never sends anything."""
+
+    kind: str | None = key(
+        None,
+        "A [personal model](personal-models.md), to which scores and gains then refer: `cnn`, a black box of "
+        "`model.kind`, or `my_module:Name` for a `torch.nn.Module` or a scikit-learn classifier.",
+        label="personal model",
+    )
+    options: dict[str, Any] = key(
+        {},
+        "Arguments of the model and of its training, such as a network's `steps`, `batch` and `rate`.",
+        _NEEDS_PERSONAL,
+    )
+    sample: int | None = key(
+        None,
+        "The number of randomly chosen honest players that get the model. By default all players do.",
+        NoEffect(lambda s, e: s.kind is None, "model.personal has no kind", "set model.personal.kind"),
+        label="players with a personal model",
+        ge=1,
+    )
+    class_weights: ClassWeights = key(
+        "auto",
+        "Whether the weights of the classes are made `equal` or stay `unchanged`. `auto` makes them equal for a "
+        "classifier of images.",
+        _NEEDS_PERSONAL,
+        label="class weights",
+    )
+    own_rows: OwnRows = key(
+        "auto",
+        "Whether the model trains on the `private` rows, or on `generated` rows of the player's generator in their "
+        "place. `auto` replaces them for a classifier of images under label skew.",
+        _NEEDS_PERSONAL,
+        label="own rows",
+    )
+    curve: bool = key(
+        False,
+        "Whether the model is trained and scored at each measurement after the first, and not only at the end.",
+        _NEEDS_PERSONAL,
+        NoEffect(lambda s, e: e.play.measurements <= 2, "play.measurements is 2", "raise it"),
+    )
 
 
 class ModelSection(Section):
@@ -34,7 +85,15 @@ class ModelSection(Section):
         "`gaussian` (known variance), `gaussian-diagonal`, `gaussian-full`, `bernoulli`, `categorical`, `poisson`, "
         "`exponential` or `product` (one family per variable). Each accepts the prefix `class-conditional-`.",
     )
-    players: dict[str, dict[str, Any]] = key({}, "`kind` and `options` by player.", NOT_WITH_FAMILY)
+    players: dict[str, dict[str, Any]] = key(
+        {},
+        "`kind`, `options` and `personal` by player. `personal: null` leaves a player without a personal model.",
+        Conflict(
+            lambda s, e: NOT_WITH_FAMILY.when(s, e) and any(own.keys() != {"personal"} for own in s.players.values()),
+            NOT_WITH_FAMILY.error,
+        ),
+    )
+    personal: PersonalSection = key(PersonalSection())
     dimension: int = key(4, "The dimension of `synthetic` data.", _NEEDS_FAMILY, _NEEDS_SYNTHETIC, ge=1, le=10_000)
     classes: int = key(
         3,

@@ -1,0 +1,113 @@
+"""The scores of a player's personal model, and its gains over the same model trained alone."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from typing import cast
+
+from ...games import Batch
+from ...games.personal import Personal
+from ..models.classifiers import SklearnClassifier
+from ..models.protocol import GenerativeModel, HasLogDensity, State
+from ..personal.building import personal_variables
+from ..personal.training import rows_over, train_personal
+from ..player import Player
+from .baseline import BASELINE_OFF, NO_ROWS, Baseline, BaselineResult, compare_on_own_rows, is_cheap
+from .gains import Gains
+from .scores import Scores, score_model, visible_variables
+
+_CHEAP_VALUES = 1_000_000
+"""A scikit-learn classifier gets a baseline by default if the private rows hold at most this many values."""
+
+
+@dataclass(frozen=True, eq=False)
+class PersonalResult:
+    """What is measured of one personal model.
+
+    Arguments:
+        baseline: the comparison with the same model trained alone. Its note says why anything is missing.
+        scores: the scores on the test rows, or None.
+        state: the `state()` of the trained model, or None.
+    """
+
+    baseline: BaselineResult
+    scores: Scores | None = None
+    state: State | None = None
+
+
+def measure_personal(
+    player: Player,
+    baseline: Baseline,
+    test: Batch | Sequence[Batch] | None,
+    label: str,
+    *,
+    last: bool,
+    states: bool = True,
+) -> PersonalResult:
+    """Trains and scores a player's personal model, if that is due at this measurement.
+
+    A failure is reported in the note of the gains and is not raised, so that it cannot affect the game.
+
+    Arguments:
+        player: the player, which is not changed.
+        baseline: whether to train the model alone too. With `auto`, that is done only if it is cheap.
+        test, label: the player's test rows or None, and their class variable.
+        last: whether this is the last measurement. Only then is there a baseline and a state.
+        states: whether the result may hold model states.
+    """
+    personal = player.spec.personal
+    if not isinstance(personal, Personal):
+        return _noted("only personal models are scored, and there is none")
+    if not player.ready or not (last or (personal.curve and test is not None)):
+        return _noted("the personal model has no rows to learn from")
+    try:
+        model = cast("GenerativeModel", train_personal(player))
+        if test is not None:
+            parts = [test] if isinstance(test, Batch) else test
+            test = [_test_rows(model, part, label) for part in parts]
+        scores = None if test is None else score_model(model, test, label, visible_variables(player.data))
+        if not last:
+            return PersonalResult(BaselineResult(Gains()), scores)
+        state = model.state() if states else None
+    except Exception as error:
+        return _noted(f"the personal model failed: {type(error).__name__}: {error}")
+    if (obstacle := _obstacle(player, model, baseline, test)) is not None:
+        return replace(_noted(obstacle), scores=scores, state=state)
+    try:
+        alone = cast("GenerativeModel", train_personal(player, alone=True))
+        held_out = [rows for part in player.spec.holdout_parts if (rows := rows_over(model.space, part))]
+        own_label = personal_variables(player.spec)[1]
+        gains = compare_on_own_rows(player, model, alone, held_out, own_label, test, label)
+        if gains.measured and not isinstance(model, HasLogDensity):
+            gains = replace(gains, note=None)  # A classifier is not expected to have a log-density.
+        pair = (state, alone.state()) if state is not None and test is None else None
+    except Exception as error:
+        gains, pair = Gains(note=f"the personal model failed when trained alone: {type(error).__name__}: {error}"), None
+    return PersonalResult(BaselineResult(gains, pair), scores, state)
+
+
+def _noted(note: str) -> PersonalResult:
+    return PersonalResult(BaselineResult(Gains(note=note)))
+
+
+def _test_rows(model: GenerativeModel, part: Batch, label: str) -> Batch:
+    """Returns test rows over the model's own variables. They keep their label even if the model has none."""
+    return part if label and label not in model.space else rows_over(model.space, part) or part
+
+
+def _obstacle(
+    player: Player, model: GenerativeModel, baseline: Baseline, test: Batch | Sequence[Batch] | None
+) -> str | None:
+    """Returns the reason why a personal model is not compared with its baseline, or None if it is compared."""
+    if test is None and not player.spec.holdout_parts:
+        return NO_ROWS
+    if baseline is False:
+        return BASELINE_OFF
+    if not player.data:
+        return "a player without private rows has no model of its own to compare with"
+    small = player.spec.rows * sum(v.size for v in model.space) <= _CHEAP_VALUES
+    if baseline == "auto" and not (is_cheap(model) or (isinstance(cast("object", model), SklearnClassifier) and small)):
+        return (
+            "the baseline trains each personal model again; request it with play.baseline=true or "
+            "Measurements(baseline=True)"
+        )
+    return None

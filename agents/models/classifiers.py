@@ -1,0 +1,226 @@
+"""Classifiers that train on weighted sources and generate nothing: their input encoding, and scikit-learn's."""
+
+from collections.abc import Sequence
+from typing import Any, NamedTuple, final
+
+import numpy as np
+from numpy.typing import NDArray
+from scipy.special import softmax
+
+from ...games import Batch, Space, SpaceError, Variable
+from .protocol import Array, Source, State, require_at_least
+from .sampling import allocate
+
+_CHUNK = 4096
+"""The number of rows that are converted at once, which bounds the size of temporary arrays."""
+
+_MOST_CHANNELS = 4
+
+
+class Examples(NamedTuple):
+    """Labelled training rows: `inputs` `[n, *shape]`, `classes` `[n]`, and `weights` `[n]`, which sum to 1."""
+
+    inputs: NDArray[np.float32]
+    classes: NDArray[np.int64]
+    weights: Array
+
+
+@final
+class Inputs:
+    """Encodes rows as the float32 input of a classifier.
+
+    A single array variable keeps its values, and an image gets the shape `[channels, height, width]`. Other variables
+    form one vector, in which categories are one-hot, and numbers are standardised. Missing values become the mean of
+    the training rows. Variables that only mark missing values are not used.
+
+    Arguments:
+        space: the variables, including the label.
+        label: the name of the class variable.
+
+    Attributes:
+        shape: the shape of one encoded row.
+        classes: the number of classes.
+
+    Raises:
+        SpaceError: the label is not a scalar categorical variable of `space`, or there is no other variable.
+    """
+
+    def __init__(self, space: Space, label: str | None) -> None:
+        self._variables = tuple(v for v in space if v.name != label and v.gap_of is None)
+        if label is None or label not in space.labels or not self._variables:
+            raise SpaceError(
+                f"a classifier needs a class label and another variable, but it has {', '.join(space.names)} and the "
+                f"label {label}; name the label, and use a generator that models it"
+            )
+        self.label, self.classes = label, space[label].categories or 0
+        first, widths = self._variables[0], [v.size * (v.categories or 1) for v in self._variables]
+        self._array = len(self._variables) == 1 and bool(first.shape) and first.kind != "categorical"
+        self._channels_last = len(first.shape) == 3 and first.shape[2] <= _MOST_CHANNELS < first.shape[0]
+        self.shape: tuple[int, ...] = first.shape if self._array else (sum(widths),)
+        if len(self.shape) == 2:
+            self.shape = (1, *self.shape)
+        elif self._array and self._channels_last:
+            self.shape = (first.shape[2], *first.shape[:2])
+        self._numbers = np.repeat([v.kind in ("real", "count") for v in self._variables], widths)
+        self._mean, self._scale = np.zeros(0), np.ones(0)
+
+    def fit(self, sources: Sequence[Source]) -> Examples:
+        """Returns the encoded rows that have a label, and sets the means and scales of a table from them.
+
+        Raises:
+            ValueError: no row has both a label and another variable.
+        """
+        used = [s for s in sources if s.weight > 0 and s.batch and self.label in s.batch.space and self._has(s.batch)]
+        if not used:
+            raise ValueError(f"no training row has the label {self.label} and another variable")
+        weights = np.concatenate([np.full(len(s.batch), s.weight / len(s.batch)) for s in used])
+        weights /= weights.sum()
+        inputs = self._raw([s.batch for s in used])
+        if not self._array:
+            known = weights[:, None] * ~np.isnan(inputs)
+            known /= np.maximum(known.sum(axis=0), np.finfo(np.float64).tiny)
+            self._mean = np.nansum(known * inputs, axis=0)
+            spread = np.sqrt(np.nansum(known * (inputs - self._mean) ** 2, axis=0))
+            self._scale = np.where(self._numbers & (spread > 1e-12 * np.abs(self._mean)), spread, 1.0)
+        classes = np.concatenate([s.batch[self.label] for s in used]).astype(np.int64)
+        return Examples(self._standardised(inputs), classes, weights)
+
+    def encode(self, batch: Batch) -> NDArray[np.float32]:
+        """Returns the encoded rows, `[n, *shape]`. Raises `SpaceError` if they have none of the input variables."""
+        if not self._has(batch):
+            raise SpaceError(f"got rows over {', '.join(batch.space.names)}, expected {self._variables[0].name}")
+        return self._standardised(self._raw([batch]))
+
+    def state(self) -> State:
+        """Returns the means and scales."""
+        return {"mean": self._mean.copy(), "scale": self._scale.copy()}
+
+    def load(self, state: State) -> None:
+        """Restores a result of `state()`."""
+        self._mean, self._scale = np.array(state["mean"], np.float64), np.array(state["scale"], np.float64)
+
+    def _has(self, batch: Batch) -> bool:
+        return any(v.name in batch.space for v in self._variables)
+
+    def _raw(self, batches: Sequence[Batch]) -> NDArray[Any]:
+        """Returns the rows of all batches in one array, with NaN for missing values."""
+        if not self._array:
+            return np.concatenate([np.hstack([_columns(v, rows) for v in self._variables]) for rows in batches])
+        values = np.concatenate([rows[self._variables[0].name] for rows in batches], dtype=np.float32)
+        return values.transpose(0, 3, 1, 2) if self._channels_last else values.reshape(-1, *self.shape)
+
+    def _standardised(self, raw: NDArray[Any]) -> NDArray[np.float32]:
+        if self._array:
+            return raw
+        filled = np.where(np.isnan(raw), self._mean, raw)
+        return np.asarray((filled - self._mean * self._numbers) / self._scale, np.float32)
+
+
+def _columns(variable: Variable, batch: Batch) -> Array:
+    shape = len(batch), variable.size * (variable.categories or 1)
+    if variable.name not in batch.space:
+        return np.full(shape, np.nan)
+    values = batch[variable.name]
+    if variable.categories is not None:
+        values = values[..., None] == np.arange(variable.categories)
+    return np.asarray(values, np.float64).reshape(shape)
+
+
+def not_trained() -> ValueError:
+    """Returns the error for a classifier that is used before its first call of `learn`."""
+    return ValueError("this classifier has not been trained yet; call learn or load first")
+
+
+@final
+class SklearnClassifier:
+    """Fits a clone of a scikit-learn classifier to weighted sources.
+
+    The weights are passed as `sample_weight`. If the classifier does not take them, or if there are more than `rows`
+    rows, the rows are resampled in proportion to their weights instead.
+
+    `state()` holds the training rows and the seed of the fit, and `load` repeats the fit. This needs no pickle, but
+    the state is as sensitive as the private rows.
+
+    Arguments:
+        estimator: the classifier. It is not changed. Each `random_state` that is None is set from the seed of the fit.
+        space: the variables, including the label. `Inputs` describes their encoding; images are flattened.
+        label: the name of the class variable.
+        rows: the largest number of rows in a fit.
+
+    Attributes:
+        estimator: the fitted classifier. It is None before the first fit, and if the rows had only one class.
+    """
+
+    def __init__(self, estimator: Any, space: Space, label: str | None, *, rows: int = 20_000) -> None:
+        from sklearn.base import clone  # imported late, so that players start without scikit-learn
+
+        require_at_least(1, rows=rows)
+        self.space, self.inputs, self._label = space, Inputs(space, label), label
+        self._template, self._rows = clone(estimator), rows
+        self.estimator: Any = None
+        self._training: dict[str, Any] | None = None
+
+    def check(self) -> None:
+        """Raises an error if scikit-learn rejects a parameter of the classifier."""
+        if hasattr(self._template, "_parameter_constraints"):
+            self._template._validate_params()
+
+    def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
+        """Fits a new classifier to the labelled rows of the sources."""
+        from sklearn.utils.validation import has_fit_parameter
+
+        inputs, classes, weights = self.inputs.fit(sources)
+        n = len(classes)
+        training: dict[str, Any] = {"inputs": inputs.reshape(n, -1), "classes": classes, "weights": weights * n}
+        if n > self._rows or not has_fit_parameter(self._template, "sample_weight"):
+            chosen = np.repeat(np.arange(n), allocate(weights.tolist(), min(n, self._rows), rng))
+            training = {"inputs": training["inputs"][chosen], "classes": classes[chosen], "weights": None}
+        self._fit({**training, "seed": int(rng.integers(2**31))})
+
+    def class_probabilities(self, batch: Batch) -> Array:
+        """Returns the probability of each class, `[n, classes]`. It is 0 for a class without training rows.
+
+        Without `predict_proba`, the result is the softmax of `decision_function`, or else the one-hot prediction.
+        """
+        if self._training is None:
+            raise not_trained()
+        seen, shares = np.unique(self._training["classes"]), np.zeros((len(batch), self.inputs.classes))
+        for start in range(0, len(batch), _CHUNK):
+            inputs = self.inputs.encode(batch.select(slice(start, start + _CHUNK)))
+            shares[start : start + _CHUNK, seen] = self._predict(inputs.reshape(len(inputs), -1), seen)
+        return shares
+
+    def state(self) -> State:
+        """Returns the training rows, which are read-only, and the seed of the last fit."""
+        return {"inputs": self.inputs.state(), "training": self._training and dict(self._training)}
+
+    def load(self, state: State) -> None:
+        """Restores the classifier by repeating the fit that `state()` describes."""
+        self.inputs.load(state["inputs"])
+        self.estimator = self._training = None
+        if state["training"] is not None:
+            self._fit(dict(state["training"]))
+
+    def _fit(self, training: dict[str, Any]) -> None:
+        from sklearn.base import clone
+
+        for array in (value for value in training.values() if isinstance(value, np.ndarray)):
+            array.flags.writeable = False
+        fitted = None
+        if len(np.unique(training["classes"])) > 1:  # many classifiers refuse a single class
+            fitted = clone(self._template)
+            unset = [name for name, value in fitted.get_params().items() if value is None]
+            fitted.set_params(**{name: training["seed"] for name in unset if name.endswith("random_state")})
+            weights = {} if training["weights"] is None else {"sample_weight": training["weights"].copy()}
+            fitted.fit(training["inputs"].copy(), training["classes"].copy(), **weights)
+        self.estimator, self._training = fitted, training
+
+    def _predict(self, inputs: NDArray[np.float32], seen: NDArray[np.int64]) -> Any:
+        if self.estimator is None:
+            return 1.0
+        if hasattr(self.estimator, "predict_proba"):
+            return self.estimator.predict_proba(inputs)
+        if hasattr(self.estimator, "decision_function"):
+            margins = np.asarray(self.estimator.decision_function(inputs), np.float64)
+            return softmax(np.column_stack([np.zeros_like(margins), margins]) if margins.ndim == 1 else margins, axis=1)
+        return self.estimator.predict(inputs)[:, None] == seen

@@ -1,0 +1,173 @@
+"""A classifier that trains any torch network on weighted sources."""
+
+import math
+from collections.abc import Sequence
+from typing import final
+
+import numpy as np
+import torch
+from numpy.typing import NDArray
+from torch import Tensor, nn
+from torch.nn import functional
+
+from ....games import Batch, Space
+from ....games.space import require_count
+from ..classifiers import Inputs
+from ..protocol import Array, Source, State, took_step
+from ..sampling import allocate
+from .devices import choose_device
+from .modes import TrainingMode, global_seed, inference
+
+_CHUNK = 250
+"""The number of rows that are classified at once. Larger chunks leave the CPU's cache, and are slower."""
+
+_WARM_UP = 0.15
+"""The fraction of the steps over which the learning rate rises."""
+
+
+@final
+class TorchClassifier:
+    """Trains a network that maps a batch of inputs to one logit per class, by cross-entropy with AdamW.
+
+    Each call of `learn` continues from the current weights, with a new optimiser and one cycle of the learning rate.
+    Minibatches are drawn in proportion to the weights of the rows. The network is in evaluation mode outside of
+    `learn`, and its random layers are seeded from the generator that `learn` gets.
+
+    Arguments:
+        network: the network, which is trained in place. `classifiers.Inputs` describes its input.
+        space: the variables, including the label.
+        label: the name of the class variable.
+        steps: the number of gradient steps in each call of `learn`.
+        batch: the batch size.
+        rate: the largest learning rate of the cycle.
+        weight_decay: the weight decay of AdamW.
+        label_smoothing: the probability mass that the targets spread over all classes.
+        device: `cpu`, `cuda`, or `auto` for a CUDA device if there is one.
+
+    Raises:
+        ValueError: an option is out of range, or the network does not map the inputs to one logit per class.
+
+    Source: Smith & Topin, *Super-Convergence: Very Fast Training of Neural Networks Using Large Learning Rates*, 2019.
+    """
+
+    def __init__(
+        self,
+        network: nn.Module,
+        space: Space,
+        label: str | None,
+        *,
+        steps: int = 2000,
+        batch: int = 64,
+        rate: float = 6e-3,
+        weight_decay: float = 0.05,
+        label_smoothing: float = 0.1,
+        device: str = "cpu",
+    ) -> None:
+        require_count("steps is", steps)
+        require_count("batch is", batch)
+        if not (0 < rate < math.inf and 0 <= weight_decay < math.inf and 0 <= label_smoothing < 1):
+            raise ValueError(
+                f"rate, weight_decay and label_smoothing are {rate}, {weight_decay} and {label_smoothing}, expected "
+                "a positive number, a number of at least 0, and a number in [0, 1)"
+            )
+        self.space, self.inputs, self._label = space, Inputs(space, label), label
+        self._steps, self._batch, self._rate = steps, batch, rate
+        self._weight_decay, self._label_smoothing = weight_decay, label_smoothing
+        self._device = choose_device(device)
+        self.network, self._mode = network.to(self._device), TrainingMode(network)
+        self._layout = torch.contiguous_format
+        self._require_logits()
+        if len(self.inputs.shape) == 3:
+            self._prefer_channels_last()
+
+    def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
+        """Takes `steps` gradient steps on the labelled rows of the sources.
+
+        Raises:
+            ValueError: no row has a label, or training diverged.
+        """
+        inputs, classes, weights = self.inputs.fit(sources)
+        counts = allocate(weights.tolist(), self._steps * self._batch, rng)
+        batches = rng.permutation(np.repeat(np.arange(len(classes)), counts)).reshape(self._steps, self._batch)
+        trained = [parameter for parameter in self.network.parameters() if parameter.requires_grad]
+        fused = self._device.type in ("cpu", "cuda")
+        optimizer = torch.optim.AdamW(trained, self._rate, weight_decay=self._weight_decay, fused=fused)
+        with self._mode.enabled(), global_seed(int(rng.integers(2**63)), self._device), torch.enable_grad():
+            for step, rows in enumerate(batches):
+                took_step(step, self._steps)
+                height = _cycle((step + 0.5) / self._steps)
+                optimizer.param_groups[0].update(lr=self._rate * height, betas=(0.95 - 0.1 * height, 0.999))
+                targets = torch.from_numpy(classes[rows]).to(self._device)
+                loss = functional.cross_entropy(
+                    self._logits(inputs[rows]), targets, label_smoothing=self._label_smoothing
+                )
+                loss.backward()  # type: ignore[no-untyped-call]
+                optimizer.step()
+                optimizer.zero_grad()
+        if not all(parameter.isfinite().all() for parameter in trained):
+            raise ValueError(f"training diverged at the learning rate {self._rate:g}; lower the option `rate`")
+
+    def class_probabilities(self, batch: Batch) -> Array:
+        """Returns the probability of each class, `[n, classes]`, computed in evaluation mode."""
+        shares = np.empty((len(batch), self.inputs.classes))
+        with inference(self.network):
+            for start in range(0, len(batch), _CHUNK):
+                logits = self._logits(self.inputs.encode(batch.select(slice(start, start + _CHUNK))))
+                shares[start : start + _CHUNK] = logits.cpu().double().softmax(1).numpy()
+        return shares
+
+    def state(self) -> State:
+        """Returns a copy of the network's parameters and buffers, and of the scaling of its inputs."""
+        arrays = {name: np.array(values.cpu().numpy(), order="C") for name, values in self.network.state_dict().items()}
+        return {"inputs": self.inputs.state(), "network": arrays}
+
+    def load(self, state: State) -> None:
+        """Restores a result of `state()`."""
+        self.inputs.load(state["inputs"])
+        self.network.load_state_dict({name: torch.tensor(values) for name, values in state["network"].items()})
+
+    def _logits(self, inputs: NDArray[np.float32]) -> Tensor:
+        logits: Tensor = self.network(torch.from_numpy(inputs).to(self._device).clone(memory_format=self._layout))
+        return logits
+
+    def _probe(self) -> object:
+        """Returns the network's output for three blank rows. It also creates the weights of lazy layers."""
+        with inference(self.network):
+            return self._logits(np.zeros((3, *self.inputs.shape), np.float32))
+
+    def _require_logits(self) -> None:
+        shape, classes = [3, *self.inputs.shape], self.inputs.classes
+        try:
+            output = self._probe()
+        except Exception as error:
+            cause = str(error).strip().partition("\n")[0]
+            raise ValueError(
+                f"the network fails on a float32 batch of the shape {shape} ({type(error).__name__}: {cause}); make "
+                "its layers fit this shape"
+            ) from error
+        if not isinstance(output, Tensor) or output.shape != (3, classes):
+            found = f"the shape {list(output.shape)}" if isinstance(output, Tensor) else f"a {type(output).__name__}"
+            raise ValueError(
+                f"the network returns {found} for a batch of the shape {shape}, expected [3, {classes}]; give its last "
+                f"layer one output for each of the {classes} classes"
+            )
+        if not any(parameter.requires_grad for parameter in self.network.parameters()):
+            raise ValueError("the network has no trainable parameter; unfreeze a layer")
+
+    def _prefer_channels_last(self) -> None:
+        """Switches to the memory layout in which convolutions are fastest, unless the network cannot use it."""
+        for self._layout in (torch.channels_last, torch.contiguous_format):
+            for layer in self.network.modules():
+                if isinstance(layer, nn.Conv2d):
+                    layer.weight.data = layer.weight.data.clone(memory_format=self._layout)
+            try:
+                self._probe()
+            except RuntimeError:  # `Tensor.view` needs the contiguous layout
+                continue
+            return
+
+
+def _cycle(progress: float) -> float:
+    """Returns the learning rate as a fraction of its peak. It rises and then falls along half a cosine wave each."""
+    distance = 1 - progress / _WARM_UP if progress < _WARM_UP else (progress - _WARM_UP) / (1 - _WARM_UP)
+    return (1 + math.cos(math.pi * distance)) / 2

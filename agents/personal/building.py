@@ -1,0 +1,183 @@
+"""Builds personal models from their specification, and checks them before play."""
+
+import copy
+import inspect
+import sys
+from collections.abc import Callable, Mapping
+from contextlib import nullcontext
+from functools import partial
+from typing import Any, Protocol
+
+import numpy as np
+
+from ...games import Game, GameError, PlayerSpec, Space
+from ...games.model_traits import ModelFactory, building_on_cpu
+from ...games.personal import Personal
+from ...games.player_spec import label_of, row_spaces
+from ...topology import require_name
+from ..models.classifiers import Inputs, SklearnClassifier
+from ..models.protocol import HasClasses, HasCompletion, HasLogDensity, Source, State
+
+
+class PersonalModel(Protocol):
+    """A model that need not generate. It also has `class_probabilities`, `log_density` or both."""
+
+    @property
+    def space(self) -> Space:
+        """The variables of the model."""
+        ...
+
+    def learn(self, sources: list[Source], rng: np.random.Generator) -> None:
+        """Trains the model on weighted batches."""
+        ...
+
+    def state(self) -> State:
+        """Returns the state of the model as plain values and arrays."""
+        ...
+
+    def load(self, state: State) -> None:
+        """Restores a result of `state()`."""
+        ...
+
+
+def build_personal(personal: Personal, space: Space, label: str | None, seed: int) -> PersonalModel:
+    """Returns a new, untrained personal model. Networks and scikit-learn classifiers are wrapped.
+
+    Arguments:
+        personal: the specification.
+        space, label: the variables and the class variable, as `personal_variables` returns them.
+        seed: the seed of the initial weights.
+
+    Raises:
+        ValueError: the model is of no supported kind, or does not fit the variables or the options.
+    """
+    kind, options = personal.kind, dict(personal.options)
+    if isinstance(kind, str):
+        from ..models.neural.cnn import cnn
+
+        kind = cnn
+    with _seeding()(seed):
+        if isinstance(kind, type) or not any(hasattr(kind, name) for name in ("forward", "fit", "learn")):
+            model = _called(kind, options, space, label, seed)
+            if not isinstance(kind, type | ModelFactory) and hasattr(model, "forward"):
+                model = copy.deepcopy(model)  # A function may return the same network at each call.
+        else:
+            model = copy.deepcopy(kind)
+        wrapper = _wrapper_of(model)
+        parameters = () if wrapper is None else inspect.signature(wrapper).parameters.values()
+        known = [*_parameters(kind), *(p.name for p in parameters if p.kind is p.KEYWORD_ONLY)]
+        for option in options:
+            require_name("option", option, known)
+        built: PersonalModel = model if wrapper is None else wrapper(model, space, label, **options)
+    return built
+
+
+def personal_variables(spec: PlayerSpec) -> tuple[Space, str | None]:
+    """Returns the variables that a player's personal model may use, and its class variable or None."""
+    personal, space = spec.personal, spec.variables
+    assert isinstance(personal, Personal)
+    for name in personal.variables or ():
+        require_name("variable of the generator,", name, space.names)
+    label = personal.label or spec.label or getattr(spec.family, "label", None) or label_of(space)
+    held = {name for part in row_spaces(spec) for name in part.names} if spec.rows else set(space.names)
+    names = {label, *held.intersection(personal.variables or space.names)}
+    return Space(tuple(v for v in space if v.name in names)), label
+
+
+def has_personal(game: Game) -> bool:
+    """Returns whether any player of a game has a personal model."""
+    return any(spec.personal is not None for spec in game.specs.values())
+
+
+def require_personal(game: Game) -> None:
+    """Builds each distinct personal model of a game once, and raises `GameError` if it could not be trained."""
+    models: dict[tuple[Any, ...], PersonalModel] = {}
+    for player, spec in game.specs.items():
+        if not isinstance(personal := spec.personal, Personal):
+            continue
+        try:
+            space, label = personal_variables(spec)
+            if (key := (id(personal.kind), repr(personal.options), space, label)) not in models:
+                with building_on_cpu():
+                    models[key] = build_personal(personal, space, label, 0)
+            senders = [j for j, edge in game.graph.pred[player].items() if j != player and edge["alpha"] > 0]
+            _require_trainable(models[key], spec, [game.edge_space(j, player) for j in senders], label)
+        except Exception as error:
+            cause = str(error) if isinstance(error, ValueError) else f"{type(error).__name__}: {error}"
+            raise GameError(f"the personal model of player {player} cannot be used: {cause}") from error
+
+
+def _require_trainable(model: PersonalModel, spec: PlayerSpec, received: list[Space], label: str | None) -> None:
+    assert isinstance(spec.personal, Personal)
+    if not isinstance(model, HasClasses | HasLogDensity):
+        raise ValueError(f"{type(model).__name__} has no log-density and does not classify, so it cannot be scored")
+    if spec.personal.class_weights == "equal" and label not in model.space.labels:
+        raise ValueError("class_weights is 'equal', but the model has no class label; leave class_weights out")
+    if isinstance(model, SklearnClassifier):
+        model.check()
+    if inputs_of(model) is not None or isinstance(model, HasCompletion):
+        return
+    for space in (*row_spaces(spec), *received):
+        if lacking := [name for name in model.space.names if name not in space]:
+            raise ValueError(
+                f"some of its rows lack {', '.join(lacking)}, which {type(model).__name__} cannot complete; use a "
+                "classifier, or a model with `complete`"
+            )
+
+
+def inputs_of(model: PersonalModel) -> Inputs | None:
+    """Returns the input encoding of a wrapped classifier, or None for any other model."""
+    inputs = getattr(model, "inputs", None)
+    return inputs if isinstance(inputs, Inputs) else None
+
+
+def _called(make: Any, options: dict[str, Any], space: Space, label: str | None, seed: int) -> Any:
+    """Calls a class or function with the options that it names, and removes these from `options`."""
+    if not callable(make):
+        return make
+    parameters = _parameters(make)
+    known: dict[str, Callable[[], Any]] = {
+        "space": lambda: space,
+        "label": lambda: label,
+        "seed": lambda: seed,
+        "shape": lambda: Inputs(space, label).shape,
+        "classes": lambda: Inputs(space, label).classes,
+    }
+    arguments = {name: options.pop(name) for name in parameters if name in options}
+    bound = make.keywords if isinstance(make, partial) else {}
+    filled = {name: known[name]() for name in known if name in parameters and name not in {**bound, **arguments}}
+    return make(**filled, **arguments)
+
+
+def _parameters(make: Any) -> Mapping[str, inspect.Parameter]:
+    if not callable(make) or (not isinstance(make, type) and hasattr(make, "forward")):
+        return {}
+    parameters = inspect.signature(make).parameters.items()
+    return {name: p for name, p in parameters if p.kind in (p.POSITIONAL_OR_KEYWORD, p.KEYWORD_ONLY)}
+
+
+def _wrapper_of(model: Any) -> Callable[..., PersonalModel] | None:
+    """Returns the class that adapts a network or a scikit-learn classifier, or None if the model needs no adapter."""
+    if all(hasattr(model, name) for name in ("space", "learn", "state", "load")):
+        return None
+    if "torch" in sys.modules and isinstance(model, sys.modules["torch"].nn.Module):
+        from ..models.neural.classifier import TorchClassifier
+
+        return TorchClassifier
+    if hasattr(model, "fit") and hasattr(model, "get_params"):
+        from sklearn.base import is_classifier
+
+        if is_classifier(model):
+            return SklearnClassifier
+    raise ValueError(
+        f"it is a {type(model).__name__}, expected a torch.nn.Module, a scikit-learn classifier or a generative model"
+    )
+
+
+def _seeding() -> Callable[[int], Any]:
+    """Returns a context manager that seeds the initial weights of networks, if torch is in use."""
+    if "torch" not in sys.modules:
+        return nullcontext
+    from ..models.neural.tensors import initial_weights
+
+    return initial_weights

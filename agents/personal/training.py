@@ -1,0 +1,121 @@
+"""Trains a player's personal model, without changing the player."""
+
+from collections.abc import Sequence
+from contextlib import nullcontext
+
+import numpy as np
+
+from ...games import Batch, Space
+from ...games.personal import Personal
+from ...games.player_spec import class_histogram
+from ..deferred_calls import flush
+from ..models.protocol import Array, HasCompletion, Source, WaitingFor, limited_threads
+from ..player import Player, own_sources
+from ..streams import PURPOSES, keyed_stream
+from .building import PersonalModel, build_personal, inputs_of, personal_variables
+
+_SKEW = 0.2
+"""Label skew begins at this total variation distance between the class shares of private and received rows."""
+
+_REFITS = 10
+"""The number of times that a generative model is fitted to incomplete rows, each time with better imputations."""
+
+
+def train_personal(player: Player, *, alone: bool = False) -> PersonalModel:
+    """Returns a new personal model that is trained on the sources of the player's next move.
+
+    The result depends only on the seed, the private rows, the stored messages and their weights, and the generator. Its
+    random numbers come from a stream of its own, and nothing of it is kept in the player.
+
+    Arguments:
+        player: a player with a personal model.
+        alone: whether to train on the private rows alone, with the same initial weights and settings.
+
+    Raises:
+        ValueError: there are no rows to learn from.
+    """
+    personal = player.spec.personal
+    assert isinstance(personal, Personal)
+    space, label = personal_variables(player.spec)
+    rng = keyed_stream(*player._place, PURPOSES.index("personal"))
+    model = build_personal(personal, space, label, int(rng.integers(2**31)))
+    if model is player.model:
+        raise ValueError("it is the player's generator, expected a new model at each call")
+    inputs = inputs_of(model)
+    of_images = inputs is not None and len(inputs.shape) == 3
+    with nullcontext() if player.threads is None else limited_threads(player.threads):
+        sources = own_sources(player.data, 1.0) if alone else player.mixture()
+        chosen = personal.own_rows == "auto" and of_images and _is_skewed(sources, str(label))
+        if not alone and (chosen or personal.own_rows == "generated"):
+            sources = _with_generated_rows(sources, player, label, rng)
+        sources = [s._replace(batch=rows) for s in sources if (rows := rows_over(model.space, s.batch))]
+        if personal.class_weights == "equal" or (personal.class_weights == "auto" and of_images):
+            sources = _with_equal_classes(sources, str(label))
+        if not (total := sum(source.weight for source in sources)):
+            raise ValueError("it has no rows to learn from")
+        sources = [source._replace(weight=source.weight / total) for source in sources]
+        observed = [name for name in space.names if name in model.space]
+        imputes = inputs is None and any(name not in s.batch.space for s in sources for name in observed)
+        with WaitingFor(lambda: [player.name], model):
+            for _ in range(_REFITS if imputes else 1):
+                model.learn(sources, rng)
+    return model
+
+
+def rows_over(space: Space, batch: Batch) -> Batch | None:
+    """Returns the rows with only the variables of `space`, or None if they have none of these."""
+    shared = tuple(v for v in space if v.name in batch.space)
+    if not shared:
+        return None
+    if all(v == batch.space[v.name] for v in shared):
+        return batch.restrict(Space(shared))
+    return Space(shared).batch({v.name: batch[v.name] for v in shared})  # the generator may have other bounds
+
+
+def _is_skewed(sources: Sequence[Source], label: str) -> bool:
+    """Returns whether the private rows have clearly different class shares than the received rows."""
+    own, received = (_class_masses([s for s in sources if s.own == own], label) for own in (True, False))
+    if not own.any() or not received.any():
+        return False
+    return bool(np.abs(own / own.sum() - received / received.sum()).sum() / 2 > _SKEW)
+
+
+def _class_masses(sources: Sequence[Source], label: str) -> Array:
+    """Returns the total weight of each class, `[k]`, or a scalar 0 if no source has the label."""
+    return np.asarray(sum(s.weight * class_histogram(s.batch, label) for s in sources if label in s.batch.space))
+
+
+def _with_generated_rows(
+    sources: Sequence[Source], player: Player, label: str | None, rng: np.random.Generator
+) -> list[Source]:
+    """Replaces each private source by generated rows with the same weight, and at least as many as a message has.
+
+    If the generator can complete rows, the new rows have the labels of the private rows.
+    """
+    generator, replaced = player.model, []
+    flush(generator)
+    for source in sources:
+        if source.own:
+            n = max(len(source.batch), player.spec.samples)
+            if label is not None and label in source.batch.space and isinstance(generator, HasCompletion):
+                labels = Space((generator.space[label],)).batch({label: np.resize(source.batch[label], n)})
+                source = Source(generator.complete(labels, rng), source.weight)
+            else:
+                source = Source(generator.generate(n, rng), source.weight)
+        replaced.append(source)
+    return replaced
+
+
+def _with_equal_classes(sources: Sequence[Source], label: str) -> list[Source]:
+    """Splits the labelled sources by class, and gives each class that occurs the same share of their total weight."""
+    masses, result = _class_masses(sources, label), []
+    for source in sources:
+        if label not in source.batch.space or not source.weight:
+            result.append(source)
+            continue
+        shares = class_histogram(source.batch, label)
+        for c in np.flatnonzero(shares):
+            rows = source.batch if shares[c] == 1 else source.batch.select(np.flatnonzero(source.batch[label] == c))
+            weight = source.weight * shares[c] / masses[c] * masses.sum() / np.count_nonzero(masses)
+            result.append(source._replace(batch=rows, weight=float(weight)))
+    return result

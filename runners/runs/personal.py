@@ -1,0 +1,90 @@
+"""Storing the trained personal models of a run, and loading them."""
+
+from collections.abc import Hashable
+from dataclasses import asdict
+from typing import Any
+
+from ...agents.personal.building import build_personal, personal_variables
+from ...games import FleetGame, Game, Space, Variable
+from ...games.model_traits import building_on_cpu
+from ...games.personal import Personal
+from ...topology.graph import first_names
+from ..engines.observation import Observation
+from ..evaluation.outcome import Outcome
+from ..experiments.files.loading import load_stored
+from ..experiments.sections.model.personal import personal_of, personal_sections
+from ..storage.checkpoints import CheckpointStore
+from ..storage.paths import RunPath
+from .run import PERSONAL_MODELS, Run, RunDirectoryError
+
+
+def load_personal(run: "RunPath | str | Outcome", player: Hashable) -> Any:
+    """Returns a player's personal model as it was trained at the end of a run, on the CPU.
+
+    A generative model is returned as it is. A classifier is returned in a wrapper with `space` and
+    `class_probabilities(batch)`, whose attribute `network` or `estimator` is the trained torch or scikit-learn object.
+    A scikit-learn classifier is fitted again from its stored training rows and seed, because runs store no pickle.
+
+    Arguments:
+        run: a run directory, its URL, or the outcome of `play`. The module of a user's model must be trusted; see
+            `topology.trust`.
+        player: the name of the player.
+
+    Raises:
+        ValueError: the run holds no trained personal model of this player.
+    """
+    if isinstance(run, Outcome):
+        trained = {str(name): name for name in run.personal_states}
+        _require_trained(player, list(trained), "this outcome")
+        assert run.examiner is not None
+        spec, state = run.examiner.game.specs[trained[str(player)]], run.personal_states[trained[str(player)]]
+        personal, (space, label) = spec.personal, personal_variables(spec)
+    else:
+        stored = Run.existing(run)
+        store = CheckpointStore(stored.folder, PERSONAL_MODELS)
+        tree = store.load(0) if store.numbers() else {"names": [], "players": {}}
+        try:
+            names, trained = tree["names"], tree["players"]
+            if str(player) in trained:
+                entry, position = trained[str(player)], names.index(str(player))
+                space, label, state = (
+                    Space(tuple(Variable(**v) for v in entry["space"])),
+                    entry["label"],
+                    entry["state"],
+                )
+        except (LookupError, TypeError, ValueError) as error:
+            raise RunDirectoryError(f"{store.folder} is damaged ({error}); restore it, or play the run again") from None
+        _require_trained(player, list(trained), str(stored.path))
+        plan = load_stored(stored.folder, needs=("model.",))
+        personal = personal_of(plan, personal_sections(plan, names)[str(player)], position, space, label)
+    assert isinstance(personal, Personal)
+    with building_on_cpu():
+        model = build_personal(personal, space, label, 0)
+    model.load(state)
+    return model
+
+
+def keep_personal(run: RunPath, game: Game | FleetGame, last: Observation) -> None:
+    """Writes the personal models of the last observation to `personal/`.
+
+    They are kept apart from `models/`, because no privacy budget covers them.
+    """
+    if not last.personal_states or not isinstance(game, Game):
+        return
+    players = {}
+    for player, state in last.personal_states.items():
+        space, label = personal_variables(game.specs[player])
+        players[str(player)] = {"space": [asdict(variable) for variable in space], "label": label, "state": state}
+    CheckpointStore(run, PERSONAL_MODELS, kept=1).save({"names": [*map(str, game.players)], "players": players}, 0)
+
+
+def _require_trained(player: Hashable, trained: list[str], where: str) -> None:
+    if not trained:
+        raise ValueError(
+            f"{where} holds no personal model; a run keeps them if it has model.personal and data.where=driver, and "
+            "was played to its end"
+        )
+    if str(player) not in trained:
+        raise ValueError(
+            f"{where} holds no personal model of player {player}; choose one of {first_names(trained, 10)}"
+        )

@@ -158,9 +158,11 @@ class Game:
             if variable.name in theirs and theirs[variable.name].publish:
                 other = replace(theirs[variable.name], publish=variable.publish)
                 if other != variable:
+                    classes = other.kind == variable.kind and other.categories != variable.categories
+                    remedy = ", or set data.options.classes if a file lacks the highest class" * classes
                     raise SpaceError(
                         f"{edge}: variable {variable.name!r} is {_in_words(other)} at player {sender} and "
-                        f"{_in_words(variable)} at player {listener}; rename one of them"
+                        f"{_in_words(variable)} at player {listener}; rename one of them{remedy}"
                     )
                 shared.append(variable)
         lacking = [v.name for v in mine if v not in shared]

@@ -84,7 +84,7 @@ class Dataset:
     def of(frame: Any, label: str | None = None, **options: Any) -> "Dataset":
         """Builds a data set from a pandas frame, a Hugging Face `datasets.Dataset` or a dictionary of columns.
 
-        See `dataset_of` for the options.
+        See `dataset_of` for the options. For a torch `Dataset`, use `load_dataset`.
         """
         return dataset_of(frame, label, **options)
 
@@ -208,6 +208,61 @@ def with_same_words(datasets: Sequence[Dataset]) -> list[Dataset]:
     return [_with_words(dataset, {name: sorted(union) for name, union in words.items()}) for dataset in datasets]
 
 
+def with_same_kinds(datasets: Sequence[Dataset]) -> list[Dataset]:
+    """Widens the variables of several data sets, so that a variable does not depend on which values a file lacks.
+
+    A categorical variable gets the largest number of categories. A binary one becomes a count if it is one anywhere.
+    """
+    spaces, widened = [dataset.batch.space for dataset in datasets], []
+    for dataset, space in zip(datasets, spaces, strict=True):
+        wide = Space(tuple(_widest(v, [other[v.name] for other in spaces if v.name in other]) for v in space))
+        widened.append(dataset if wide == space else replace(dataset, batch=wide.batch(dataset.batch.arrays)))
+    return widened
+
+
+def _widest(variable: Variable, namesakes: Sequence[Variable]) -> Variable:
+    if variable.kind == "categorical":
+        return replace(variable, categories=max(other.categories or 0 for other in namesakes))
+    counted = variable.kind == "binary" and any(other.kind == "count" for other in namesakes)
+    return replace(variable, kind="count") if counted else variable
+
+
+def coded_like(tests: Dataset, private: Dataset) -> Dataset:
+    """Returns test rows from a separate file with the variables and categories of the data set `private`.
+
+    Raises:
+        DatasetCorrupt: the test rows lack a variable, or have other shapes or categories.
+    """
+    space, names = tests.batch.space, private.batch.space.names
+    if lacking := [name for name in names if name not in space]:
+        raise DatasetCorrupt(f"the test rows of {tests.name!r} lack {abridged(lacking, 6)}; name the arrays alike")
+    tests = replace(
+        tests,
+        batch=tests.batch.restrict(Space(tuple(space[name] for name in names))),
+        gaps=None if tests.gaps is None else tests.gaps[:, [space.names.index(name) for name in names]],
+        columns=tuple(column for column in tests.columns if column.variable in names),
+    )
+    words = {str(column.variable): column.words for column in private.columns if column.words}
+    for column in tests.columns:
+        if unknown := [word for word in column.words if word not in words.get(str(column.variable), ())]:
+            raise DatasetCorrupt(
+                f"the test rows of {tests.name!r} have {column.name} {abridged(unknown, 6)}, which {private.name!r} "
+                "lacks; spell the categories alike, or remove these rows"
+            )
+    if unnamed := sorted(words.keys() - {column.variable for column in tests.columns}):
+        raise DatasetCorrupt(
+            f"the test rows of {tests.name!r} number the categories of {abridged(unnamed, 6)}, but {private.name!r} "
+            "names them; save both alike"
+        )
+    tests = with_same_kinds([_with_words(tests, words), private])[0]
+    if odd := sorted({v.name for v in set(tests.batch.space) ^ set(private.batch.space)}):
+        raise DatasetCorrupt(
+            f"the test rows of {tests.name!r} differ from {private.name!r} in the shape, type or classes of "
+            f"{abridged(odd, 6)}; save both alike, or set the option classes or size"
+        )
+    return tests
+
+
 def _with_words(dataset: Dataset, words: Mapping[str, Sequence[str]]) -> Dataset:
     """Renumbers the categories of a data set so that they follow new lists of category labels.
 
@@ -265,6 +320,26 @@ def label_column(words: Sequence[str], called: str) -> Column:
     listed = ", ".join(f"{k} {word}" for k, word in enumerate(words))
     note = f"label: {len(words)} {called} ({listed}){alike(words)}"
     return Column("label", "label", "categorical", tuple(words), note=note)
+
+
+def owner_names(path: Path, name: str, owners: NDArray[Any]) -> NDArray[np.str_]:
+    """Converts the array `name` of a file, which holds an integer or a string for each row, to `Dataset.owners`."""
+    if owners.ndim != 1 or owners.dtype.kind not in "iuUS":
+        raise DatasetCorrupt(
+            f"{path}: {name!r} has shape {owners.shape} and dtype {owners.dtype}, expected the owner of each row as an "
+            "integer or a string"
+        )
+    names = np.char.decode(owners, "utf-8", "replace") if owners.dtype.kind == "S" else owners.astype(str)
+    if (names == "").any():
+        raise DatasetCorrupt(f"row {np.argmax(names == '')} of {path} has no owner: its {name!r} is empty")
+    return names
+
+
+def has_items(source: Any) -> bool:
+    """Returns whether an object is a torch `Dataset`, or like one has `__len__` and `__getitem__` but no `__iter__`."""
+    kind = type(source)
+    indexed = hasattr(kind, "__getitem__") and hasattr(kind, "__len__") and not hasattr(kind, "__iter__")
+    return indexed or any(base.__module__ == "torch.utils.data.dataset" for base in kind.__mro__)
 
 
 def numbered(words: Sequence[str]) -> str:
@@ -360,7 +435,7 @@ def dataset_of(
       in days.
     - Other texts and booleans become categories in alphabetical order. In such columns, only empty cells are missing
       values.
-    - A column is omitted if it identifies rows or people, is empty, or is a saved pandas index.
+    - A column is omitted if it identifies rows or people, is empty, is a saved pandas index, or holds lists or objects.
     - None of these rules applies to a column that `schema` declares.
 
     `Dataset.notes` describes how each column was interpreted, and `Dataset.columns` converts values back to cells.
@@ -404,6 +479,8 @@ def dataset_of(
     legacy, corrected = rules_version == 1 or simple_kinds, rules_version == 3
     if isinstance(frame, Table):
         table = frame
+    elif has_items(frame) and not hasattr(frame, "to_pandas"):
+        raise DatasetOptionError(f"a {type(frame).__name__} is not a table; pass it to load_dataset")
     else:
         frame = frame.to_pandas() if hasattr(frame, "to_pandas") else pd.DataFrame(frame)
         table = Table(name, frame.set_axis(distinct([str(column) for column in frame.columns]), axis=1))
@@ -436,7 +513,14 @@ def dataset_of(
         )
     index = [] if legacy else [c for c in cells if c in table.index or is_saved_index(c, cells[c])]
     index = [c for c in index if c not in asked and c not in declared]
-    inferred = [c for c in cells if c not in declared and c not in index]
+    nested = [c for c in cells if corrected and c not in asked and c not in declared and _is_nested(cells[c])]
+    if nested and len(nested) == len(cells):
+        raise DatasetCorrupt(
+            f"{table.name} is nested: its cells hold lists or objects, as in LEAF files, expected one value in each; "
+            "save the rows of all users with numpy.savez('data.npz', x=x, y=y, owner=owner), and set data.source=npz "
+            "and data.player=owner"
+        )
+    inferred = [c for c in cells if c not in declared and c not in index and c not in nested]
     readers = {c: NumberReader(cells[c], table.place, decimal, legacy=legacy, corrected=corrected) for c in inferred}
     conventions = conventions_of(readers.values(), day_first)
     kinds = dict.fromkeys(table.codes, "categorical") | kinds
@@ -448,6 +532,9 @@ def dataset_of(
         elif c in index:
             note = f"{c}: left out, as it is the index of a pandas frame; name it in the option columns to keep it"
             described[c], data = Column(c, None, "identifier", note=note), None
+        elif c in nested:
+            note = f"{c}: left out, as it holds lists or objects; images need data.source=images, and arrays npz"
+            described[c], data = Column(c, None, "dropped", note=note), None
         else:
             described[c], data = _convert(table, readers[c], conventions, kinds.get(c), asked=c in asked)
             if data is not None and not legacy:
@@ -468,6 +555,11 @@ def dataset_of(
     if owners is None or not model_gaps:
         return dataset
     return with_lacking_columns(dataset, [np.flatnonzero(owners == owner) for owner in np.unique(owners)])
+
+
+def _is_nested(cells: Any) -> bool:
+    """Returns whether a column has a cell that is a list, an array or a mapping."""
+    return cells.dtype == object and any(isinstance(cell, list | dict | np.ndarray) for cell in cells)
 
 
 def _add_gap_variables(

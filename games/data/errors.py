@@ -1,7 +1,9 @@
 """Errors of data sets, and the checks and phrases that all loaders share."""
 
 import math
+import re
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 
 
@@ -48,6 +50,28 @@ def is_whole(value: object, low: float = -math.inf, high: float = math.inf) -> b
 def unreadable(path: Path, error: Exception) -> DatasetNotFound:
     """Returns the error for a file that cannot be opened."""
     return DatasetNotFound(f"{path} cannot be read: {getattr(error, 'strerror', None) or error}")
+
+
+PICKLE_SUFFIXES = (".pkl", ".pickle", ".pt", ".pth", ".joblib")
+
+CONVERT_PICKLE = (
+    "pickles are not read, because loading one can run code; if you trust the file, load it in Python, and save arrays "
+    "with numpy.savez('data.npz', x=x, y=y), index lists with numpy.savez('split.npz', *lists), or a table with "
+    "to_parquet"
+)
+"""The end of an error message that refuses a pickle."""
+
+
+def refuse_pickle(path: Path) -> None:
+    """Raises `DatasetCorrupt` if a file is a pickle, judging by its suffix and its first bytes."""
+    start = b""
+    with suppress(OSError, ValueError):  # the caller reports a file that cannot be read
+        if path.is_file():
+            with path.open("rb") as stream:
+                start = stream.read(256)
+    by_content = re.match(rb"\x80[\x02-\x05]|\x93NUMPY.*'descr': '\|O'|PK.{28}[^/]*/data\.pkl", start, re.DOTALL)
+    if by_content or (start and path.name.lower().removesuffix(".gz").endswith(PICKLE_SUFFIXES)):
+        raise DatasetCorrupt(f"{path} is a pickle, and {CONVERT_PICKLE}")
 
 
 def abridged(items: Sequence[str], most: int) -> str:

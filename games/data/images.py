@@ -1,7 +1,8 @@
 """Loads a user's images from a folder with one subfolder per class, and provides helpers for all image loaders."""
 
+import io
 import mimetypes
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -11,7 +12,7 @@ from numpy.typing import NDArray
 
 from ..space import Space, Variable
 from .dataset import Dataset, label_column
-from .errors import DatasetCorrupt, DatasetNotFound, abridged, is_whole, require_option
+from .errors import DatasetCorrupt, DatasetNotFound, abridged, is_whole, refuse_pickle, require_option
 
 _FORMATS = ("PNG", "JPEG", "MPO", "BMP", "DIB", "GIF", "TIFF", "WEBP", "PPM", "JPEG2000", "AVIF")
 """The image formats that may be read. Pillow identifies them by their first bytes and starts no external program."""
@@ -20,8 +21,10 @@ _MOST_VALUES = 1_000_000_000
 """The maximum total number of pixels in all images. This many pixels take 8 GB of memory as floats."""
 
 
-def load_images(file: str | Path, *, size: int | None = None, binarize: float | None = None) -> Dataset:
-    """Loads greyscale images from a folder with one subfolder per class.
+def load_images(
+    file: str | Path, *, size: int | None = None, binarize: float | None = None, colour: bool = False
+) -> Dataset:
+    """Loads images from a folder with one subfolder per class.
 
     The variable `label` is the index of the subfolder, and `x` is the image with values in [0, 1]. Images are read as a
     viewer displays them: the EXIF orientation is applied, transparent areas are white, and an animation contributes its
@@ -31,6 +34,7 @@ def load_images(file: str | Path, *, size: int | None = None, binarize: float | 
         file: the folder that contains one subfolder per class.
         size: the height and width in pixels to which each image is resized; None if all images have the same size.
         binarize: the threshold in [0, 1] above which a pixel becomes 1; None to keep intensities.
+        colour: whether images are read in colour, `[3, rows, columns]`, instead of greyscale, `[rows, columns]`.
 
     Raises:
         DatasetNotFound: the folder does not exist.
@@ -38,12 +42,13 @@ def load_images(file: str | Path, *, size: int | None = None, binarize: float | 
             there are too many pixels.
         DatasetOptionError: `size` or `binarize` is invalid.
     """
-    check_binarize(binarize)
-    if size is not None:
-        require_option("size", size, is_whole(size, 1, 1024), "the height and width of each image, from 1 to 1024")
+    check_image_options(size, binarize, colour)
     where = Path(file)
     if not where.is_dir():
-        raise DatasetNotFound(f"{where} is not a folder, expected a folder with a subfolder for each class")
+        refuse_pickle(where)
+        raise DatasetNotFound(
+            f"{where} is not a folder, expected a folder with a subfolder for each class, or a Parquet file"
+        )
     entries = _visible(where)
     classes = [folder for folder in entries if folder.is_dir()]
     if not classes:
@@ -60,7 +65,9 @@ def load_images(file: str | Path, *, size: int | None = None, binarize: float | 
             names = f", only {name_files(rest, folder)}" if rest else ""
             raise DatasetCorrupt(f"{folder} holds no image{names}; each folder in {where} is a class")
         others += rest
-    pixels, films = _read_pictures(list(labels), size, binarize)
+    files = list(labels)
+    pixels, animated = read_pictures(files, lambda k: str(files[k]), size, binarize, colour=colour)
+    films = [files[k] for k in animated]
     label = label_column([folder.name for folder in classes], "classes")
     notes = [label.note]
     if pixels.min() == pixels.max():
@@ -92,7 +99,7 @@ def _is_picture(path: Path) -> bool:
     except UnidentifiedImageError:
         return False
     except (OSError, Image.DecompressionBombError):
-        return True  # `_read_pictures` reports the error
+        return True  # `read_pictures` reports the error
 
 
 def _formats() -> list[str]:
@@ -102,23 +109,40 @@ def _formats() -> list[str]:
     return [name for name in _FORMATS if name in Image.OPEN]
 
 
-def _read_pictures(files: Sequence[Path], size: int | None, binarize: float | None) -> tuple[NDArray[Any], list[Path]]:
-    """Returns the pixels of the images, `[n, rows, columns]`, and the files that have more than one frame."""
+def read_pictures(
+    files: Sequence[Path | bytes],
+    place: Callable[[int], str],
+    size: int | None,
+    binarize: float | None,
+    *,
+    colour: bool | None,
+) -> tuple[NDArray[Any], list[int]]:
+    """Decodes images, and returns their pixels and the indices of the images that have more than one frame.
+
+    Arguments:
+        files: the path or the encoded content of each image.
+        place: a function that names the image with an index in errors.
+        colour: whether the pixels are `[n, 3, rows, columns]` instead of `[n, rows, columns]`; None for colour if any
+            image is stored in colour.
+    """
     from PIL import Image
 
     formats, films = _formats(), []
-    for k, path in enumerate(files):
+    for k, file in enumerate(files):
+        path = place(k)
         try:
-            with Image.open(path, formats=formats) as picture:
+            with Image.open(io.BytesIO(file) if isinstance(file, bytes) else file, formats=formats) as picture:
+                if colour is None and Image.getmodebase(picture.mode) != "L":
+                    return read_pictures(files, place, size, binarize, colour=True)
                 if getattr(picture, "is_animated", False) and picture.format != "MPO":  # a photograph and its preview
-                    films.append(path)
+                    films.append(k)
                 columns, rows = picture.size if size is None else (size, size)
-                if k == 0 and len(files) * rows * columns > _MOST_VALUES:
+                if k == 0 and len(files) * rows * columns * (3 if colour else 1) > _MOST_VALUES:
                     raise DatasetCorrupt(
                         f"{len(files):,} images of {rows} x {columns} pixels are more than {_MOST_VALUES:,} pixels; "
                         "give a smaller options.size, the height and width to which they are resized"
                     )
-                grey = _grey(path, picture, size)
+                shown = _intensities(path, picture, size, colour=bool(colour))
         except DatasetCorrupt:
             raise
         except Image.DecompressionBombError as error:
@@ -126,16 +150,16 @@ def _read_pictures(files: Sequence[Path], size: int | None, binarize: float | No
         except Exception as error:  # Pillow raises many types of errors for damaged files
             raise DatasetCorrupt(
                 f"{path} is not a readable image, or is damaged ({type(error).__name__}: {error!s:.200}); "
-                "save it as PNG, or take it out of the folder"
+                f"save it as PNG, or {'remove the row' if isinstance(file, bytes) else 'take it out of the folder'}"
             ) from error
         if k == 0:
-            pixels = np.empty((len(files), *grey.shape), np.float64 if binarize is None else np.uint8)
-        if grey.shape != pixels.shape[1:]:
+            pixels = np.empty((len(files), *shown.shape), np.float64 if binarize is None else np.uint8)
+        if shown.shape != pixels.shape[1:]:
             raise DatasetCorrupt(
-                f"{path} has {grey.shape[0]} x {grey.shape[1]} pixels, the first image {pixels.shape[1]} x "
-                f"{pixels.shape[2]}; give options.size, the height and width to which images are resized"
+                f"{path} has {shown.shape[-2]} x {shown.shape[-1]} pixels, the first image {pixels.shape[-2]} x "
+                f"{pixels.shape[-1]}; give options.size, the height and width to which images are resized"
             )
-        pixels[k] = grey if binarize is None else grey > binarize
+        pixels[k] = shown if binarize is None else shown > binarize
     return pixels, films
 
 
@@ -146,7 +170,7 @@ The second tag is 0 for white and 1 for black.
 """
 
 
-def _grey(path: Path, picture: Any, size: int | None) -> NDArray[np.float64]:
+def _intensities(path: str, picture: Any, size: int | None, *, colour: bool) -> NDArray[np.float64]:
     """Returns the intensities of an image as a viewer displays it, from 0 (black) to 1 (white)."""
     from PIL import Image, ImageOps
 
@@ -154,8 +178,9 @@ def _grey(path: Path, picture: Any, size: int | None) -> NDArray[np.float64]:
     if shown.mode[0] not in "IF":
         if shown.has_transparency_data:
             shown = Image.alpha_composite(Image.new("RGBA", shown.size, "white"), shown.convert("RGBA"))
-        shown = shown.convert("L")
-        return np.asarray(shown if size is None else shown.resize((size, size))) / 255
+        shown = shown.convert("RGB" if colour else "L")
+        levels = np.asarray(shown if size is None else shown.resize((size, size)))
+        return (levels.transpose(2, 0, 1) if colour else levels) / 255
     shown = shown.convert("F")  # more than 8 bits per pixel, which Pillow's mode L would clip at 255
     tags = picture.tag_v2 if picture.format == "TIFF" else {}
     white = 1.0 if picture.mode == "F" else 2.0 ** tags.get(_BITS, (16,))[0] - 1
@@ -167,7 +192,8 @@ def _grey(path: Path, picture: Any, size: int | None) -> NDArray[np.float64]:
         )
     grey = np.asarray(shown if size is None else shown.resize((size, size)), np.float64) / white
     grey = np.clip(grey, 0.0, 1.0)  # interpolation can overshoot slightly
-    return 1.0 - grey if tags.get(_PHOTOMETRIC) == 0 else grey
+    grey = 1.0 - grey if tags.get(_PHOTOMETRIC) == 0 else grey
+    return np.stack([grey] * 3) if colour else grey
 
 
 # --- what all loaders of images share ---------------------------------------------------------------------------------
@@ -179,7 +205,7 @@ def image_dataset(
     """Builds a data set of labelled images. `image` and `label` are the names of its two variables.
 
     Arguments:
-        pixels: the images, `[n, rows, columns]`, optionally with a last axis of colour channels. The type is uint8 for
+        pixels: the images, `[n, rows, columns]`, optionally with an axis of colour channels. The type is uint8 for
             binary pixels, and float for intensities in [0, 1].
         labels: the class of each image, `[n]`, from 0 to `classes` - 1.
     """
@@ -199,6 +225,14 @@ def shades(levels: NDArray[Any], white: int, binarize: float | None) -> NDArray[
     values = np.arange(white + 1) / white
     pixels: NDArray[Any] = (values if binarize is None else (values > binarize).astype(np.uint8))[levels]
     return pixels
+
+
+def check_image_options(size: int | None, binarize: float | None, colour: bool | None) -> None:
+    """Raises `DatasetOptionError` unless the options for decoding images are valid."""
+    check_binarize(binarize)
+    require_option("colour", colour, isinstance(colour, bool | None), "true or false")
+    if size is not None:
+        require_option("size", size, is_whole(size, 1, 1024), "the height and width of each image, from 1 to 1024")
 
 
 def check_binarize(binarize: float | None) -> None:

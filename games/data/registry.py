@@ -6,8 +6,9 @@ from functools import partial
 from typing import Any
 
 from ...topology import named, require_name
-from .dataset import Dataset
+from .dataset import Dataset, has_items
 from .errors import DatasetOptionError
+from .items import dataset_of_items
 from .sets.adult import load_adult
 from .sets.bundled import load_breast_cancer, load_digits, load_random_tables, load_zipf
 from .sets.census import load_census
@@ -17,13 +18,15 @@ from .sets.words import load_words
 from .texts import load_python_texts
 
 
-def load_dataset(name: str, **options: Any) -> Dataset:
-    """Loads a data set by name.
+def load_dataset(name: str | Any, **options: Any) -> Dataset:
+    """Loads a data set by name, or from a torch `Dataset`.
 
     Arguments:
-        name: a key of `DATA_SETS`, or `my_module:function` for a function of a trusted module. The function must return
-            a `Dataset`.
+        name: a key of `DATA_SETS`, or `my_module:function` for a function of a trusted module, or a torch `Dataset`.
+            The function returns a `Dataset` of this package or of torch. `my_module:Name` may also be a subclass or an
+            instance of torch's `Dataset`. Its items are pairs of `x` and `label`, or dictionaries, and are read once.
         options: keyword arguments for the loader, such as `load_digits`, `load_mnist_format` or `load_medmnist`.
+            An instance of torch's `Dataset` takes `label`, `player`, `classes` and `binarize`, as in `load_npz`.
 
     Raises:
         UnknownNameError: the data set or one of the options is unknown. The message suggests the nearest name.
@@ -32,14 +35,28 @@ def load_dataset(name: str, **options: Any) -> Dataset:
     >>> load_dataset("digits", binarize=0.5).batch.space.names
     ('label', 'x')
     """
-    loader = named("data set", name, DATA_SETS)
-    parameters = inspect.signature(loader).parameters
-    for option in options:
+    loader = named("data set", name, DATA_SETS) if isinstance(name, str) else name
+    if not isinstance(name, str):
+        name = type(name).__name__
+    if has_items(loader):
+        loader = partial(dataset_of_items, loader)
+    elif not callable(loader):
+        raise DatasetOptionError(f"data set {name!r} is not a loader or a torch Dataset; for a table, use Dataset.of")
+    everything = inspect.signature(loader).parameters
+    parameters = {key: p for key, p in everything.items() if p.kind not in (p.VAR_POSITIONAL, p.VAR_KEYWORD)}
+    for option in () if any(p.kind is p.VAR_KEYWORD for p in everything.values()) else options:
         require_name(f"option of data set {name!r},", option, parameters)
     for option, parameter in parameters.items():
         if parameter.default is inspect.Parameter.empty and option not in options:
             raise DatasetOptionError(f"data set {name!r} needs the option {option!r}, which is not given")
-    return loader(**options)
+    loaded = loader(**options)
+    if has_items(loaded):
+        loaded = dataset_of_items(loaded)
+    if not isinstance(loaded, Dataset):
+        raise DatasetOptionError(
+            f"data set {name!r} gave a {type(loaded).__name__}, expected a Dataset of nashgossip or of torch"
+        )
+    return loaded
 
 
 DATA_SETS: Mapping[str, Callable[..., Dataset]] = {

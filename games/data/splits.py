@@ -6,6 +6,7 @@ import re
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from pathlib import Path
 from typing import Any, Literal
 
 import numpy as np
@@ -15,6 +16,7 @@ from ...topology import named, require_name
 from ...topology.graph import name_some
 from ..space import Batch
 from .dataset import Dataset
+from .index_lists import read_index_lists
 from .tables.columns import Column, key_of
 
 Rows = NDArray[np.int64]  # indices of rows, sorted
@@ -65,7 +67,7 @@ def split_dataset(
         rng: the random generator. It is used first for the split, and then to choose each player's held-out rows in
             turn. The held-out rows are stratified by class if the data set has a label.
         kind: the name of the split function. The built-in names are `label`, `dirichlet`, `quantity`, `iid`, `few`,
-            `sizes` and `whole`, which select `split_by_label` and the other functions of this module.
+            `sizes`, `indices` and `whole`, which select `split_by_label` and the other functions of this module.
             `my_module:function` selects a function of a trusted module. That function must have the signature of a
             built-in split function.
         holdout_fraction: the fraction of each player's rows that is held out, unless `Dataset.held_out` is set.
@@ -580,6 +582,87 @@ def split_sizes(labels: ArrayLike, players: int, rng: np.random.Generator, *, si
     return [parts[player] for player in range(players)]
 
 
+def split_indices(
+    n: int,
+    players: int,
+    rng: np.random.Generator,
+    *,
+    indices: Sequence[ArrayLike] | Mapping[Any, ArrayLike] | None = None,
+    file: str | Path | None = None,
+    names: Sequence[str] | None = None,
+) -> list[Rows]:
+    """Gives each player the rows that a list names, as in the partitions of FedLab and NIID-Bench.
+
+    Arguments:
+        n, players: the number of rows and the number of players.
+        rng: unused, because the split is not random.
+        indices: a list of row indices from 0 for each player, in the players' order or in a mapping. The keys of a
+            mapping are the players' names. If they are numbers or other names, they are taken in natural sort order.
+        file: a JSON or `.npz` file that holds `indices`.
+        names: the names of the players; None for 0, 1, …. Experiments pass the names in the graph.
+
+    Raises:
+        SplitError: a list is missing or empty, or an index is out of range or occurs twice.
+        DatasetError: the file cannot be read.
+
+    >>> split_indices(4, 2, np.random.default_rng(0), indices={"client_10": [3, 0], "client_9": [1]})
+    [array([1]), array([0, 3])]
+    """
+    if (indices is None) == (file is None):
+        raise SplitError("give exactly one of indices and file")
+    names = [str(k) for k in range(players)] if names is None else names
+    where = "indices" if file is None else str(file)
+    lists = _lists_in_order(where, indices if file is None else read_index_lists(file), names)
+    owner, parts = np.full(n, -1), []
+    for k, (name, listed) in enumerate(zip(names, lists, strict=True)):
+        rows = _checked_indices(f"{where}: player {name}", listed, n)
+        if len(taken := rows[owner[rows] >= 0]):
+            raise SplitError(
+                f"{where}: players {names[owner[taken[0]]]} and {name} both have row {taken[0]}, expected one owner "
+                "for each row; remove it from one list"
+            )
+        owner[rows] = k
+        parts.append(rows)
+    return parts
+
+
+def _lists_in_order(where: str, lists: Any, names: Sequence[str]) -> list[Any]:
+    """Returns the index lists in the order of the players `names`; see `split_indices`."""
+    if isinstance(lists, str) or not (isinstance(lists, Mapping | Sequence) or np.ndim(lists)):
+        raise SplitError(f"{where} is {lists!r:.40}, expected a list of row indices for each player")
+    if len(lists) != len(names):
+        raise SplitError(f"{where} has {len(lists)} entries, expected a list for each of the {len(names)} players")
+    if not isinstance(lists, Mapping):
+        return list(lists)
+    keys, wanted = {key_of(str(key)): key for key in lists}, [key_of(name) for name in names]
+    if keys.keys() == set(wanted):
+        return [lists[keys[name]] for name in wanted]
+    if keys.keys() & set(wanted) and not all(map(str.isdecimal, keys)):
+        lacking = [name for name in names if key_of(name) not in keys]
+        raise SplitError(f"{where} has no list for {name_some(lacking)}; spell the names as in the graph")
+    return [lists[key] for key in sorted(lists, key=lambda key: _by_number(str(key)))]
+
+
+def _checked_indices(whose: str, listed: Any, n: int) -> Rows:
+    """Returns one player's indices in sorted order, after checking that they are distinct rows out of `n`."""
+    try:
+        rows = np.asarray(listed)
+    except ValueError:  # lists of different lengths
+        rows = np.asarray(None)
+    if not rows.size:
+        raise SplitError(f"{whose} has no rows, expected at least one; give it rows, or take fewer players")
+    if rows.ndim != 1 or rows.dtype.kind not in "iu":
+        raise SplitError(f"{whose} has {listed!r:.40}, expected a list of integers")
+    if len(outside := rows[(rows < 0) | (rows >= n)]):
+        raise SplitError(
+            f"{whose} has index {outside[0]}, expected 0 to {n - 1}; load the rows for which the lists were made"
+        )
+    distinct, counts = np.unique(rows.astype(np.int64), return_counts=True)
+    if counts.max() > 1:
+        raise SplitError(f"{whose} has row {distinct[counts.argmax()]} more than once; remove the repetition")
+    return distinct
+
+
 def split_whole(n: int, players: int, rng: np.random.Generator) -> list[Rows]:
     """Gives all rows to every player. This is the pooled-data baseline for players that train alone.
 
@@ -600,6 +683,7 @@ _SPLITS: Mapping[str, Callable[..., list[Rows]]] = {
     "iid": split_iid,
     "few": split_few,
     "sizes": split_sizes,
+    "indices": split_indices,
     "whole": split_whole,
 }
 

@@ -31,7 +31,7 @@ def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
         return content
     if "holdout_gaps" not in data and _names_table(data):
         data = {**data, "options": {"rules_version": 1, **(data.get("options") or {})}}
-    if data["source"] in ("table", "text") or (data["source"] == "npz" and not str(data.get("file")).endswith(".npz")):
+    if data["source"] in ("table", "text", "npz", "images"):
         data = {"rules_version": 2, **data}
     return {**content, "data": {"holdout_gaps": False, **data}}
 

@@ -10,7 +10,9 @@ from typing import Any
 import numpy as np
 
 from ...games import Batch, Dataset, FleetGame, Game
+from ...games.data.errors import PICKLE_SUFFIXES
 from ...games.data.images import media_type
+from ...games.data.parquet_images import has_images
 from ...games.data.splits import owner_notes
 from ...games.data.tables.grid import UNKNOWN, Grid
 from ...games.data.tables.rules import find_rules
@@ -235,8 +237,8 @@ def _source_of(path: Path) -> str:
         return "images" if any(media_type(inner) == "image" for inner in path.rglob("*")) else "text"
     name = path.name.lower().removesuffix(".gz")
     if name.endswith(TABLE_SUFFIXES):
-        return "table"
-    return "npz" if name.endswith(".npz") else "text"
+        return "images" if name.endswith(".parquet") and has_images(path) else "table"
+    return "npz" if name.endswith((".npz", ".npy", *PICKLE_SUFFIXES)) else "text"
 
 
 def _remarks(datasets: Sequence[Dataset], notes: Sequence[str]) -> tuple[str, ...]:

@@ -23,6 +23,7 @@ from ..evaluation.trace import Record
 from ..experiments.data_view import data_lines
 from ..experiments.experiment import Experiment, inputs_of
 from ..experiments.files.input_record import record_inputs
+from ..experiments.files.item_files import with_item_files
 from ..experiments.files.loading import (
     dump_experiment,
     experiment_of,
@@ -73,7 +74,8 @@ def run_experiment(
     Arguments:
         source: the name of a built-in experiment, the path of a YAML file, its content as a dictionary, or an
             `Experiment`. In a dictionary, a function, a class or a dataclass instance may stand in place of
-            `my_module:Name`.
+            `my_module:Name`. `data.source` and `data.test` may be instances of torch's `Dataset`, whose rows are then
+            saved in the user's cache.
         settings: overrides, each of the form `key=value`.
         out: the run directory. The default is a new directory in `runs`.
         progress: whether to show progress in a terminal or a notebook.
@@ -85,7 +87,9 @@ def run_experiment(
     if isinstance(source, Experiment):
         plan = experiment_of(reloadable_content(source), source.name, settings)
     elif isinstance(source, Mapping):
-        plan = experiment_of(plain_content({"name": "experiment", **source}), "the dictionary", settings)
+        plan = experiment_of(
+            plain_content({"name": "experiment", **with_item_files(source)}), "the dictionary", settings
+        )
     else:
         plan = load_experiment(source, list(settings))
     with reading(plan) as read:

@@ -31,7 +31,7 @@ from ....topology._support.delimited import (
 from ....topology._support.encodings import encoding_of
 from ....topology._support.json_text import parse_json
 from ..dataset import Dataset, dataset_of, distinct, require_few_columns, with_lacking_columns
-from ..errors import DatasetCorrupt, DatasetError, DatasetOptionError, abridged, unreadable
+from ..errors import DatasetCorrupt, DatasetError, DatasetOptionError, abridged, refuse_pickle, unreadable
 from .columns import Table, are_codes, clean, is_gap, key_of, number_in
 from .identifiers import is_saved_index
 from .quotes import split_records
@@ -158,6 +158,7 @@ def read_cells(file: str | Path, **how: Any) -> Table:
     packed = where.suffix.lower() == ".gz"
     suffix = Path(where.stem if packed else where).suffix.lower()
     if suffix not in _READERS:
+        refuse_pickle(where)
         raise DatasetOptionError(f"{where.name} has suffix {suffix!r}, expected one of {', '.join(_READERS)}")
     try:
         size, memory = where.stat().st_size, os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")

@@ -32,7 +32,7 @@ _MODEL_OPTIONS = [
 
 _KEYS: dict[Role, tuple[str, ...]] = {
     "file": (
-        *("data.file", *(f"{section}.file" for section in _DATA_OPTIONS)),
+        *("data.file", "data.split.options.file", *(f"{section}.file" for section in _DATA_OPTIONS)),
         *("topology.file", "changes.graphs.*.file", "changes.files.*.1", "changes.events_file"),
         *("network.sites", "network.sites.file", "network.events_file"),
     ),

@@ -170,10 +170,10 @@ def plain_content(value: Any) -> Any:
         named = reference_to(value["kind"])
         value = {**value, "kind": named["kind"], "options": {**named["options"], **(value.get("options") or {})}}
     if isinstance(value, Mapping):
-        return {key: plain_content(inner) for key, inner in value.items()}
-    if isinstance(value, list | tuple):
+        return {k.item() if isinstance(k, np.generic) else k: plain_content(inner) for k, inner in value.items()}
+    if isinstance(value, list | tuple | range):
         return [plain_content(inner) for inner in value]
-    if isinstance(value, np.ndarray | np.generic):
+    if hasattr(type(value), "tolist"):  # arrays, their scalars, and tensors
         return value.tolist()
     if isinstance(value, Path):
         return str(value)

@@ -193,7 +193,7 @@ def test_tests_come_from_one_place_and_have_labels(tmp_path: Path) -> None:
     path = tmp_path / "rows.npz"
     np.savez(path, x=np.random.default_rng(0).normal(size=(60, 2)), c=np.arange(60) % 2)
     for settings, message in (
-        (["data.label=c", "data.test={part: test}"], "option 'test' means nothing with data.source npz"),
+        (["data.source=table", "data.test={part: test}"], "option 'test' means nothing with data.source table"),
         (["data.test_share=0.5"], "data.test_share needs labels, but data set 'rows' has none"),
     ):
         (tmp_path / "one.yaml").write_text(

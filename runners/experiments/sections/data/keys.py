@@ -10,6 +10,7 @@ from pydantic import Field, ValidationError, field_validator, model_validator
 from .....games import fleet
 from .....games.data.tables.schema import Schema
 from .....games.player_spec import Stream
+from .....topology._support.plugins import split_reference
 from ...files.plain_yaml import read_yaml
 from ..section import Conflict, Key, NoEffect, NoEffectInGame, Section, key, means_nothing
 
@@ -76,8 +77,8 @@ class SplitSection(Section):
 
     kind: str = key(
         "iid",
-        "The partition among players: `iid`, the non-IID splits `label` and `dirichlet`, `quantity`, `few`, `sizes` "
-        "or `whole`.",
+        "The partition among players: `iid`, the non-IID splits `label` and `dirichlet`, `quantity`, `few`, `sizes`, "
+        "`whole`, or your own lists of `indices`.",
     )
     options: dict[str, Any] = key({}, "The partition's options.")
 
@@ -155,7 +156,7 @@ class DataSection(_WithSchema):
     )
     player: str | None = key(
         None,
-        "The column that assigns rows to players.",
+        "The column or array that assigns rows to players.",
         _NOT_WITH_DATA_SET,
         _NEEDS_TABLE,
         _replaced_by_option("player"),
@@ -176,7 +177,8 @@ class DataSection(_WithSchema):
     holdout_gaps: bool = key(True, "Whether rows with missing values can be held out.")
     rules_version: int = key(
         3,
-        "The version of the [rules for reading tables](data.md#column-kinds) and texts. A stored run keeps its own.",
+        "The version of the [rules for reading tables](data.md#column-kinds), texts and arrays. "
+        "A stored run keeps its own.",
         ge=1,
         le=3,
     )
@@ -228,9 +230,9 @@ class DataSection(_WithSchema):
     )
     test: dict[str, Any] | None = key(
         None,
-        "For black boxes: the options that load a test set, such as `part: test`.",
+        "For black boxes: the options that load a test set, such as `part: test` or `file: test.npz`.",
         _NEEDS_DRIVER,
-        Conflict(lambda s, e: s.source in OWN_FILES, means_nothing("data.source {s.source}")),
+        Conflict(lambda s, e: s.source in ("table", "text"), means_nothing("data.source {s.source}")),
     )
     test_share: float = key(
         0.0,
@@ -238,6 +240,10 @@ class DataSection(_WithSchema):
         _NEEDS_DRIVER,
         _NOT_WITH_SYNTHETIC,
         Conflict(lambda s, e: s.test is not None, means_nothing("data.test")),
+        Conflict(
+            lambda s, e: s.split.kind == "indices",
+            "data.test_share removes rows that the index lists of data.split count; use data.test or data.holdout",
+        ),
         label="test fraction of the rows",
         ge=0,
         lt=1,
@@ -306,6 +312,16 @@ class DataSection(_WithSchema):
         ),
         parts={"rows": Key(label="new real data (rows per move)")},
     )
+
+    @model_validator(mode="before")
+    @classmethod
+    def _source_by_reference(cls, value: Any) -> Any:
+        """Accepts `source: {kind: …, options: …}`, to which a function or a class in a dictionary is converted."""
+        if not (isinstance(value, dict) and isinstance(value.get("source"), dict)):
+            return value
+        source, options = split_reference("data source", value["source"])
+        more = value.get("options", {})
+        return {**value, "source": source, "options": {**options, **more} if isinstance(more, dict) else more}
 
     @field_validator("train_rows", mode="wrap")
     @classmethod

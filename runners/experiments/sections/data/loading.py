@@ -9,14 +9,16 @@ from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from enum import IntEnum, unique
+from pathlib import Path
 from typing import Any, TypeVar
 
 import numpy as np
 
 from .....games import Dataset, Space, load_dataset, split_dataset
-from .....games.data.dataset import with_same_words
+from .....games.data.dataset import coded_like, with_same_kinds, with_same_words
 from .....games.data.images import load_images
 from .....games.data.npz import load_npz
+from .....games.data.parquet_images import load_parquet_images
 from .....games.data.sets.words import Lexicon
 from .....games.data.splits import Shard, holdout, limit_training_rows, split_by_owner, unowned_notes
 from .....games.data.tables.table import TABLE_SUFFIXES, load_table, load_tables
@@ -31,15 +33,22 @@ from .keys import NO_DATA_SET, SizeRange
 T = TypeVar("T")
 
 LOADERS: Mapping[str, tuple[Callable[..., Dataset], str]] = {
-    "npz": (load_npz, "file label classes binarize"),
+    "npz": (load_npz, "file label player classes binarize part channels_first rules_version"),
     "table": (
         load_table,
         "file label player kinds columns drop decimal day_first header encoding sheet schema rules_version",
     ),
-    "images": (load_images, "file size binarize"),
+    "images": (load_images, "file size binarize colour"),
+    "images in Parquet": (load_parquet_images, "file label player column classes size binarize colour"),
     "text": (load_texts, "file label player hub column by length long encoding"),
 }
-"""Maps each `data.source` that reads a user's file to its loader and the names of the loader's options."""
+"""Maps each `data.source` that reads a user's file to its loader and the names of the loader's options.
+
+The source `images` has a second entry for Parquet files.
+"""
+
+_ARRAYS = ("npz", "images")
+"""The sources whose files are read one by one, so that their classes are aligned afterwards."""
 
 _OF_NUMBERS = ("conditional-gaussian", "flow", "gaussian-mixture", "kernel-density")
 """The model kinds that reject categorical variables.
@@ -156,6 +165,8 @@ def parts_of(experiment: Experiment, players: Sequence[Hashable], wanted: Sequen
             shards = split_by_owner(private, [str(players[k]) for k in members], rng, **held)
         else:
             kind, more = section.split.kind, section.split.options
+            if kind == "indices":
+                more = {"names": [str(players[k]) for k in members], **more}
             with naming_options("data.split.options"):
                 shards = split_dataset(private, len(members), rng, kind=kind, **held, **more)
             notes = unowned_notes(labelled, shards)
@@ -218,7 +229,11 @@ def load_groups(experiment: Experiment, groups: Sequence[dict[str, Any]]) -> lis
     """Loads the data set of each group of players. All of the data sets get the same category names."""
     if len(groups) < 2 or not all(is_table(experiment, options) for options in groups):
         datasets = [load_data(experiment, **options) for options in groups]
-        return datasets if _has_schema(experiment) else with_same_words(datasets)  # declared words keep their order
+        source = experiment.data.source
+        numbered = source == "images" and len({tuple(c.words for c in one.columns) for one in datasets}) == 1
+        if not _has_schema(experiment) and not numbered:  # declared words keep their order, and so do numbered classes
+            datasets = with_same_words(datasets)
+        return with_same_kinds(datasets) if source in _ARRAYS and experiment.data.rules_version > 2 else datasets
     with naming_options("data.players"):
         datasets = load_tables([_file_options(experiment, options)[1] for options in groups])
     return [_noisy(experiment, dataset, options) for dataset, options in zip(datasets, groups, strict=True)]
@@ -272,6 +287,8 @@ def _file_options(experiment: Experiment, options: Mapping[str, Any]) -> tuple[s
     source = "table" if is_table(experiment, options) else section.source
     keys = {key: getattr(section, key) for key in ("file", "label", "player", "columns", "drop", "schema")}
     arguments = {**{key: value for key, value in keys.items() if value}, **section.options, **options}
+    if source == "images" and str(arguments.get("file")).lower().endswith(".parquet"):
+        source = "images in Parquet"
     for option in arguments:
         require_name(f"option of data.source {source},", option, LOADERS[source][1].split())
     if "file" not in arguments and "hub" not in arguments:
@@ -281,8 +298,10 @@ def _file_options(experiment: Experiment, options: Mapping[str, Any]) -> tuple[s
         arguments["model_gaps"] = True
     if source == "table" and (experiment.model.family is not None or any(kind in _OF_NUMBERS for kind in kinds)):
         arguments["simple_kinds"] = "rules_version" not in arguments
-    if source in ("table", "text"):
+    if source in ("table", "text", "npz"):
         arguments.setdefault("rules_version", section.rules_version)
+    if source == "npz":
+        arguments.setdefault("channels_first", arguments["rules_version"] == 3)
     return source, arguments
 
 
@@ -337,9 +356,12 @@ def load_tests(experiment: Experiment, players: Sequence[Hashable]) -> list[Data
         return None
     groups = groups_of(experiment, players)
     for own, _ in groups:
-        _require_other_rows({**section.options, **own}, section.test)
+        _require_other_rows(experiment, own)
     test_sets: dict[int, Dataset] = {}
-    loaded = load_groups(experiment, [{**own, **(section.test or {})} for own, _ in groups])
+    if section.source in _ARRAYS and section.test is not None:
+        loaded = _tests_in_files(experiment, [own for own, _ in groups], section.test)
+    else:
+        loaded = load_groups(experiment, [{**own, **(section.test or {})} for own, _ in groups])
     for dataset, (_, members) in zip(loaded, groups, strict=True):
         if dataset.label is None and not any(map(is_text, dataset.batch.space)):
             key = "data.test" if section.test is not None else "data.test_share"
@@ -349,6 +371,22 @@ def load_tests(experiment: Experiment, players: Sequence[Hashable]) -> list[Data
             tests = tests.select(np.flatnonzero(tests.classed))
         test_sets |= dict.fromkeys(members, tests)
     return [test_sets[k] for k in range(len(players))]
+
+
+def _tests_in_files(experiment: Experiment, groups: Sequence[dict[str, Any]], test: dict[str, Any]) -> list[Dataset]:
+    """Loads the test rows of each group from a user's files, with the categories of the group's private rows."""
+    if len(groups) == 1 and "file" not in test:  # the parts of one file have the same space
+        return load_groups(experiment, [{**groups[0], **test}])
+    no_rows = np.arange(0)
+    private = [dataset.select(no_rows) for dataset in load_groups(experiment, groups)]
+    tests: dict[str, Dataset] = {}
+    keys = []
+    for own, like in zip(groups, private, strict=True):
+        options = {**own, **({"player": None} if "file" in test and like.owners is not None else {}), **test}
+        keys.append(repr((sorted(options.items()), like.batch.space)))
+        if keys[-1] not in tests:
+            tests[keys[-1]] = coded_like(load_data(experiment, **options), like)
+    return [tests[key] for key in keys]
 
 
 def _split_off_tests(experiment: Experiment, dataset: Dataset) -> tuple[Dataset, Dataset]:
@@ -364,18 +402,30 @@ def _split_off_tests(experiment: Experiment, dataset: Dataset) -> tuple[Dataset,
     return dataset.select(kept), dataset.select(tests)
 
 
-def _require_other_rows(private: dict[str, Any], test: dict[str, Any] | None) -> None:
-    """Raises `ExperimentError` if the options in `data.test` select rows that also belong to the players."""
+def _require_other_rows(experiment: Experiment, own: dict[str, Any]) -> None:
+    """Raises `ExperimentError` if `data.test` selects rows that also belong to the players with the options `own`."""
+    section, test = experiment.data, experiment.data.test
     if test is None:
         return
+    private, overlapping = {**section.options, **own}, _OVERLAPPING_PARTS
+    if section.source in _ARRAYS:
+        if is_table(experiment, own):
+            raise ExperimentError("data.test means nothing with a table; use data.test_share")
+        private, overlapping = {"file": section.file, "part": "train", **private}, []
+        if "file" in test and Path(str(test["file"])).resolve() != Path(str(private["file"])).resolve():
+            return
+        test = {key: value for key, value in test.items() if key != "file"}
+    elif ":" in section.source:
+        overlapping = []
     part = private.get("part", "all")
-    if "part" in test and (part in ("all", test["part"]) or (part, test["part"]) in _OVERLAPPING_PARTS):
+    if "part" in test and (part in ("all", test["part"]) or (part, test["part"]) in overlapping):
         raise ExperimentError(
             f"data.test is part {test['part']!r}, which is among the private rows (part {part!r}); "
             "set data.options.part"
         )
     selectors = ("part", "file", "root", "seed")
-    if all(test.get(key, private.get(key)) == private.get(key) for key in selectors):
+    compared = test if ":" in section.source else selectors  # any option of a user's loader may select rows
+    if all(test.get(key, private.get(key)) == private.get(key) for key in compared):
         raise ExperimentError(
             f"data.test chooses the same rows as data.options; change one of {', '.join(selectors)}, or use test_share"
         )

@@ -24,7 +24,7 @@ from .....agents.models.text_judge import TextJudge
 from .....games import Dataset, Space, StepSize
 from .....games.model_traits import ModelFactory, ModelTraits, declared_sampling, is_accelerator
 from .....games.privacy import PrivacyError
-from .....games.space import is_text
+from .....games.space import describe_variables, is_text
 from .....topology import named, require_name
 from ...experiment import ExperimentError
 from ..data.loading import unbounded
@@ -261,7 +261,10 @@ def _hvae(
     layout = _architecture(neural("ARCHITECTURES"), architecture, networks)
     images = [v for v in space if len(v.shape) == 2]
     if len(images) != 1:
-        raise ExperimentError(f"model 'hvae' needs one image variable, the data has {', '.join(space.names)}")
+        raise ExperimentError(
+            f"model 'hvae' needs one image variable of shape (rows, columns), the data has "
+            f"{describe_variables(space)}; for colour images, use dependency-network"
+        )
     label_variable = space[space.labels[0]] if label and space.labels else None
     others = [v.name for v in space if v not in (images[0], label_variable)]
     if others:

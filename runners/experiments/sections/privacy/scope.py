@@ -60,7 +60,7 @@ def _inferred_variables(experiment: Experiment, spec: PlayerSpec) -> tuple[str, 
     Such data has no schema. This function is the counterpart of `inferred_columns`, which handles tables.
     """
     data = experiment.data
-    if data.source == "npz":
+    if data.source == "npz" or (data.source == "images" and not spec.columns):
         # The values of an array decide whether it is binary or a count, and how many categories it has.
         groups = [{"label": data.label, **data.options, **own} for own in data.players.values() or [{}]]
         declared = {own["label"] for own in groups} if all(own.get("classes") for own in groups) else set()

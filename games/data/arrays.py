@@ -1,0 +1,186 @@
+"""Converts named arrays to a data set, with one variable for each array."""
+
+from collections.abc import Mapping
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ...topology import require_name
+from ..space import BatchError, Variable
+from .dataset import Dataset, Values, batch_with_gaps, numbered, owner_names
+from .errors import DatasetCorrupt, DatasetOptionError, is_whole, require_option
+from .images import check_binarize
+from .tables.columns import Column, alike
+
+_ALL = slice(None)
+
+_IMAGE = 3
+"""The minimum number of dimensions for which an array of bytes is read as images, `[n, rows, columns]`."""
+
+
+def dataset_of_arrays(
+    path: Path,
+    arrays: Mapping[str, NDArray[Any]],
+    label: str | None = None,
+    *,
+    player: str | None = None,
+    classes: int | None = None,
+    binarize: float | None = None,
+    channels_first: bool = True,
+    rows: slice = _ALL,
+) -> Dataset:
+    """Converts arrays, `[n, *shape]` each, to a data set; see `load_npz` for the rules and the options.
+
+    Arguments:
+        path: the origin of the arrays. It appears in errors, and its stem is the name of the data set.
+        rows: the rows to keep. Kinds and categories are inferred from all rows, so all parts of a file have one space.
+            The array `player` covers only these rows, unless it is the label.
+    """
+    check_binarize(binarize)
+    require_option("channels_first", channels_first, isinstance(channels_first, bool), "true or false")
+    if classes is not None and (label is None or not is_whole(classes)):
+        raise DatasetOptionError(
+            f"classes is {classes!r} with label {label!r}, expected a number of categories of a label that is named"
+        )
+    arrays = dict(arrays)
+    for name in (label, player):
+        if name is not None and arrays[require_name(f"array in {path},", name, arrays)].shape[1:] == (1,):
+            arrays[name] = arrays[name][:, 0]  # as Keras and MedMNIST store labels
+    owners = None
+    if player is not None:
+        owners = owner_names(path, player, arrays[player] if player == label else arrays.pop(player))
+    if not arrays:
+        raise DatasetCorrupt(f"{path} holds only the owners {player!r}, expected an array to learn from")
+    stored = {name: array.shape[1:] for name, array in arrays.items()}
+    if channels_first:
+        arrays = {name: _channels_first(array) for name, array in arrays.items()}
+    if binarize is not None:
+        white = _white_of(arrays, label)
+        if not white and not any(_is_binary(arrays[name]) for name in arrays if name != label):
+            raise DatasetOptionError(
+                f"binarize is {binarize}, but {path} holds no images of bytes or of values in [0, 1]"
+            )
+        arrays |= {name: (arrays[name] / white[name] > binarize).astype(np.uint8) for name in white}
+    parts, words = [], {}
+    for name, array in arrays.items():
+        values, missing, words[name] = _values(array)
+        if missing.size and missing.all():
+            what = "number but NaN" if words[name] is None else "text"
+            raise DatasetCorrupt(f"{path}: array {name!r} holds no {what}; leave it out")
+        variable = _variable_of(path, name, values, name == label or words[name] is not None)
+        if name == label and classes is not None:
+            if classes < (variable.categories or 0):
+                raise DatasetOptionError(
+                    f"classes is {classes}, but label {label!r} in {path} needs {variable.categories}; increase classes"
+                )
+            variable = replace(variable, categories=classes)
+        values = values[rows]
+        if variable.kind == "count" and values.dtype == np.uint8 and values.ndim >= _IMAGE:
+            variable, values = replace(variable, kind="real"), np.divide(values, 255, order="C")
+            values.flags.writeable = False  # lets the batch use the array without a copy
+        parts.append(Values(variable, values, missing[rows]))
+    try:
+        batch, gaps = batch_with_gaps(parts)
+    except BatchError as error:
+        raise DatasetCorrupt(f"{path}: {error}") from error
+    if owners is not None and player == label:
+        owners = owners[rows]
+    if owners is not None and len(owners) != len(batch):
+        raise DatasetCorrupt(f"{path}: {player!r} has {len(owners):,} owners for {len(batch):,} rows, expected as many")
+    notes, columns = [], []
+    for v, _, missing in parts:
+        moved = "" if v.shape == stored[v.name] else f"; images of shape {stored[v.name]} are read as {v.shape}"
+        notes.append(_note(v, batch[v.name], words[v.name], missing) + moved)
+        if categories := words[v.name]:
+            columns.append(Column(v.name, v.name, "categorical", categories, gaps=int(missing.sum()), note=notes[-1]))
+    return Dataset(path.stem, batch, label, gaps, owners, tuple(notes), tuple(columns))
+
+
+def _channels_first(array: NDArray[Any]) -> NDArray[Any]:
+    """Returns grey images as `[n, rows, columns]`, colour images as `[n, 3, rows, columns]`, and other arrays as is."""
+    if array.ndim != _IMAGE + 1:
+        return array
+    first, last = array.shape[1], array.shape[3]
+    if 1 in (first, last):
+        return array[:, 0] if first == 1 else array[..., 0]
+    return np.moveaxis(array, 3, 1) if last == 3 and first != 3 else array
+
+
+def _white_of(arrays: Mapping[str, NDArray[Any]], label: str | None) -> dict[str, float]:
+    """Returns the pixel value that stands for white in each image array, keyed by the array's name."""
+    white: dict[str, float] = {}
+    for name, array in arrays.items():
+        if array.ndim < _IMAGE or not array.size or _is_binary(array):
+            continue
+        if array.dtype in (np.uint8, np.uint16):
+            white[name] = float(np.iinfo(array.dtype).max)
+        elif array.dtype.kind == "f" and 0 <= array.min() <= array.max() <= 1:
+            white[name] = 1.0
+    flat = (name for name, array in arrays.items() if array.ndim == _IMAGE - 1 and array.dtype == np.uint8)
+    return white or {name: 255.0 for name in flat if name != label and not _is_binary(arrays[name])}
+
+
+def _is_binary(array: NDArray[Any]) -> bool:
+    return array.dtype.kind == "b" or (array.dtype == np.uint8 and array.size > 0 and array.max() <= 1)
+
+
+def _values(array: NDArray[Any]) -> tuple[NDArray[Any], NDArray[np.bool_], tuple[str, ...] | None]:
+    """Converts an array from a `.npz` file to the values of a variable.
+
+    Returns the values with 0 in place of missing ones, a mask of the rows with missing values, and the category labels.
+    The labels are None unless the array contains strings.
+    """
+    missing = np.zeros(array.shape[:1], bool)
+    if array.dtype.kind in "US" and array.ndim == 1:
+        texts = array if array.dtype.kind == "U" else np.char.decode(array, "utf-8", "replace")
+        missing = texts == ""
+        words, rows = np.unique(texts[~missing], return_inverse=True)
+        values = np.zeros(len(texts), np.int32)
+        values[~missing] = rows
+        return values, missing, tuple(words.tolist())
+    if array.dtype.kind == "f" and array.ndim:
+        lacking = np.isnan(array)
+        missing = lacking.any(axis=tuple(range(1, array.ndim)))
+        return np.where(lacking, 0.0, array) if missing.any() else array, missing, None
+    return array, missing, None
+
+
+def _variable_of(path: Path, name: str, array: NDArray[Any], categorical: bool) -> Variable:
+    kind, shape = array.dtype.kind, array.shape[1:]
+    if array.ndim == 0 or 0 in array.shape or kind not in "biuf":
+        raise DatasetCorrupt(
+            f"{path}: array {name!r} has shape {array.shape} and dtype {array.dtype}, expected rows of booleans,"
+            " integers or floats"
+        )
+    if categorical:
+        if kind not in "iu" or shape or array.min() < 0 or array.max() > np.iinfo(np.int32).max:
+            raise DatasetCorrupt(f"{path}: array {name!r} cannot be the label, expected integers 0, 1, … of shape (n,)")
+        return Variable(name, "categorical", categories=int(array.max()) + 1)
+    if kind == "f" or _is_binary(array):
+        return Variable(name, "real" if kind == "f" else "binary", shape)
+    if array.min() < 0 or array.max() > np.iinfo(np.int64).max:
+        raise DatasetCorrupt(
+            f"{path}: array {name!r} holds {array.min()} to {array.max()}, expected counts 0, 1, …; save it as floats"
+            " to read it as real values"
+        )
+    return Variable(name, "count", shape)
+
+
+def _note(variable: Variable, values: NDArray[Any], words: tuple[str, ...] | None, missing: NDArray[np.bool_]) -> str:
+    """Returns the note that describes how an array was interpreted."""
+    if words is not None:
+        what = f"{len(words)} categories ({numbered(words)}){alike(words)}"
+    elif variable.kind == "real":
+        present = values[~missing] if missing.any() else values
+        what = f"real values, {present.mean():.4g} ± {present.std():.3g}" if present.size else "real values"
+    elif variable.kind == "count":
+        what = f"counts up to {values.max():,}"
+        if variable.shape:
+            what += "; if these are pixels, set options.binarize, or save them as floats to keep intensities"
+    else:
+        what = "0 or 1" if variable.kind == "binary" else f"classes 0 to {values.max()}"
+    lack = f", {int(missing.sum())} gaps" if missing.any() else ""
+    return f"{variable.name}: {what}{lack}"

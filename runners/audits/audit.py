@@ -47,6 +47,7 @@ from .findings import (
 )
 from .gaps import MaskedRows, masked, space_of
 from .least_squares import least_squares
+from .mixture_ratio import mixture_ratio, uses_mixture
 from .table_attacks import Matrix, attack_table, is_table, units_of
 
 _FARTHEST = 3
@@ -192,7 +193,7 @@ def membership_auc(experiment: Experiment, game: Game, kept: Sequence[PublishedB
 
     The attacker is a direct receiver of a player's messages.
 
-    This is the quick part of an audit. It runs only the four attacks that need no replays of the game (shadow games),
+    This is the quick part of an audit. It runs only the attacks that need no replays of the game (shadow games),
     and uses at most 200 held-out rows of each player. The result is None if no message was kept, or if there are too
     few rows to attack.
     """
@@ -386,6 +387,8 @@ def _attack(unit: _Unit, rng: np.random.Generator) -> None:
     unit.scores["mahalanobis"] = mahalanobis(encoder, *sides, _thinned(unit.received(), _MOST_VARIED), label)
     unit.scores["density-ratio"] = density_ratio(encoder, *sides, rows, rng)
     unit.scores["least-squares"] = least_squares(encoder, *sides, unit.received(), label)
+    if uses_mixture(spec) and (scores := mixture_ratio(*sides, _thinned(unit.received(), _MOST_VARIED), rng)):
+        unit.scores["mixture-ratio"] = scores
 
 
 def _shadow_attack(

@@ -15,8 +15,12 @@ from ..experiments.experiment import Experiment
 from ..experiments.files.loading import written_content
 from .table_attacks import TABLE_ATTACKS, Matrix, TableRisk
 
-ATTACKS = ("nearest", "mahalanobis", "density-ratio", "least-squares", "likelihood-ratio")
-"""The names of the membership inference attacks. Only `likelihood-ratio` needs replays of the run (shadow games)."""
+ATTACKS = ("nearest", "mahalanobis", "density-ratio", "least-squares", "mixture-ratio", "likelihood-ratio")
+"""The names of the membership inference attacks.
+
+Only `likelihood-ratio` needs replays of the run (shadow games). `mixture-ratio` runs only on players that generate
+their messages with a low-rank mixture.
+"""
 
 ON_CANARIES = ("nearest", "trace")
 """The names of the attacks on canaries (artificial training rows). `Finding.scores` adds the prefix `canaries,`."""

@@ -24,6 +24,8 @@ from .sections.section import Section, key
 from .sections.topology.keys import AlphaSection, TopologySection
 from .sections.verifier.keys import VerifierSection
 
+_SOURCES_OF_ARRAYS = ("npz", "images", "digits", "mnist", "fashion-mnist", "medmnist", "polymnist", "polymnist-built")
+
 
 class Experiment(Section):
     """A complete experiment, with one attribute for each top-level key of an experiment file."""
@@ -70,16 +72,19 @@ class Experiment(Section):
 
     @model_validator(mode="before")
     @classmethod
-    def _model_of_tables(cls, value: Any) -> Any:
-        """Chooses a default model if the data is a table and the experiment names no model.
+    def _default_model(cls, value: Any) -> Any:
+        """Chooses a default model for tables, arrays and images if the experiment names no model.
 
-        The default is `trees`. If the players average parameters, it is `naive-bayes`, because trees have no parameters
-        to average.
+        The default for tables is `trees`. If the players average parameters, it is `naive-bayes`, because trees have no
+        parameters to average. The default for arrays and images is `low-rank-mixture`.
 
         A stored experiment always names its model, so this default does not affect it.
         """
         data = value.get("data") if isinstance(value, dict) and "model" not in value else None
-        if not (isinstance(data, dict) and data.get("source") == "table"):
+        source = data.get("source") if isinstance(data, dict) else None
+        if source in _SOURCES_OF_ARRAYS:
+            return {**value, "model": {"kind": "low-rank-mixture"}}
+        if source != "table":
             return value
         averages = isinstance(play := value.get("play"), dict) and play.get("exchange", "data") != "data"
         return {**value, "model": {"kind": "naive-bayes" if averages else "trees"}}

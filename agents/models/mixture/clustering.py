@@ -1,6 +1,7 @@
 """Weighted k-means and principal components of long vectors."""
 
 import numpy as np
+from scipy.linalg import qr
 
 from ..protocol import Array
 from .columns import Indices, Matrix
@@ -10,6 +11,9 @@ _DIMENSIONS, _SAMPLED_ROWS, _ITERATIONS = 30, 600, 10
 
 _OVERSAMPLING = 8
 """The number of additional directions in the randomised search for principal components."""
+
+_SMALL_GRAM = 300
+"""The number of rows below which it is faster to form their Gram matrix than to multiply by them repeatedly."""
 
 
 def partition(x: Matrix, weights: Array, k: int, fewest: float, rng: np.random.Generator) -> list[Indices]:
@@ -57,11 +61,16 @@ def principal_factors(centred: Matrix, rank: int, rng: np.random.Generator) -> M
         return centred[:0]
     if len(centred) > 2 * (rank + _OVERSAMPLING):
         basis = rng.standard_normal((len(centred), rank + _OVERSAMPLING), np.float32)
+        gram = centred @ centred.T if len(centred) < _SMALL_GRAM else None
         for _ in range(2):
-            basis = np.linalg.qr(centred @ (centred.T @ basis)).Q
+            basis = _orthonormal(centred @ (centred.T @ basis) if gram is None else gram @ basis)
         centred = basis.T @ centred
     vectors = np.linalg.eigh(centred @ centred.T).eigenvectors
     return np.asarray(vectors[:, : -rank - 1 : -1].T @ centred)
+
+
+def _orthonormal(vectors: Matrix) -> Matrix:
+    return np.asarray(qr(vectors, overwrite_a=True, mode="economic", check_finite=False)[0], np.float32)
 
 
 def effective_rows(weights: Array) -> float:

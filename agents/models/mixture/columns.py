@@ -51,6 +51,19 @@ class Scale:
         constant = spread <= 1e-12 * np.abs(levels).max()
         return Scale(float(sample.mean()), 1.0 if constant else spread, levels if discrete else np.empty(0))
 
+    @property
+    def standardised_levels(self) -> Matrix:
+        """The levels after standardisation."""
+        return ((self.levels - self.centre) / self.spread).astype(np.float32)
+
+    def nearest_level(self, values: Matrix) -> NDArray[np.uint8]:
+        """Returns the index of the level that is nearest to each standardised value."""
+        levels = self.standardised_levels
+        gaps = np.diff(levels)
+        if len(gaps) and np.ptp(gaps) < 1e-3 * gaps[0]:  # Arithmetic is ten times as fast as a search.
+            return np.asarray(np.rint((values - levels[0]) / gaps.mean()).clip(0, len(gaps)), np.uint8)
+        return np.searchsorted(levels[:-1] + gaps / 2, values).astype(np.uint8)
+
 
 @dataclass(frozen=True, eq=False)
 class Columns:

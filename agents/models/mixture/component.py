@@ -25,6 +25,9 @@ _SLOPES = (-np.diff(np.exp(-0.5 * np.r_[np.inf, _KNOTS[:-1] + _STEP / 2, np.inf]
 )
 """E[z; the knot is nearest to z] for each knot. Its product with a quantile table q is the covariance of q(z) and z."""
 
+_JITTER = 0.5
+"""The half-width of the noise that smooths the quantile maps of private rows, in standard deviations."""
+
 
 @dataclass(frozen=True, eq=False)
 class Component:
@@ -58,11 +61,12 @@ class Component:
 
     @staticmethod
     def fit(
-        label: int, x: Matrix, weights: Array, columns: Columns, rank: int, rng: np.random.Generator
+        label: int, x: Matrix, weights: Array, columns: Columns, rank: int, private: bool, rng: np.random.Generator
     ) -> "Component":
         """Fits a component to at least two standardised rows `[n, d]`.
 
-        With m effective rows the rank is at most (m − 1) / 2, so that the factors do not span the rows.
+        With m effective rows the rank is at most (m − 1) / 2, so that the factors do not span the rows. If some rows
+        are `private`, the quantile maps are smoothed.
         """
         shares = weights.copy()
         shares[shares.argmax()] = min(shares.max(), np.delete(shares, shares.argmax()).sum())  # no row has a majority
@@ -74,7 +78,12 @@ class Component:
         factors = principal_factors(centred, min(rank, int((rows - 1) / 2 + 1e-6), x.shape[1]), rng)
         lengths = np.linalg.norm(factors, axis=0)
         directions = np.rint(127 * factors / np.abs(factors).max(axis=0, initial=1e-20)).astype(np.int8)
-        codes, low, step, quantiles = _tabulate(x, shares, mean, variance, columns, rng)
+        resampled = np.searchsorted(shares.cumsum(), (np.arange(len(x)) + rng.random()) / len(x))
+        values = np.ascontiguousarray(x.take(resampled, axis=0, mode="clip").T)
+        if private:
+            _jitter(values, variance, columns, rng)
+        values.sort(axis=1)
+        codes, low, step, quantiles = _tabulate(values, mean, variance, columns)
         # A quantile map weakens correlations by its own correlation with z, so those of z are made stronger by as much.
         deviations = quantiles - (quantiles @ _MASSES)[:, None]
         linearity = (deviations @ _SLOPES) / np.sqrt(deviations**2 @ _MASSES).clip(min=1e-12)
@@ -96,16 +105,18 @@ class Component:
         z += factors @ self._loadings(self.coupling)
         z -= float(_KNOTS[0])
         z /= _STEP
-        position, values = np.clip(z, 0, len(_KNOTS) - 1, out=z), {}
+        left = np.clip(z, 0, len(_KNOTS) - 1.001, out=z).astype(np.int32)
+        z -= left.astype(np.float32)
+        left += np.arange(len(self.mean), dtype=np.int32) * len(_KNOTS)
+        table = self.codes.ravel().astype(np.float32)
+        z *= np.diff(table).take(left)
+        z += table.take(left)
+        values = {}
         for variable, scale, at in columns:
-            codes, starts = self.codes[at].ravel(), np.arange(variable.size) * len(_KNOTS)
             if len(scale.levels):
-                values[variable.name] = scale.levels.take(codes.take((position[:, at] + 0.5).astype(np.intp) + starts))
+                values[variable.name] = scale.levels.take((z[:, at] + 0.5).astype(np.uint8))
             else:
-                left = np.minimum(position[:, at].astype(np.intp), len(_KNOTS) - 2)
-                right = position[:, at] - left
-                code = (1 - right) * codes.take(left + starts) + right * codes.take(left + starts + 1)
-                value = (self.low[at] + self.step[at] * code) * scale.spread + scale.centre
+                value = (self.low[at] + self.step[at] * z[:, at]).astype(np.float64) * scale.spread + scale.centre
                 values[variable.name] = value.clip(*variable.bounds)
         return values
 
@@ -146,39 +157,57 @@ class FactorGaussian:
 
 
 def _tabulate(
-    x: Matrix, shares: Array, mean: Matrix, variance: Matrix, columns: Columns, rng: np.random.Generator
+    ordered: Matrix, mean: Matrix, variance: Matrix, columns: Columns
 ) -> tuple[NDArray[np.uint8], Matrix, Matrix, Matrix]:
-    """Returns the `codes`, `low` and `step` of a component, and the standardised quantiles `[d, knots]`."""
-    n, d = x.shape
-    resampled = np.searchsorted(shares.cumsum(), (np.arange(n) + rng.random()) / n).clip(max=n - 1)
-    ordered = np.ascontiguousarray(x[resampled].T)
-    ordered.sort(axis=1)
+    """Returns the `codes`, `low` and `step` of a component, and the standardised quantiles `[d, knots]`.
+
+    `ordered` holds the sorted values of each column, `[d, n]`.
+    """
+    d, n = ordered.shape
     codes, quantiles = np.empty((d, len(_KNOTS)), np.uint8), np.empty((d, len(_KNOTS)), np.float32)
     low, step = np.zeros(d, np.float32), np.zeros(d, np.float32)
-    for variable, scale, at in columns:
+    for _, scale, at in columns:
         if len(scale.levels):
-            # A fixed quantile in each cell would cut off the tails a little more at each refit. A random one does not.
-            ranks = (n * (_EDGES[:-1] + rng.random((variable.size, 1)) * _MASSES)).astype(np.intp).clip(max=n - 1)
-            quantiles[at] = ordered[at].ravel().take(ranks + n * np.arange(variable.size)[:, None])
-            middles = ((scale.levels[1:] + scale.levels[:-1]) / 2 - scale.centre) / scale.spread
-            codes[at] = np.searchsorted(middles.astype(np.float32), quantiles[at])
+            quantiles[at] = _interpolate(ordered[at], n * ndtr(_KNOTS) - 0.5)
+            codes[at] = scale.nearest_level(quantiles[at])
         else:
-            quantiles[at] = _interpolated(ordered[at], mean[at], variance[at])
+            quantiles[at] = _continuous_quantiles(ordered[at], mean[at], variance[at])
             low[at], step[at] = quantiles[at, 0], (quantiles[at, -1] - quantiles[at, 0]) / (CODES - 1)
             codes[at] = np.rint((quantiles[at] - low[at, None]) / step[at, None].clip(min=1e-20)).clip(0, CODES - 1)
     return codes, low, step, quantiles
 
 
-def _interpolated(ordered: Matrix, mean: Matrix, variance: Matrix) -> Matrix:
-    """Returns the quantiles of continuous columns at the knots, `[d, knots]`, from their sorted values `[d, n]`.
+def _continuous_quantiles(ordered: Matrix, mean: Matrix, variance: Matrix) -> Matrix:
+    """Returns the quantiles of continuous columns at the knots, `[d, knots]`, none of which is a single row's value.
 
     Interpolation shrinks the variance, so each column is stretched back to its mean and variance. A column whose
     smallest or largest value is repeated is not stretched, because that value is probably a bound.
     """
-    position = ndtr(_KNOTS) * (ordered.shape[1] - 1)
-    left = position.astype(np.intp)
-    quantiles = ordered[:, left] + (position - left).astype(np.float32) * (ordered[:, left + 1] - ordered[:, left])
+    quantiles = _interpolate(ordered, ndtr(_KNOTS) * (ordered.shape[1] - 1))
     deviations = quantiles - (quantiles @ _MASSES)[:, None]
     stretch = np.sqrt(variance / (deviations**2 @ _MASSES).clip(min=1e-20))
     bounded = (ordered[:, 0] == ordered[:, 1]) | (ordered[:, -1] == ordered[:, -2])
     return np.where(bounded[:, None], quantiles, mean[:, None] + stretch[:, None] * deviations)
+
+
+def _interpolate(ordered: Matrix, positions: Array) -> Matrix:
+    """Returns the values at fractional positions in each row of `ordered`."""
+    left = positions.astype(np.intp).clip(0, ordered.shape[1] - 2)
+    fraction = (positions - left).clip(0, 1).astype(np.float32)
+    return np.asarray(ordered[:, left] + fraction * (ordered[:, left + 1] - ordered[:, left]))
+
+
+def _jitter(values: Matrix, variance: Matrix, columns: Columns, rng: np.random.Generator) -> None:
+    """Adds uniform noise to the values `[d, n]` in place. It vanishes at the ends of their range, such as black.
+
+    Without it, the fine structure of the generated values' histograms reveals which rows were in the training set.
+    """
+    for _, scale, at in columns:
+        part = values[at]
+        if len(scale.levels):
+            low, high = scale.standardised_levels[[0, -1]]
+            room = np.minimum(part - low, high - part).clip(0, _JITTER)
+        else:
+            low, high = part.min(axis=1, keepdims=True), part.max(axis=1, keepdims=True)
+            room = np.minimum(np.minimum(part - low, high - part), _JITTER * np.sqrt(variance[at, None]))
+        part += room * (2 * rng.random(part.shape, np.float32) - 1)

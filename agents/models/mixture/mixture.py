@@ -18,8 +18,8 @@ from .copies import Fingerprints, fingerprints, identifying
 ANY_CLASS = -1
 """The label of rows whose class is not given, and of components that were fitted to such rows."""
 
-_RECEIVED_ROWS_PER_CLUSTER = 125
-"""The effective number of rows per cluster below which more clusters cost more time and memory than they gain."""
+_RECEIVED_ROWS_PER_CLUSTER, _RECEIVED_RANK = 125, 32
+"""The least capacity of a class without private rows. A finer fit than the sender's loses less of what it relays."""
 
 _MOST_CLUSTERS = 64
 """The largest number of clusters of one class."""
@@ -75,13 +75,13 @@ class Mixture:
                     x, own, weights = x[first], own[first], weights[first] * (total / weights[first].sum())
             if len(x) < 2:
                 continue
-            rows = effective_rows(weights)
+            rows, factors = effective_rows(weights), rank if own.any() else max(rank, _RECEIVED_RANK)
             k = rows / min(rows_per_cluster, _RECEIVED_ROWS_PER_CLUSTER)
             if own.any():
                 k = min(k, min(rows, total / weights[own].max()) / rows_per_cluster)
             k = int(np.clip(round(k), 1, _MOST_CLUSTERS))
             for inside in partition(x, weights, k, max(rows / k / 4, 5), rng):
-                component = Component.fit(label, x[inside], weights[inside], columns, rank, rng)
+                component = Component.fit(label, x[inside], weights[inside], columns, factors, own[inside].any(), rng)
                 varies = (component.codes[:, 0] != component.codes[:, -1])[columns.mask(prints)]
                 if varies.sum() >= _FEWEST_VARYING if large else (x[inside] != x[inside[0]]).any() or len(inside) > 2:
                     components.append(component)

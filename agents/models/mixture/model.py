@@ -43,7 +43,7 @@ class LowRankMixtureModel:
         rows_per_cluster: the effective number of rows per cluster in a class with private rows. Fewer rows give better
             samples, and reveal more about the private rows. A class that is known only from received rows has at most
             125 rows per cluster.
-        rank: the largest rank of W.
+        rank: the largest rank of W. A class that is known only from received rows may always have rank 32.
 
     Raises:
         SpaceError: the space has other variables.
@@ -62,7 +62,7 @@ class LowRankMixtureModel:
     (2, 4)
     """
 
-    def __init__(self, space: Space, *, rows_per_cluster: int = 400, rank: int = 32) -> None:
+    def __init__(self, space: Space, *, rows_per_cluster: int = 400, rank: int = 20) -> None:
         require_count("rows_per_cluster is", rows_per_cluster)
         require_count("rank is", rank)
         require_at_least(10, rows_per_cluster=rows_per_cluster)

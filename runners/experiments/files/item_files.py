@@ -38,7 +38,7 @@ def _saved(items: Any) -> tuple[str, list[str]]:
     checksum = hashlib.sha256()
     for name, array in arrays.items():
         checksum.update(repr((name, array.dtype.str, array.shape)).encode())
-        checksum.update(np.ascontiguousarray(array).view(np.uint8))
+        checksum.update(np.ascontiguousarray(array).view(np.uint8).data)
     path = cache_folder("datasets") / f"{type(items).__name__}-{checksum.hexdigest()[:16]}.npz"
     if not path.is_file():
         path.parent.mkdir(parents=True, exist_ok=True)

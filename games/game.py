@@ -407,6 +407,11 @@ def privacy_caveats(game: Game) -> tuple[str, ...]:
     for spec in game.specs.values():
         if spec.private is not None:
             sentences += spec.private.exclusions or inferred_columns(spec.columns)
+            if spec.personal is not None:
+                sentences.append(
+                    "ε does not cover personal models and their scores, which use the private rows without noise; "
+                    "leave them out of a run that you share."
+                )
             if spec.metrics:
                 sentences.append(
                     f"the player metrics {', '.join(spec.metrics)} can read private rows, and their values are stored "

@@ -62,6 +62,12 @@ class Personal:
                 raise GameError(f"{name} is {getattr(self, name)!r}, expected {', '.join(choices)}")
 
     @property
+    def device(self) -> str | None:
+        """The option `device` of the model, or None if it is not set. No model is built."""
+        device = self.kind.device if isinstance(self.kind, ModelFactory) else self.options.get("device")
+        return device if isinstance(device, str) else None
+
+    @property
     def name(self) -> str:
         """The name of the model in results and messages."""
         if isinstance(self.kind, ModelFactory):

@@ -56,8 +56,10 @@ def measure_personal(
     """
     personal = player.spec.personal
     if not isinstance(personal, Personal):
-        return _noted("only personal models are scored, and there is none")
-    if not player.ready or not (last or (personal.curve and test is not None)):
+        return _noted("no personal model")
+    if not (last or (personal.curve and test is not None)):
+        return _noted("the personal model is trained at the end")
+    if not player.ready:
         return _noted("the personal model has no rows to learn from")
     try:
         model = cast("GenerativeModel", train_personal(player))

@@ -56,7 +56,8 @@ def build_personal(personal: Personal, space: Space, label: str | None, seed: in
         from ..models.neural.cnn import cnn
 
         kind = cnn
-    with _seeding()(seed):
+    seeding = _seeding()
+    with seeding(seed):
         if isinstance(kind, type) or not any(hasattr(kind, name) for name in ("forward", "fit", "learn")):
             model = _called(kind, options, space, label, seed)
             if not isinstance(kind, type | ModelFactory) and hasattr(model, "forward"):
@@ -69,6 +70,8 @@ def build_personal(personal: Personal, space: Space, label: str | None, seed: in
         for option in options:
             require_name("option", option, known)
         built: PersonalModel = model if wrapper is None else wrapper(model, space, label, **options)
+    if seeding is not _seeding():  # The user's function imported torch, so its initial weights were not seeded.
+        return build_personal(personal, space, label, seed)
     return built
 
 

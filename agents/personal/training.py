@@ -9,7 +9,7 @@ from ...games import Batch, Space
 from ...games.personal import Personal
 from ...games.player_spec import class_histogram
 from ..deferred_calls import flush
-from ..models.protocol import Array, HasCompletion, Source, WaitingFor, limited_threads
+from ..models.protocol import Array, Source, WaitingFor, limited_threads
 from ..player import Player, own_sources
 from ..streams import PURPOSES, keyed_stream
 from .building import PersonalModel, build_personal, inputs_of, personal_variables
@@ -90,16 +90,17 @@ def _with_generated_rows(
 ) -> list[Source]:
     """Replaces each private source by generated rows with the same weight, and at least as many as a message has.
 
-    If the generator can complete rows, the new rows have the labels of the private rows.
+    If the generator can generate rows of given classes, the new rows have the labels of the private rows.
     """
     generator, replaced = player.model, []
     flush(generator)
+    of_classes = getattr(generator, "generate_classes", None) or getattr(generator, "complete", None)
     for source in sources:
         if source.own:
             n = max(len(source.batch), player.spec.samples)
-            if label is not None and label in source.batch.space and isinstance(generator, HasCompletion):
+            if label is not None and label in source.batch.space and of_classes is not None:
                 labels = Space((generator.space[label],)).batch({label: np.resize(source.batch[label], n)})
-                source = Source(generator.complete(labels, rng), source.weight)
+                source = Source(of_classes(labels, rng), source.weight)
             else:
                 source = Source(generator.generate(n, rng), source.weight)
         replaced.append(source)

@@ -105,7 +105,7 @@ class BaseEngine(ABC):
         """Checks that this engine supports the features of a game, and returns whether any has no effect.
 
         Each feature without effect causes an `IgnoredSettingWarning`. An engine without a declaration in
-        `capabilities`, such as a user's, accepts every game.
+        `capabilities` accepts every game.
 
         Raises:
             ValueError: the engine does not support a feature. The message names an engine that does.

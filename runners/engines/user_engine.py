@@ -4,12 +4,14 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, Self, final
 
+from ...agents.personal.building import has_personal
 from ...games import FleetGame, Game
 from ...games.fleet.prediction import FleetSchedule
 from ...games.theory.schedule import Schedule
 from ..network.settings import Network
 from .base import BaseEngine, Traits
 from .checkpointing import Checkpointing, LocalCheckpointing, RunStorage
+from .compatibility import Setup, require_support
 from .fleet.simulation import fleet
 from .observation import Engine, Measurements, Observation
 from .published import PublishedBatches
@@ -69,6 +71,12 @@ class UserEngine(BaseEngine):
     def with_options(self, **options: Any) -> Self:
         """Returns a copy of the engine in which some keyword arguments are added or replaced."""
         return replace(self, arguments={**self.arguments, **options})
+
+    def require(self, game: Game | FleetGame, measurements: Measurements | None = None) -> bool:
+        """Refuses personal models, which only the built-in engines train, and accepts all other features."""
+        if isinstance(game, Game) and has_personal(game):
+            require_support(Setup(self.name), game)
+        return False
 
     def played_schedule(self, game: Game) -> Schedule:
         """Returns a schedule that is marked as unknown, because no formula covers the timing of a user's engine."""

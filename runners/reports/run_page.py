@@ -37,6 +37,11 @@ from .gain_figure import draw_gains
 from .numbers import number_text
 from .weights_figure import draw_learned_graph, draw_weights
 
+_PERSONAL = (
+    "Test metrics, accuracies and gains on this page describe personal models, which send nothing. Samples and all "
+    "other metrics describe the generators."
+)
+
 MOST_POINTS = 600
 """The maximum number of points in time that a report shows."""
 
@@ -136,6 +141,11 @@ def _played(view: Run) -> list[str]:
         f"{count} players {played}. Each player weights its own data and its neighbours' rows{scheme}, and its model "
         f"is {model}.",
         f"Played on the runner {plan.play.runner} with seed {plan.seed}, for {view.clock.count(plan.play.moves)}.",
+        *(
+            [_PERSONAL]
+            if plan.model.personal.kind or any(own.get("personal") for own in plan.model.players.values())
+            else []
+        ),
         *_messages(plan.gossip, plan.play.samples),
     ]
 

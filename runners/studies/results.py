@@ -49,6 +49,7 @@ _MOST_NAMED = 3
 
 MAIN_COLUMNS = (
     "accuracy_mean",
+    "personal_models",
     "equilibrium_error_rms",
     "predicted_noise_floor_rms",
     "total_variation_mean",

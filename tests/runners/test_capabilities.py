@@ -57,6 +57,7 @@ EXAMPLES = {
     "gossip.balanced": ["gossip.balanced=true", "model={family: class-conditional-gaussian, smoothing: 1}"],
     "rounding": ["gossip.encoding=compact-16"],
     "model.kind": ["model={kind: table}", "data={source: random-tables}"],
+    "model.personal": ["model.personal.kind=conditional-gaussian"],
     "data.stream": ["data.stream={rows: 5}"],
     "conduct": ["conduct.players={1: {kind: poisoner, how: shift, by: 100}}"],
     "defence": ["defence.clip=0.01"],
@@ -255,7 +256,7 @@ def test_no_feature_of_a_player_is_ignored_in_silence(setup):
         game = game_with(name)
         result, error, warned = attempt(lambda game=game: result_of(engine, game))
         assert (error is not None) == bool(setup.having("refused", features_of(game))), (name, error)
-        assert error or warned or result != plain or name == "play.metrics", name
+        assert error or warned or result != plain or name in ("play.metrics", "model.personal"), name
         for key, value in re.findall(r"use the (runner|exchange) '(\w+)'", " ".join([error or "", *warned])):
             advised = ENGINES[Setup(value) if key == "runner" else replace(setup, exchange=value)]
             assert attempt(lambda game=game, advised=advised: result_of(advised, game))[1:] == (None, [])

@@ -4,7 +4,7 @@ import math
 from collections.abc import Hashable
 
 from ....games import Game
-from ....games.model_traits import ModelFactory
+from ....games.model_traits import ModelFactory, is_accelerator
 from .deployment import Deployment
 from .errors import named
 
@@ -54,7 +54,9 @@ def gpu_notes(game: Game, deployment: Deployment, gpus: float) -> list[str]:
 def _devices(game: Game) -> dict[Hashable, str]:
     """Returns the model option `device` of each player. Players whose model has no known device are left out."""
     models = {player: spec.model for player, spec in game.specs.items() if not spec.commons}
-    return {p: model.device for p, model in models.items() if isinstance(model, ModelFactory) and model.device}
+    devices = {p: model.device for p, model in models.items() if isinstance(model, ModelFactory) and model.device}
+    personal = {p: spec.personal.device for p, spec in game.specs.items() if spec.personal is not None}
+    return devices | {p: device for p, device in personal.items() if device and is_accelerator(device)}
 
 
 def _has_own_request(deployment: Deployment, player: Hashable) -> bool:

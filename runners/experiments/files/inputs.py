@@ -27,7 +27,9 @@ experiment, or is the folder of a public data set. A resumed run therefore does 
 
 _DATA_OPTIONS = ("data.options", "data.players.*", "data.test")
 _MODEL_OPTIONS = [
-    f"{section}.options{inner}" for section in ("model", "model.players.*") for inner in ("", ".generator.options")
+    f"{section}.options{inner}"
+    for section in ("model", "model.players.*", "model.personal", "model.players.*.personal")
+    for inner in ("", ".generator.options")
 ]
 
 _KEYS: dict[Role, tuple[str, ...]] = {

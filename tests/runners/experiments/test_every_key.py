@@ -52,6 +52,7 @@ BASE = {
 TABLE = ["data={source: table, file: rows.csv, label: c}"]
 FAMILY = [*TABLE, "model={family: product, smoothing: 1}"]
 BOX = [*TABLE, "model={kind: conditional-gaussian, options: {smoothing: 1}}"]
+PERSONAL = [*BOX, "data.test_share=0.25", "model.personal={kind: naive-bayes}"]
 ZIPF = ["data={source: random-tables}", "model={kind: table}"]
 WORDS = ["data={source: words, options: {languages: [en, de], rows: 40, top: 200}}", "model={kind: ngram}"]
 FILE = ["topology={file: edges.csv}"]
@@ -139,6 +140,12 @@ PROBES = {
     "model.kind": ("naive-bayes", *BOX),
     "model.family": ("gaussian-diagonal",),
     "model.players": ("{0: {kind: naive-bayes}}", *BOX),
+    "model.personal.kind": ("conditional-gaussian", *BOX),
+    "model.personal.options": ("{smoothing: 9}", *PERSONAL),
+    "model.personal.sample": ("1", *PERSONAL),
+    "model.personal.class_weights": ("equal", *PERSONAL),
+    "model.personal.own_rows": ("generated", *PERSONAL),
+    "model.personal.curve": ("true", *PERSONAL, "play.measurements=4"),
     "model.dimension": ("2",),
     "model.classes": ("2", "model={family: class-conditional-gaussian, smoothing: 1}"),
     "model.options": ("{variance: 4}",),

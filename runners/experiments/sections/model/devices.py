@@ -25,6 +25,9 @@ def devices_of(experiment: Experiment) -> set[str]:
                 devices.add(device_of(beside["kind"], beside.get("options") or {}))
         except (ValueError, TypeError, LookupError, AttributeError):
             continue  # Building the game reports the error.
+    for personal in (dict(model.personal), *(own.get("personal") for own in model.players.values())):
+        if isinstance(personal, dict) and isinstance(options := personal.get("options"), dict):
+            devices.add(options.get("device") if isinstance(options.get("device"), str) else None)
     return {device for device in devices if device is not None}
 
 
@@ -44,7 +47,9 @@ def on_present_devices(experiment: Experiment) -> tuple[Experiment, list[str]]:
         return {key: "cpu" if key == "device" and value in absent else on_cpu(value) for key, value in section.items()}
 
     model = experiment.model
-    model = model.model_copy(update={"options": on_cpu(model.options), "players": on_cpu(model.players)})
+    personal = model.personal.model_copy(update={"options": on_cpu(model.personal.options)})
+    changed = {"options": on_cpu(model.options), "players": on_cpu(model.players), "personal": personal}
+    model = model.model_copy(update=changed)
     note = f"the run was played on {', '.join(absent)}, which is not available here, so the models use the CPU"
     return experiment.model_copy(update={"model": model}), [note]
 

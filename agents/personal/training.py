@@ -90,7 +90,8 @@ def _with_generated_rows(
 ) -> list[Source]:
     """Replaces each private source by generated rows with the same weight, and at least as many as a message has.
 
-    If the generator can generate rows of given classes, the new rows have the labels of the private rows.
+    If the generator can generate rows of given classes, the new rows have the labels of the private rows. They stay
+    marked as `own`, because models apply their smoothing to that source.
     """
     generator, replaced = player.model, []
     flush(generator)
@@ -100,9 +101,9 @@ def _with_generated_rows(
             n = max(len(source.batch), player.spec.samples)
             if label is not None and label in source.batch.space and of_classes is not None:
                 labels = Space((generator.space[label],)).batch({label: np.resize(source.batch[label], n)})
-                source = Source(of_classes(labels, rng), source.weight)
+                source = source._replace(batch=of_classes(labels, rng))
             else:
-                source = Source(generator.generate(n, rng), source.weight)
+                source = source._replace(batch=generator.generate(n, rng))
         replaced.append(source)
     return replaced
 

@@ -334,7 +334,7 @@ def test_privacy_caveat_names_personal_models(table):
 
 @pytest.mark.slow
 def test_study_counts_the_personal_models(table):
-    file = {"name": "sampled", "experiment": TABLE, "grid": {"model.personal.sample": [1, 3]}, "seeds": 1}
+    file = {"name": "sampled", "experiment": TABLE, "vary": {"model.personal.sample": [1, 3]}, "seeds": 1}
     assert study(file, out="study", jobs=1).frame("points")["personal_models"].tolist() == [1, 3]
 
 
@@ -349,4 +349,5 @@ def test_experiment_of_the_manual_trains_a_network_with_batch_normalisation(tmp_
     result = CliRunner().invoke(app, ["run", "my-net.yaml", "--trust", "my_net", "--out", "run"])
     assert result.exit_code == 0, result.output
     assert json.loads(Path("run/summary.json").read_text())["accuracy"]["mean"] > 0.8
-    assert load_personal("run", 1).network[1].num_batches_tracked == 200
+    scored = [row["player"] for row in json.loads(Path("run/players.json").read_text()) if row["personal_model"]]
+    assert load_personal("run", scored[0]).network[1].num_batches_tracked == 200

@@ -1,0 +1,34 @@
+name: niid-bench
+description: Ten players with label skew exchange generated images, and each trains a CNN on them (NIID-Bench).
+topology: {generator: complete, arguments: {n: 10}}
+alpha: {self_weight: 0.1}
+data:
+  source: fashion-mnist
+  options: {part: train}
+  test: {part: test}
+  split: {kind: label, options: {classes_per_player: 2, assignment: niid-bench}}
+  holdout: 0.0
+model:
+  kind: low-rank-mixture
+  personal: {kind: cnn, sample: 2}  # Each CNN takes half a minute, so two random players are scored.
+gossip: {every: null, balanced: true, encoding: compact-8}
+play: {runner: rounds, moves: 1, samples: 6000, measure: 200}
+variants:
+  dataset:
+    fashion: {}
+    mnist: {data.source: mnist}
+  split:
+    one-class: {data.split: {kind: label, options: {classes_per_player: 1}}}
+    two-classes: {}
+    dirichlet: {data.split: {kind: dirichlet, options: {concentration: 0.5, capped: true, minimum: 10}}}
+  graph:
+    complete: {}
+    ring:  # Five exchanges, one before the first move and one after each move, carry every class to every player.
+      topology.generator: ring
+      alpha.self_weight: 0.33
+      gossip.every: 1
+      play.moves: 4
+      play.samples: 12000
+  scored:
+    test: {}
+    validation: {data.options.part: fit, data.test.part: validation}

@@ -465,12 +465,20 @@ class RealRows:
         view: a function that converts a generated batch to such vectors, or returns None if the batch lacks a variable
             that is compared.
         classes: the real share of each class, `[k]`, or None if the classes are unknown.
+        images: the features that are the pixels of one image each. A pixel at the border is almost constant, so that
+            its rare values would dominate all others. Its scale is therefore at least a tenth of that of the image.
     """
 
     def __init__(
-        self, rows: NDArray[Any], view: Callable[[Batch], NDArray[Any] | None], classes: NDArray[np.float64] | None
+        self,
+        rows: NDArray[Any],
+        view: Callable[[Batch], NDArray[Any] | None],
+        classes: NDArray[np.float64] | None,
+        images: Sequence[slice] = (),
     ) -> None:
         self._scale = rows.std(axis=0)
+        for pixels in images:
+            self._scale[pixels] = self._scale[pixels].clip(min=0.1 * np.sqrt((self._scale[pixels] ** 2).mean()))
         self._scale[self._scale == 0] = 1.0
         self._rows, self._view, self._classes = rows / self._scale, view, classes
 
@@ -494,7 +502,10 @@ class RealRows:
             part.restrict(space).select(rng.integers(len(part), size=count))
             for part, count in zip(parts, rng.multinomial(_ROWS, sizes / sizes.sum()), strict=True)
         ]
-        return RealRows(features(Batch.concatenate(drawn), space), partial(_features_over, space), classes)
+        ends = np.cumsum([v.size * (v.categories or 1) for v in variables]).tolist()
+        places = [slice(end - v.size, end) for v, end in zip(variables, ends, strict=True)]
+        images = [place for v, place in zip(variables, places, strict=True) if v.kind == "real" and len(v.shape) > 1]
+        return RealRows(features(Batch.concatenate(drawn), space), partial(_features_over, space), classes, images)
 
     def compare(self, batch: Batch | None, shares: NDArray[np.float64] | None) -> Variety | None:
         """Measures the diversity of a batch of generated rows, relative to the real rows.

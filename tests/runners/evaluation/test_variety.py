@@ -46,3 +46,18 @@ def test_nothing_is_said_of_too_few_rows_or_other_variables(real: RealRows) -> N
     assert real.compare(None, None) is None
     assert real.compare(rows(1), None) is None
     assert real.compare(other, None) is None
+
+
+def test_pixels_that_are_rarely_bright_do_not_inflate_the_diversity_of_real_images():
+    space, rng = Space((Variable("x", "real", (10, 10)),)), np.random.default_rng(0)
+
+    def images(n):
+        x = rng.random((n, 10, 10))
+        x[:, 0] = np.where(rng.random((n, 10)) < 0.002, 1.0, 0.001 * x[:, 0])
+        return space.batch({"x": x})
+
+    graph = attach_alpha(generate_graph("ring", n=3), 0.5)
+    game = Game(graph, {i: PlayerSpec(model=lambda: EmpiricalModel(space), data=images(2000)) for i in graph})
+    real = RealRows.of(game, None)
+    diversities = [real.compare(images(300), None).diversity for _ in range(5)]
+    assert max(diversities) < 2  # The verdict `diverging` begins at this ratio.

@@ -38,7 +38,7 @@ class Occasion:
         space: the variables of the attacker's model.
         move: the number of moves that the attacker has made.
         sequence: the sequence number that an honest message would have.
-        heard: the newest batch from each neighbour that has sent one.
+        heard: the newest batch from each neighbour that has sent one, without any weights of its classes.
         first: the first batch that the attacker published, or None if it has not published yet.
         rng: a random stream that only the attack uses.
     """

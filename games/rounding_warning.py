@@ -26,7 +26,7 @@ _FREQUENT = 0.1
 _MOST_NAMED = 5
 
 _MOST_ROWS = 500
-"""The approximate number of rows that are tested for being pixels."""
+"""The approximate number of rows from which the noise of rounding to bytes is estimated."""
 
 
 class RoundingWarning(UserWarning):
@@ -83,20 +83,28 @@ def _harms(spec: PlayerSpec) -> Iterator[tuple[str, str]]:
         for variable in part.space:
             if variable.kind == "real" and variable.publish and variable.name not in safe:
                 values = part[variable.name].reshape(len(part), -1)
-                if family is None and spec.gossip.encoding == "compact-8" and _are_bytes(variable, values):
-                    continue
                 step = spacing(values, spec.gossip.encoding)
-                varies = np.ptp(values, axis=0) > 0
-                if (varies & ((step**2).mean(axis=0) / 6 > _NOTICEABLE * values.var(axis=0))).any():
+                if _inflates(
+                    variable, values, step, as_they_are=family is None and spec.gossip.encoding == "compact-8"
+                ):
                     yield variable.name, "rounding inflates the variance that receivers learn by more than 1 %"
                 elif family is None and _changes_cells(variable, values, step, spec.gossip.encoding):
                     yield variable.name, "exact values, such as a frequent 0, arrive as other numbers"
 
 
-def _are_bytes(variable: Variable, values: Array) -> bool:
-    """Returns whether values are pixels on the grid k/255, up to the precision of float32."""
-    grid, some = ByteGrid.of(variable, values), values[:: max(1, len(values) // _MOST_ROWS)] * 255
-    return (grid.low, grid.high) == (0, 1) and bool(np.abs(some - np.rint(some)).max() < 1e-4)
+def _inflates(variable: Variable, values: Array, step: Array, *, as_they_are: bool) -> bool:
+    """Returns whether rounding noticeably inflates the variance of a column of `values`, `[n, d]`.
+
+    With `as_they_are`, the noise is that of rounding these very values to bytes, which is 0 for pixels. Otherwise the
+    values are assumed to spread evenly between levels that are `step` apart.
+    """
+    if as_they_are:
+        grid, values = ByteGrid.of(variable, values), values[:: max(1, len(values) // _MOST_ROWS)]
+        fraction = (values - grid.low) / (step.flat[0] or 1.0) % 1
+        noise = step.flat[0] ** 2 * (fraction * (1 - fraction)).mean(axis=0)
+    else:
+        noise = (step**2).mean(axis=0) / 6
+    return bool(((np.ptp(values, axis=0) > 0) & (noise > _NOTICEABLE * values.var(axis=0))).any())
 
 
 def _with_mean_only(family: ExponentialFamily) -> Iterator[str]:

@@ -29,7 +29,8 @@ class WeightContext:
         alpha: the weight α_ij that the graph gives to each neighbour j. A neighbour is included only if the player
             holds a message from it.
         messages: the stored messages of each neighbour in `alpha`, newest first. Each message has the attributes
-            `batch`, which holds its rows, and `sequence`, which is its sequence number.
+            `batch`, which holds its rows, and `sequence`, which is its sequence number. The method `parts()` returns
+            the rows with their weights, which differ between classes in a class-balanced message.
     """
 
     player: Hashable

@@ -78,5 +78,5 @@ def test_columns_of_different_scales_cause_a_warning_and_pixels_do_not():
     with pytest.warns(RoundingWarning, match="compact-8 is too coarse for x: rounding inflates the variance"):
         warn_of_rounding([PlayerSpec(family, data=rng.normal(size=(50, 2)) * [1, 1000], gossip=gossip)])
     with warnings.catch_warnings(action="error"):
-        pixels = rng.integers(2, size=(50, 2)) / 255
-        warn_of_rounding([PlayerSpec(model=object, space=family.space, data=pixels, gossip=gossip)])
+        for pixels in (np.eye(300, 2) / 255, np.eye(300, 2) / 16):
+            warn_of_rounding([PlayerSpec(model=object, space=family.space, data=pixels, gossip=gossip)])

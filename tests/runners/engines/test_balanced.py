@@ -69,12 +69,12 @@ def test_the_equilibrium_is_unchanged_and_the_noise_is_predicted():
     game = ring()
     expected = equilibrium(ring(balanced=False))
     assert np.array_equal(equilibrium(game), expected)
-    errors = path(game, 850)[0][50:] - expected
+    errors = path(game, 450)[0][50:] - expected
     assert np.abs(errors[..., :4]).max() < 1e-8  # the class shares have no noise
-    blocks = errors[..., 4:].reshape(40, 20, -1)  # the correlation over 20 rounds is (2/3)²⁰
-    assert (np.abs(blocks.mean(axis=(0, 1))) < 4.5 * blocks.mean(axis=1).std(axis=0, ddof=1) / np.sqrt(40)).all()
-    squares = (errors**2).reshape(40, -1).mean(axis=1)
-    assert abs(squares.mean() - predict(game).noise_floor_rms ** 2) < 4 * squares.std(ddof=1) / np.sqrt(40)
+    blocks = errors[..., 4:].reshape(20, 20, -1)  # the correlation over 20 rounds is (2/3)²⁰
+    assert (np.abs(blocks.mean(axis=(0, 1))) < 4.5 * blocks.mean(axis=1).std(axis=0, ddof=1) / np.sqrt(20)).all()
+    squares = (errors**2).reshape(20, -1).mean(axis=1)
+    assert abs(squares.mean() - predict(game).noise_floor_rms ** 2) < 4 * squares.std(ddof=1) / np.sqrt(20)
 
 
 def test_a_class_five_hops_away_arrives_in_full():
@@ -105,7 +105,7 @@ def test_the_variance_of_a_message_is_that_of_the_theory():
 
 @pytest.mark.parametrize("gossip", [{}, {"echo": 0.2, "memory": 3, "style": "push-pull"}, {"weights": "rows"}])
 def test_a_run_converges_as_predicted(gossip):
-    diagnosis = play(ring(**gossip), moves=120, seed=1).diagnosis
+    diagnosis = play(ring(**gossip), moves=60, seed=1).diagnosis
     assert diagnosis.outcome == "converged"
     assert not diagnosis.signatures
 

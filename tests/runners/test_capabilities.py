@@ -312,12 +312,12 @@ def test_an_experiment_warns_once_and_checks_a_game_that_replaces_its_own():
 def test_a_new_gossip_setting_is_refused_until_an_engine_declares_it(engine, monkeypatch):
     @dataclass(frozen=True)
     class NewGossip(Gossip):
-        balanced: bool = False
+        shuffled: bool = False
 
     monkeypatch.setattr(features, "Gossip", NewGossip)
     for table in (FEATURES, RUN_FEATURES):
-        monkeypatch.setitem(table, "gossip.balanced", features._gossip_feature("balanced"))
+        monkeypatch.setitem(table, "gossip.shuffled", features._gossip_feature("shuffled"))
     game = game_with()
-    game = Game(game.graph, {p: replace(spec, gossip=NewGossip(balanced=True)) for p, spec in game.specs.items()})
-    with pytest.raises(ValueError, match=r"does not support gossip.balanced \(player 0\); leave out gossip.balanced"):
+    game = Game(game.graph, {p: replace(spec, gossip=NewGossip(shuffled=True)) for p, spec in game.specs.items()})
+    with pytest.raises(ValueError, match=r"does not support gossip.shuffled \(player 0\); leave out gossip.shuffled"):
         play(game, engine, moves=1)

@@ -26,8 +26,8 @@ def devices_of(experiment: Experiment) -> set[str]:
         except (ValueError, TypeError, LookupError, AttributeError):
             continue  # Building the game reports the error.
     for personal in (dict(model.personal), *(own.get("personal") for own in model.players.values())):
-        if isinstance(personal, dict) and isinstance(options := personal.get("options"), dict):
-            devices.add(options.get("device") if isinstance(options.get("device"), str) else None)
+        if isinstance(personal, dict) and isinstance(given := personal.get("options"), dict):
+            devices.add(given.get("device") if isinstance(given.get("device"), str) else None)
     return {device for device in devices if device is not None}
 
 

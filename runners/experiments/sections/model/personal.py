@@ -59,7 +59,7 @@ def personal_of(
 ) -> Personal:
     """Returns the personal model of the player at a position in the graph's order, over the given variables."""
     name, options = str(section.kind), {key: value for key, value in section.options.items() if key != "variables"}
-    kind = named("model kind", name, {known: known for known in ("cnn", *BLACK_BOXES)})
+    kind: object = named("model kind", name, {known: known for known in ("cnn", *BLACK_BOXES)})
     if name == "cnn":
         neural("Judge")  # reports a missing torch with its remedy
     elif name in BLACK_BOXES or (inspect.isclass(kind) and hasattr(kind, "generate") and hasattr(kind, "learn")):

@@ -3,7 +3,7 @@
 from dataclasses import replace
 from pathlib import Path
 
-from nashgossip.games.features import Feature
+from nashgossip.games.game_features import Feature
 from nashgossip.runners.engines.capabilities import ENGINE_SUPPORT, EXCHANGE_SUPPORT, RUN_FEATURES
 from nashgossip.runners.engines.compatibility import Setup
 

@@ -14,8 +14,8 @@ from ...topology.graph import name_some
 from ..errors import GameError
 from ..families.base import Array, BoundaryError, ExponentialFamily
 from ..families.registry import FAMILIES, synthetic_anchor
-from ..features import FEATURES
 from ..game import Game
+from ..game_features import FEATURES
 from ..messages.encoding import Encoding, is_lossy, message_bytes, require_encoding
 from ..player_spec import PlayerSpec
 from ..theory.equilibrium import anchors_and_start

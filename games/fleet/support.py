@@ -1,6 +1,6 @@
 """The features that a game of arrays supports. Unlike the game itself, this module does not import SciPy."""
 
-from ..features import Support
+from ..game_features import Support
 
 
 class NoShortcutError(ValueError):

@@ -1,7 +1,7 @@
 """The features of a game that the theory covers."""
 
-from ..features import FEATURES, Support
 from ..game import Game
+from ..game_features import FEATURES, Support
 
 THEORY = Support(
     "the theory",

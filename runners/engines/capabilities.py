@@ -6,8 +6,8 @@
 from collections.abc import Iterable
 from dataclasses import replace
 
-from ...games.features import FEATURES, Feature, Support
 from ...games.fleet.support import AS_ARRAYS
+from ...games.game_features import FEATURES, Feature, Support
 from .local.averaging import ExchangeError
 
 MOST_MEASURED = 1000

@@ -8,7 +8,7 @@ from itertools import product
 from typing import TYPE_CHECKING
 
 from ...games import Game
-from ...games.features import FEATURES, Support, features_of
+from ...games.game_features import FEATURES, Support, features_of
 from ...topology._support.ignored import warn_ignored
 from .capabilities import ENGINE_SUPPORT, EXCHANGE_SUPPORT, EXECUTION, GRAPH_SUPPORT, RUN_FEATURES, engine_support
 

@@ -6,9 +6,9 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from ...games import FleetGame, Game, Gossip
-from ...games.features import features_of
 from ...games.fleet.game import NoShortcutError
 from ...games.fleet.graphs import ARRAY_GRAPHS
+from ...games.game_features import features_of
 from ..engines.capabilities import ENGINE_SUPPORT, EXCHANGE_SUPPORT, GRAPH_SUPPORT, MOST_MEASURED, RUN_FEATURES
 from ..engines.compatibility import Remedy, Setup, changes, reason_ignored, remedies, supporting
 from ..network.durations import Duration

@@ -31,7 +31,7 @@ ORDER = {
         "rounding_warning",
         "balancing",
         "game",
-        "features",
+        "game_features",
         "theory",
         "phases",
         "fleet",

@@ -13,9 +13,9 @@ import pytest
 from typer.testing import CliRunner
 
 from nashgossip import Game, play
-from nashgossip.games import FleetGame, Gossip, features
-from nashgossip.games.features import FEATURES, features_of
+from nashgossip.games import FleetGame, Gossip, game_features
 from nashgossip.games.fleet import FleetSchedule, NoShortcutError
+from nashgossip.games.game_features import FEATURES, features_of
 from nashgossip.runners import (
     Cluster,
     Fleet,
@@ -314,9 +314,9 @@ def test_a_new_gossip_setting_is_refused_until_an_engine_declares_it(engine, mon
     class NewGossip(Gossip):
         shuffled: bool = False
 
-    monkeypatch.setattr(features, "Gossip", NewGossip)
+    monkeypatch.setattr(game_features, "Gossip", NewGossip)
     for table in (FEATURES, RUN_FEATURES):
-        monkeypatch.setitem(table, "gossip.shuffled", features._gossip_feature("shuffled"))
+        monkeypatch.setitem(table, "gossip.shuffled", game_features._gossip_feature("shuffled"))
     game = game_with()
     game = Game(game.graph, {p: replace(spec, gossip=NewGossip(shuffled=True)) for p, spec in game.specs.items()})
     with pytest.raises(ValueError, match=r"does not support gossip.shuffled \(player 0\); leave out gossip.shuffled"):

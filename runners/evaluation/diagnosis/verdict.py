@@ -261,7 +261,7 @@ def _edges_vary(run: _Run) -> bool:
     """Returns whether the graphs that were played differ in their number of edges that carry messages."""
     sequence = run.reference.graphs
     played = () if sequence is None else {id(G): G for G in sequence.graphs[: run.monitor.period + 1]}.values()
-    return len({sum(j != i and alpha > 0 for j, i, alpha in G.edges(data="alpha")) for G in played}) > 1
+    return len({sum(j != i and edge["alpha"] > 0 for j, i, edge in G.edges(data=True)) for G in played}) > 1
 
 
 _TESTS: Mapping[Kind, Callable[[_Run], Diagnosis]] = {

@@ -25,6 +25,9 @@ _SLOPES = (-np.diff(np.exp(-0.5 * np.r_[np.inf, _KNOTS[:-1] + _STEP / 2, np.inf]
 )
 """E[z; the knot is nearest to z] for each knot. Its product with a quantile table q is the covariance of q(z) and z."""
 
+_CURVATURES = (_MASSES * (_KNOTS**2 - 1) / np.sqrt(2)).astype(np.float32)
+"""The same for the second Hermite polynomial (z² − 1) / √2."""
+
 _JITTER = 0.5
 """The half-width of the noise that smooths the quantile maps of private rows, in standard deviations."""
 
@@ -42,6 +45,7 @@ class Component:
         rows: their effective number.
         mean, residual: `[d]`.
         directions, lengths: column j of W is `directions[:, j]`, `[rank, d]`, scaled to the length `lengths[j]`.
+        gains: the multipliers that turn the factors of W into those of z, `[rank]`.
         coupling: the correlation of z_j with its low-rank part, `[d]`.
         codes: the quantile maps at the knots, `[d, knots]`. For a discrete variable a code is the index of a level.
         low, step: for a continuous variable a code stands for the standardised value low + step × code, `[d]`.
@@ -54,6 +58,7 @@ class Component:
     residual: Matrix
     directions: NDArray[np.int8]
     lengths: Matrix
+    gains: Matrix
     coupling: Matrix
     codes: NDArray[np.uint8]
     low: Matrix
@@ -84,13 +89,11 @@ class Component:
             _jitter(values, variance, columns, rng)
         values.sort(axis=1)
         codes, low, step, quantiles = _tabulate(values, mean, variance, columns)
-        # A quantile map weakens correlations by its own correlation with z, so those of z are made stronger by as much.
-        deviations = quantiles - (quantiles @ _MASSES)[:, None]
-        linearity = (deviations @ _SLOPES) / np.sqrt(deviations**2 @ _MASSES).clip(min=1e-12)
-        coupling = np.minimum(lengths / (np.sqrt(variance) * linearity).clip(min=1e-12), 1) * directions.any(axis=0)
+        gains, coupling = _copula(factors, variance, quantiles)
+        coupling *= directions[gains > 0].any(axis=0)
         residual = (variance - lengths**2).clip(min=0)
         return Component(
-            label, float(weights.sum()), rows, mean, residual, directions, lengths, coupling, codes, low, step
+            label, float(weights.sum()), rows, mean, residual, directions, lengths, gains, coupling, codes, low, step
         )
 
     @property
@@ -102,7 +105,7 @@ class Component:
         """Draws one row for each vector of factors `[n, rank]`, and returns the values by variable, `[n, size]`."""
         z = rng.standard_normal((len(factors), len(self.mean)), np.float32)
         z *= np.sqrt(1 - self.coupling**2)
-        z += factors @ self._loadings(self.coupling)
+        z += factors @ _scaled(self.directions * self.gains[:, None], self.coupling)
         z -= float(_KNOTS[0])
         z /= _STEP
         left = np.clip(z, 0, len(_KNOTS) - 1.001, out=z).astype(np.int32)
@@ -125,11 +128,8 @@ class Component:
         noise = self.residual + np.float32(1 / (self.rows + 1))
         for _, _, at in columns:
             noise[at] += self.residual[at].mean()
-        return FactorGaussian(self.mean[seen], self._loadings(self.lengths)[:, seen], noise[seen])
-
-    def _loadings(self, lengths: Matrix) -> Matrix:
-        directions = self.directions.astype(np.float32)
-        return np.asarray(directions * (lengths / np.linalg.norm(directions, axis=0).clip(min=1)))
+        loadings = _scaled(self.directions.astype(np.float32), self.lengths)
+        return FactorGaussian(self.mean[seen], loadings[:, seen], noise[seen])
 
 
 class FactorGaussian:
@@ -154,6 +154,33 @@ class FactorGaussian:
         """Draws the factors of each row from p(u | x), `[n, rank]`."""
         whitened = (x - self._mean) @ self._projection
         return np.asarray((whitened + rng.standard_normal(whitened.shape, np.float32)) @ self._root)
+
+
+def _scaled(directions: Matrix, lengths: Matrix) -> Matrix:
+    return np.asarray(directions * (lengths / np.linalg.norm(directions, axis=0).clip(min=1e-12)))
+
+
+def _copula(factors: Matrix, variance: Matrix, quantiles: Matrix) -> tuple[Matrix, Matrix]:
+    """Returns the `gains` and the `coupling` with which samples have about the covariance of the training rows.
+
+    In Hermite polynomials, a quantile map is q_j(z) = m_j + a_j z + b_j (z² − 1) / √2 + …. If z_i and z_j have the
+    correlation ρ, the covariance of the values is a_i a_j ρ + b_i b_j ρ² + … (Mehler's formula). With the correlations
+    of the rows as ρ, each refit would therefore weaken them. Instead, the variance that the nonlinear terms contribute
+    along each factor is removed from it, and the rest is divided by a_j.
+    """
+    deviations = quantiles - (quantiles @ _MASSES)[:, None]
+    deviations *= np.sqrt(variance / (deviations**2 @ _MASSES).clip(min=1e-20))[:, None]
+    linear, curvature = np.minimum((deviations @ _SLOPES) ** 2, variance), deviations @ _CURVATURES
+    squares = factors**2
+    strengths = squares.sum(axis=1).clip(min=1e-12)
+    nonlinear = independent = squares @ (variance - linear)
+    for _ in range(3):  # The correlated part depends on the result. Only the leading factors matter for it.
+        kept = (1 - nonlinear / strengths**2).clip(0, 1)
+        explained = kept @ squares
+        leading = np.sqrt(kept[:8, None]) * factors[:8] / np.sqrt(np.maximum(linear, explained).clip(min=1e-20))
+        pairs = (leading[:, None] * (leading * curvature)).reshape(-1, len(variance))
+        nonlinear = independent + ((factors @ pairs.T) ** 2).sum(axis=1) - squares @ (pairs**2).sum(axis=0)
+    return np.sqrt(kept), np.sqrt((explained / linear.clip(min=1e-20)).clip(max=1))
 
 
 def _tabulate(

@@ -1,6 +1,6 @@
 """The accuracy and the privacy leak of `low-rank-mixture` by capacity, its loss under refitting, and its speed.
 
-    python benchmarks/mixture.py capacity [--data mnist] [--rows-per-cluster 50 125 400]
+    python benchmarks/mixture.py capacity [--data mnist] [--rows-per-cluster 50 250 300 400]
     python benchmarks/mixture.py refits
     python benchmarks/mixture.py speed
 
@@ -77,7 +77,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("what", choices=["capacity", "refits", "speed"])
     parser.add_argument("--data", choices=["fashion-mnist", "mnist"], default="fashion-mnist")
-    parser.add_argument("--rows-per-cluster", type=int, nargs="+", default=[50, 125, 400])
+    parser.add_argument("--rows-per-cluster", type=int, nargs="+", default=[50, 250, 300, 400])
     parser.add_argument("--seed", type=int, default=0)
     args = parser.parse_args()
     rows, validation = (load_dataset(args.data, part=part).batch for part in ("fit", "validation"))

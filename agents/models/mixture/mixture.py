@@ -59,7 +59,10 @@ class Mixture:
         Raises:
             ValueError: no class has two rows that differ enough.
         """
-        large = identifying(v for v in columns.variables if v.name in sources[0].batch.space)
+        # Neighbours send a constant for a variable that they have never seen. It identifies nobody.
+        large = identifying(v for v, scale, _ in columns if len(scale.levels) != 1)
+        if all(len(scale.levels) == 1 for scale in columns.scales):
+            large = identifying(v for v in columns.variables if v.name in sources[0].batch.space)
         prints = {v.name: [fingerprints(s.batch[v.name]) for s in sources] for v in large}
         components: list[Component] = []
         for label in np.unique(np.concatenate(labels)).tolist():

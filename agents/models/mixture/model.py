@@ -35,7 +35,7 @@ class LowRankMixtureModel:
     and treat binary values as real numbers.
 
     A variable with at least 64 values is never generated as an exact copy of a training row, and repeated rows count
-    once. A class with only one distinct row is left out. This is not a privacy guarantee.
+    once. A class with only one such row is left out. This is not a privacy guarantee.
 
     Arguments:
         space: real-valued and binary variables of any shape, and at most one scalar categorical variable, which is the
@@ -62,7 +62,7 @@ class LowRankMixtureModel:
     (2, 4)
     """
 
-    def __init__(self, space: Space, *, rows_per_cluster: int = 400, rank: int = 20) -> None:
+    def __init__(self, space: Space, *, rows_per_cluster: int = 300, rank: int = 20) -> None:
         require_count("rows_per_cluster is", rows_per_cluster)
         require_count("rank is", rank)
         require_at_least(10, rows_per_cluster=rows_per_cluster)

@@ -94,7 +94,7 @@ def test_capacity_follows_the_effective_number_of_private_rows():
     def clusters(*sources, **options):
         return len(fitted(*sources, **options).state()["mixture"]["components"])
 
-    assert (clusters(private(many)), clusters(private(many), rows_per_cluster=200)) == (5, 10)
+    assert (clusters(private(many)), clusters(private(many), rows_per_cluster=200)) == (7, 10)
     assert clusters(Source(many, 1.0)) == 16
     assert clusters(Source(few, 0.5, own=True), Source(many, 0.5)) == 1
 
@@ -148,6 +148,12 @@ def test_no_training_image_is_generated(distinct, repeats):
     drawn = fitted(private(rows)).generate(5000, np.random.default_rng(0))["x"]
     assert not (drawn[:, None] == x).all(axis=(2, 3)).any()
     assert not drawn[:, 2:].any(), "constant pixels stay constant"
+
+
+def test_a_blank_image_beside_other_values_does_not_merge_rows():
+    rng = np.random.default_rng(0)
+    rows = Space((A, IMAGES["x"])).batch({"a": rng.normal(size=(50, 4)), "x": np.zeros((50, 8, 8))})
+    assert len(np.unique(fitted(Source(rows, 1.0)).generate(20, rng)["a"], axis=0)) == 20
 
 
 def test_one_bit_changes_a_fingerprint():

@@ -176,7 +176,7 @@ def _feature_of(experiment: Experiment, key: str, value: Any) -> str | None:
         "network.latency": not latency,
         "network.compute.mean": latency,  # It is then the unit of the latency.
     }
-    if section in _SWITCHES and experiment.topology.generator in ARRAY_GRAPHS:
+    if section in ("conduct", "defence", "verifier", "privacy") and experiment.topology.generator in ARRAY_GRAPHS:
         return _FEATURE_OF[section]  # These sections are never built for arrays, so nothing else checks their keys.
     if name == "players" and section in ("defence", "verifier", "privacy"):
         inert[key] = not any(given(one).keys() & set(_SWITCHES[section]) for one in value.values())

@@ -69,7 +69,7 @@ def principal_factors(centred: Matrix, rank: int, rng: np.random.Generator) -> M
     return np.asarray(vectors[:, : -rank - 1 : -1].T @ centred)
 
 
-def _orthonormal(vectors: Matrix) -> Matrix:
+def _orthonormal(vectors: Matrix | Array) -> Matrix:
     return np.asarray(qr(vectors, overwrite_a=True, mode="economic", check_finite=False)[0], np.float32)
 
 

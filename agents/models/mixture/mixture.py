@@ -84,7 +84,9 @@ class Mixture:
                 k = min(k, min(rows, total / weights[own].max()) / rows_per_cluster)
             k = int(np.clip(round(k), 1, _MOST_CLUSTERS))
             for inside in partition(x, weights, k, max(rows / k / 4, 5), rng):
-                component = Component.fit(label, x[inside], weights[inside], columns, factors, own[inside].any(), rng)
+                component = Component.fit(
+                    label, x[inside], weights[inside], columns, factors, bool(own[inside].any()), rng
+                )
                 varies = (component.codes[:, 0] != component.codes[:, -1])[columns.mask(prints)]
                 if varies.sum() >= _FEWEST_VARYING if large else (x[inside] != x[inside[0]]).any() or len(inside) > 2:
                     components.append(component)

@@ -29,6 +29,9 @@ variants:
       gossip.every: 1
       play.moves: 4
       play.samples: 12000
+  capacity:  # Smaller clusters give better images, and leak more about the private ones.
+    default: {}
+    high: {model.options.rows_per_cluster: 50}
   scored:
     test: {}
     validation: {data.options.part: fit, data.test.part: validation}

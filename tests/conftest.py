@@ -16,6 +16,7 @@ from hypothesis import settings
 from nashgossip.games import load_dataset
 from nashgossip.games.data import DatasetNotFound
 from nashgossip.runners import load_experiment
+from nashgossip.topology._support import names
 
 from .browsers import browser as browser
 from .ray_runs import end_session, ray_session
@@ -140,6 +141,14 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
 def pytest_unconfigure() -> None:
     """Leaves no process behind."""
     end_session()
+
+
+@pytest.fixture(autouse=True)
+def _forget_trusted_modules() -> Generator[None]:
+    """Keeps the modules that one test trusts from reaching the workers of later tests, which cannot import them."""
+    before = list(names._TRUSTED)
+    yield
+    names._TRUSTED[:] = before
 
 
 _TABLES = ("census", "heart-disease")

@@ -42,6 +42,7 @@ from .findings import (
     budgets_of,
     concluded,
     exposed,
+    listed_attacks,
     pooled,
     strength,
 )
@@ -462,7 +463,7 @@ def _finding(unit: _Unit, rng: np.random.Generator) -> Finding:
         distance=unit.distance,
         publishers=unit.publishers,
         rows=sum(map(len, unit.published)),
-        attacks={name: strength(unit.scores[name]) if name in unit.scores else None for name in ATTACKS},
+        attacks={a: strength(unit.scores[a]) if a in unit.scores else None for a in listed_attacks(unit.scores)},
         reconstruction=reconstruction(encoder, unit.members, unit.others, unit.published, rows),
         canaries=exposed({name: [scores] for name, scores in on_canaries.items()}),
         tables=attack_table(unit.members, unit.others, unit.received(), rng) if is_table(encoder.space) else {},

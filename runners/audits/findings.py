@@ -1,6 +1,6 @@
 """The results of an audit: attack strengths with confidence intervals, privacy budgets, and the verdict."""
 
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Container, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -304,6 +304,11 @@ def concluded(
     )
 
 
+def listed_attacks(scored: Container[str]) -> list[str]:
+    """Returns the attacks that a finding lists, given those with scores. `mixture-ratio` is listed only if it ran."""
+    return [name for name in ATTACKS if name != "mixture-ratio" or name in scored]
+
+
 def _together(distance: int, findings: Sequence[Finding]) -> Finding:
     """Pools the findings of all players at one distance."""
 
@@ -317,7 +322,7 @@ def _together(distance: int, findings: Sequence[Finding]) -> Finding:
         distance=distance,
         publishers=tuple(dict.fromkeys(p for f in findings for p in f.publishers)),
         rows=max(f.rows for f in findings),
-        attacks={attack: pooled(pool(attack)) for attack in ATTACKS},
+        attacks={attack: pooled(pool(attack)) for attack in listed_attacks({a for f in findings for a in f.scores})},
         canaries=exposed({attack: pool(f"canaries, {attack}") for attack in ON_CANARIES}),
         tables={attack: pooled_risk([r for r in each if r is not None]) for attack, each in risks.items() if each},
         # the pooled AUC is a mean over players

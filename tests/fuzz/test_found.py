@@ -224,7 +224,7 @@ def test_graphml_of_another_encoding_is_refused(encoding: str, tmp_path: Path) -
 
 def test_an_array_whose_header_is_no_literal_is_damaged(tmp_path: Path) -> None:
     (tmp_path / "a.npz").write_bytes(_zip({"x.npy": _npy("(" * 50)}))
-    with pytest.raises(DatasetCorrupt, match="not an archive of plain arrays from numpy.savez .*or is damaged"):
+    with pytest.raises(DatasetCorrupt, match="not an archive of plain arrays from numpy.savez, or is damaged"):
         load_npz(tmp_path / "a.npz")
 
 

@@ -43,7 +43,7 @@ def test_the_audit_finds_the_leak_that_distances_miss():
 
 
 def test_other_models_are_not_attacked():
-    assert attacks_on(partial(PPCAModel, SPACE))["mixture-ratio"] is None
+    assert "mixture-ratio" not in attacks_on(partial(PPCAModel, SPACE))
 
 
 def test_rows_that_ignore_the_members_show_no_leak():

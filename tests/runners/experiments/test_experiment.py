@@ -96,7 +96,7 @@ def test_an_override_leaves_its_neighbours_alone() -> None:
         ("play.moves.more=7", "unknown key 'play.moves.more'"),
         (
             "options=1",
-            "key 'options' could be data.options or data.split.options or model.options or "
+            "key 'options' could be data.options or data.split.options or model.personal.options or model.options or "
             "network.compute.options or network.latency.options or defence.options or "
             "verifier.options; write one",
         ),

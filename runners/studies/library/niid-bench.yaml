@@ -17,7 +17,7 @@ claim:
     - {of: accuracy_mean, where: {graph: ring, dataset: mnist, split: two-classes}, above: 0.969}
     - {of: accuracy_mean, where: {graph: ring, dataset: mnist, split: dirichlet}, above: 0.991}
 experiment: niid-bench
-set: {play.measure: 0}
+set: {capacity: high, model.personal.sample: 1, play.measure: 0}  # One random player is scored in each trial.
 vary:
   graph: [complete, ring]
   dataset: [fashion, mnist]

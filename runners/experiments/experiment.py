@@ -73,21 +73,23 @@ class Experiment(Section):
     @model_validator(mode="before")
     @classmethod
     def _default_model(cls, value: Any) -> Any:
-        """Chooses a default model for tables, arrays and images if the experiment names no model.
+        """Chooses a default model for tables, arrays and images if the experiment names no kind or family.
 
         The default for tables is `trees`. If the players average parameters, it is `naive-bayes`, because trees have no
         parameters to average. The default for arrays and images is `low-rank-mixture`.
 
         A stored experiment always names its model, so this default does not affect it.
         """
-        data = value.get("data") if isinstance(value, dict) and "model" not in value else None
-        source = data.get("source") if isinstance(data, dict) else None
+        model = value.get("model", {}) if isinstance(value, dict) else None
+        if not isinstance(model, dict) or model.keys() & {"kind", "family"}:
+            return value
+        source = data.get("source") if isinstance(data := value.get("data"), dict) else None
         if source in _SOURCES_OF_ARRAYS:
-            return {**value, "model": {"kind": "low-rank-mixture"}}
+            return {**value, "model": {**model, "kind": "low-rank-mixture"}}
         if source != "table":
             return value
         averages = isinstance(play := value.get("play"), dict) and play.get("exchange", "data") != "data"
-        return {**value, "model": {"kind": "naive-bayes" if averages else "trees"}}
+        return {**value, "model": {**model, "kind": "naive-bayes" if averages else "trees"}}
 
 
 def inputs_of(experiment: Experiment) -> Inputs:

@@ -196,3 +196,11 @@ def test_it_is_the_default_for_arrays_and_images(source, tmp_path):
     )
     game = build_game(load_experiment(tmp_path / "e.yaml"))
     assert game.specs[0].traits.name == "LowRankMixtureModel"
+
+
+def test_it_is_the_default_if_the_model_section_names_no_kind(tmp_path):
+    (tmp_path / "e.yaml").write_text(
+        "name: e\ntopology: {generator: ring, arguments: {n: 3}}\ndata: {source: digits}\n"
+    )
+    model = load_experiment(tmp_path / "e.yaml", ["model.options.rank=5", "model.personal.kind=cnn"]).model
+    assert (model.kind, model.options, model.personal.kind) == ("low-rank-mixture", {"rank": 5}, "cnn")

@@ -40,5 +40,5 @@ def twin(experiment: Experiment) -> Experiment:
     synchronous = experiment.play.mode == "synchronous"
     runner = "rounds" if synchronous and experiment.changes.kind == "none" else "virtual"
     clock = [] if synchronous else ["network.compute.kind=exponential"]
-    settings = [f"play.runner={runner}", "play.every=null", "play.workers=null", *clock]
+    settings = [f"play.runner={runner}", "play.every=null", "play.workers=null", "data.where=driver", *clock]
     return experiment_of(reloadable_content(experiment), settings=settings)

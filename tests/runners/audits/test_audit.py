@@ -209,6 +209,10 @@ def test_shadow_games_are_those_of_the_twin(mode: str, changes: tuple[str, ...],
         assert last == {0: 5, 1: 2 if changes else 5, 2: 5, 3: 5}  # numbered from 0; who leaves publishes no more
 
 
+def test_the_twin_reads_the_rows_that_the_players_of_the_run_read_themselves() -> None:
+    assert twin(load_experiment("ring", ["runner=ray", "data.where=players"])).data.where == "driver"
+
+
 def test_an_experiment_in_this_process_is_its_own_twin() -> None:
     here = load_experiment("ring", ["runner=virtual"])
     assert twin(here) is here

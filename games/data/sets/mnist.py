@@ -333,7 +333,7 @@ _VARIABLES = (
 
 def load_built_polymnist(
     *,
-    part: Part = "train",
+    part: _MnistPart = "train",
     rows: int | None = None,
     seed: int = 0,
     variables: Sequence[str] | None = None,
@@ -349,7 +349,7 @@ def load_built_polymnist(
     and the colour image `x`, `(3, 28, 28)`, with values in [0, 1].
 
     Arguments:
-        part: the part of MNIST to use: `train`, `test`, or `all`, in which the training rows come first.
+        part: the part of MNIST to use, as for `load_mnist_format`.
         rows: the number of rows to draw at random; None for all. A row takes 19 kB.
         seed: the seed for the rows, the styles and the crops. The result is stored in the user's cache.
         variables: the names of the variables to keep; None for all four.
@@ -360,7 +360,8 @@ def load_built_polymnist(
         DatasetNotFound: scikit-image, one of its photographs, or MNIST is missing.
         UnknownNameError: the part or a variable is unknown.
     """
-    chosen = _check_options(part, rows, variables, [v.name for v in _VARIABLES])
+    require_name("part", part, get_args(_MnistPart))
+    chosen = _check_options(rows, variables, [v.name for v in _VARIABLES])
     images, labels = read_mnist_format("mnist", root=root, part=part)
     if images.shape[1:] != (_SIDE, _SIDE):
         raise DatasetCorrupt(f"images of MNIST have sides {images.shape[1:]}, expected {(_SIDE, _SIDE)}")
@@ -404,7 +405,8 @@ def load_published_polymnist(
 
     Source: Sutter, Daunhawer & Vogt, *Generalized Multimodal ELBO*, 2021.
     """
-    chosen = _check_options(part, rows, variables, [v.name for v in _VARIABLES if segmentations or v.name != "s"])
+    require_name("part", part, get_args(Part))
+    chosen = _check_options(rows, variables, [v.name for v in _VARIABLES if segmentations or v.name != "s"])
     files = _published_files(part, root)
     kept = [files[k] for k in _draw_rows(len(files), rows, seed)]
     arrays: dict[str, NDArray[Any]] = {
@@ -483,12 +485,11 @@ def load_photographs() -> list[NDArray[np.uint8]]:
     return photographs
 
 
-def _check_options(part: str, rows: int | None, variables: Sequence[str] | None, names: Sequence[str]) -> Sequence[str]:
+def _check_options(rows: int | None, variables: Sequence[str] | None, names: Sequence[str]) -> Sequence[str]:
     """Validates the options of a PolyMNIST loader, and returns the names of the variables to keep.
 
     `names` lists the available variables. All of them are kept if `variables` is None.
     """
-    require_name("part", part, get_args(Part))
     require_option("rows", rows, rows is None or is_whole(rows, 1), "a whole number of at least 1, or None for all")
     if variables is None:
         return names

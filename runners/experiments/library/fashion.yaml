@@ -60,3 +60,21 @@ variants:
       model.options.learns: classifier
       play.measure: 0
       data.split: {kind: whole}
+    cooperative-mixture:  # A mixture generates the messages, and a personal CNN classifies.
+      model: {kind: low-rank-mixture, personal: {kind: cnn, options: {steps: 1200, rate: 0.01}}}
+      alpha.self_weight: 0.25
+      gossip.every: null
+      play.moves: 1
+      play.samples: 6000
+      play.measure: 0
+    local-cnn:  # The same CNN learns from the private images alone.
+      model: {kind: low-rank-mixture, personal: {kind: cnn, options: {steps: 1200, rate: 0.003}}}
+      alpha.self_weight: 1.0
+      gossip.every: null
+      play.moves: 1
+      play.samples: 6000
+      play.measure: 0
+      images=500: {model.personal.options.rate: 0.01}
+  scored:
+    test: {}
+    validation: {data.options.part: fit, data.test.part: validation}

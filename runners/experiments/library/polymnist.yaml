@@ -38,6 +38,9 @@ variants:
     published:
       data.source: polymnist
       data.options.segmentations: true
+  scored:
+    test: {}
+    validation: {data.options.part: fit, data.test.part: validation}
   scale:
     paper:
       model.players.main.options.architecture: paper

@@ -151,6 +151,25 @@ def test_the_variants_of_fashion_are_experiments(method: str, images: str) -> No
     assert plan.data.split.options == ({} if method == "optimal" else {"rows_per_class": int(images)})
 
 
+@pytest.mark.parametrize("images", ["10", "50", "100", "500"])
+def test_the_mixture_and_its_baseline_have_the_same_data_and_network(images: str) -> None:
+    game, alone = (
+        load_experiment("fashion", [f"images={images}", f"method={method}"])
+        for method in ("cooperative-mixture", "local-cnn")
+    )
+    assert (game.model.kind, game.model.options, game.model.players) == ("low-rank-mixture", {}, {})
+    assert game.model.personal.kind == alone.model.personal.kind == "cnn"
+    assert game.data == alone.data
+    assert game.alpha.self_weight != alone.alpha.self_weight == 1.0
+
+
+@pytest.mark.parametrize("method", ["cooperative", "cooperative-mixture", "optimal"])
+def test_validation_of_fashion_uses_no_test_rows(method: str) -> None:
+    data = load_experiment("fashion", [f"method={method}", "scored=validation"]).data
+    assert (data.options, data.test) == ({"part": "fit"}, {"part": "validation"})
+    assert load_experiment("fashion", [f"method={method}"]).data.test == {"part": "test"}
+
+
 def test_the_scale_of_the_paper_goes_with_other_choices_in_any_order() -> None:
     assert load_experiment("fashion", ["scale=paper"]).model.options["architecture"] == "paper-fashion"
     for choices in (["scale=paper", "method=symmetric"], ["method=symmetric", "scale=paper"]):

@@ -23,11 +23,11 @@ variants:
     dirichlet: {data.split: {kind: dirichlet, options: {concentration: 0.5, capped: true, minimum: 10}}}
   graph:
     complete: {}
-    ring:  # Five exchanges, one before the first move and one after each move, carry every class to every player.
+    ring:  # Five exchanges carry every class to every player.
       topology.generator: ring
       alpha.self_weight: 0.33
       gossip.every: 1
-      play.moves: 4
+      play.moves: 5
       play.samples: 12000
   capacity:  # Smaller clusters give better images, and leak more about the private ones.
     default: {}

@@ -74,6 +74,7 @@ variants:
       play.moves: 1
       play.samples: 6000
       play.measure: 0
+      images=100: {model.personal.options.rate: 0.01}
       images=500: {model.personal.options.rate: 0.01}
   scored:
     test: {}

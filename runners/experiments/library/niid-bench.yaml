@@ -32,6 +32,13 @@ variants:
   capacity:  # Smaller clusters give better images, and leak more about the private ones.
     default: {}
     high: {model.options.rows_per_cluster: 50}
+  generator:
+    mixture: {}
+    mixed:  # Each neural player takes about three CPU minutes.
+      model.players:
+        "0": {kind: flow, options: {latent: 32}}
+        "3": {kind: flow, options: {latent: 32}}
+        "6": {kind: flow, options: {latent: 32}}
   scored:
     test: {}
     validation: {data.options.part: fit, data.test.part: validation}

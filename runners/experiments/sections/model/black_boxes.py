@@ -52,7 +52,7 @@ def black_box(
         PrivacyError: this kind cannot be trained with a privacy budget.
         ValueError: a kind, option or variable is unknown or invalid.
     """
-    chosen = named("model kind", kind, _KINDS)
+    chosen = _LATENT_FLOW if kind == "flow" and "latent" in options else named("model kind", kind, _KINDS)
     if not isinstance(chosen, _Kind):  # a user-defined class or function
         model = chosen
         own = inspect.signature(model).parameters
@@ -330,6 +330,8 @@ _KINDS: dict[str, Any] = {
     "trees": _Kind(lambda: TreeModel, labelled=True, private=True, gaps=True),
 }
 
+_LATENT_FLOW = _Kind(partial(neural, "LatentFlowModel"), seeded=True, labelled=True, private=True)
+"""The kind `flow` with the option `latent`. It is handed a privacy budget so that its refusal can name that option."""
 
 BLACK_BOXES = tuple(_KINDS)
 """The names of the built-in model kinds, other than `family`."""

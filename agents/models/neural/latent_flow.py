@@ -188,7 +188,7 @@ class _Networks(nn.Module):
         return bool(self.scale > 0)
 
     def scale_by(self, x: Tensor) -> None:
-        """Sets the scaling from images `[n, d]`. All pixels share one scale, so that nearly constant ones stay small."""
+        """Sets the scaling from images `[n, d]`. One scale for all pixels keeps nearly constant ones small."""
         spread = 3 * x.std(correction=0)
         self.mean.copy_(x.mean(0))
         self.scale.copy_(spread if spread > 0 else 1.0)

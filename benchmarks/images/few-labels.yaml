@@ -5,7 +5,7 @@ set: {model.personal.sample: 1, play.workers: 1, play.measurements: 2}
 vary:
   images: ["10", "50", "100", "500"]
   method: [cooperative-mixture, local-cnn]
-seeds: 3
+seeds: 2
 curves: false
 figures:
   accuracy: {x: images, y: [accuracy_mean], by: method, labels: {images: labelled images per class}, x_scale: log}

@@ -155,7 +155,7 @@ class LatentFlowModel(TorchModel["_Networks"]):
             return self.space.empty()
         use_threads(self.threads)
         with torch.no_grad():
-            x = torch.cat([self.network.draw(part, stream) for part in classes.split(_CHUNK)])
+            x = torch.cat([self.network.draw(part, stream) for part in torch.split(classes, _CHUNK)])
         # A bound that float32 cannot represent may be rounded outwards.
         rows = {self._image.name: x.cpu().double().clamp(*self._image.bounds).reshape(-1, *self._image.shape)}
         return to_batch(self.space, rows if self._label is None else {**rows, self._label.name: classes})
@@ -191,7 +191,7 @@ class _Networks(nn.Module):
         """Sets the scaling from images `[n, d]`. One scale for all pixels keeps nearly constant ones small."""
         spread = 3 * x.std(correction=0)
         self.mean.copy_(x.mean(0))
-        self.scale.copy_(spread if spread > 0 else 1.0)
+        self.scale.fill_(float(spread) or 1.0)
         self.low.copy_(x.min())
         self.high.copy_(x.max())
 
@@ -231,7 +231,8 @@ class _Networks(nn.Module):
             if side > _MOST_CHANNELS:
                 coarse = (coarse + coarse.roll(1, axis)) / math.sqrt(2)
         strengths = uniform((2, n, 1), stream).square()
-        return strengths[0] * fine.flatten(1) + strengths[1] * coarse.flatten(1)
+        texture: Tensor = strengths[0] * fine.flatten(1) + strengths[1] * coarse.flatten(1)
+        return texture
 
     def _distortion(self, error: Tensor) -> Tensor:
         """Returns the squared error of the pixels plus that of the differences between adjacent pixels, `[n]`."""

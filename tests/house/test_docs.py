@@ -2,6 +2,7 @@
 
 import re
 import shlex
+import sys
 from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
@@ -22,7 +23,7 @@ PACKAGES = ("agents", "games", "runners", "topology")
 SLOW_COMMAND = re.compile(r"run (delay|digits-hvae|hospitals)|run digits (?!--runner)|study")
 FEWER = {"digits-hvae": 2, "digits": 40, "hospitals": 20, "delay": 40}
 """Moves with which a slow command is tried."""
-SLOW_PAGES = ["models.md", "neural.md", "report.md", "studies.md", "tutorial.md"]
+SLOW_PAGES = ["images.md", "models.md", "neural.md", "report.md", "studies.md", "tutorial.md"]
 WALKED = ["own-graph.md", "report.md", "tutorial.md"]
 """Pages whose commands run too, in the order of the page and in one folder."""
 
@@ -51,7 +52,8 @@ def run_command(line: str) -> None:
 def test_a_page_runs_from_top_to_bottom(page: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Python in one namespace; files that a page tells to save; commands, where they need nothing from elsewhere."""
     monkeypatch.chdir(tmp_path)
-    space: dict[str, object] = {"__name__": "page"}
+    monkeypatch.setitem(sys.modules, "page", ModuleType("page"))  # as a script is, so that its classes can be named
+    space = vars(sys.modules["page"])
     for number, (language, code) in enumerate(blocks(page, "python", "sh", "yaml")):
         if language == "python" and ">>>" not in code:
             exec(compile(code, f"{page.name}, block {number}", "exec"), space)

@@ -38,7 +38,7 @@ def check(path):
         command("study", path, "--jobs", 1)
         assert len(read_study(path).table) >= before > 0
         return f"{before} trials"
-    before = read_run(path).times[-1]
+    before = max(read_run(path).times, default=0)  # a run can be killed before its first record
     command("resume", path, "--moves", int(before) + 3)
     after = read_run(path)
     assert after.ended

@@ -331,7 +331,7 @@ _KINDS: dict[str, Any] = {
 }
 
 _LATENT_FLOW = _Kind(partial(neural, "LatentFlowModel"), seeded=True, labelled=True, private=True)
-"""The kind `flow` with the option `latent`. It is handed a privacy budget so that its refusal can name that option."""
+"""The kind `flow` with the option `latent`. It receives a privacy budget so that its error can name that option."""
 
 BLACK_BOXES = tuple(_KINDS)
 """The names of the built-in model kinds, other than `family`."""

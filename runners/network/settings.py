@@ -146,6 +146,9 @@ class Network:
             the next move, as on real machines. A player that waits for a round always reads at the start.
         in_seconds: whether the unit of time is the second. Any value with a unit sets it to True. It only changes how
             results are labelled.
+        example_time: the time that a player of speed 1 needs to train a personal network on one example, or None. If
+            it is given, a move that trains such a network takes this time per example in place of the mean of
+            `compute`, and varies as `compute` does.
 
     Raises:
         ValueError: a speed, bandwidth or size is not positive, or an event is unknown or has a negative time.
@@ -165,6 +168,7 @@ class Network:
     message_size: float | None = None
     read_at: Literal["end", "start"] = "end"
     in_seconds: bool = False
+    example_time: float | None = None
 
     def __init__(
         self,
@@ -183,7 +187,9 @@ class Network:
         message_size: float | str | None = None,
         read_at: Literal["end", "start"] = "end",
         in_seconds: bool = False,
+        example_time: float | str | None = None,
     ) -> None:
+        vars(self).update(example_time=quantity(example_time, "time", "example_time"))
         vars(self).update(compute=Duration.of(compute), speed=speed or {}, link=link or Link(), links=links or {})
         events = tuple((quantity(time, "time", "the time of an event"), player, what) for time, player, what in events)
         vars(self).update(churn=churn, link_churn=link_churn, events=events, partitions=partitions)
@@ -192,7 +198,7 @@ class Network:
         vars(self).update(in_seconds=in_seconds or self._has_unit_of_time())
         if read_at not in ("end", "start"):
             raise ValueError(f"read_at is {read_at!r}, expected end or start")
-        for name in ("uplink", "downlink", "message_size"):
+        for name in ("uplink", "downlink", "message_size", "example_time"):
             given = getattr(self, name)
             for value in given.values() if isinstance(given, Mapping) else [given]:
                 if value is not None and not 0 < value < math.inf:
@@ -210,6 +216,7 @@ class Network:
 
     def _has_unit_of_time(self) -> bool:
         numbers = [
+            self.example_time,
             *(link.bandwidth for link in (self.link, *self.links.values())),
             *(time for churn in (self.churn, self.link_churn) if churn for time in (churn.up, churn.down)),
             *(time for time, _, _ in self.events),

@@ -48,6 +48,7 @@ def build_network(experiment: Experiment, players: Sequence[Hashable], timeline:
         downlink=_of_each(section.downlink, players, "network.downlink"),
         message_size=section.message_size,
         read_at=section.read_at,
+        example_time=section.example_time,
         in_seconds=section.in_seconds or bool(timeline.in_seconds),
     )
 

@@ -180,6 +180,13 @@ class NetworkSection(Section):
         label="compute time per move ({time})",
         parts=_COMPUTE_KEYS,
     )
+    example_time: float | None = key(
+        None,
+        "The time to train a personal network on one example, so that [compute time reflects work](baselines.md).",
+        label="training time per example ({time})",
+        gt=0,
+        allow_inf_nan=False,
+    )
     speed: dict[str, float] = key({}, "Relative speeds by player.", label="relative speed of players")
     latency: Duration = key(
         Duration(mean=0.0),

@@ -1,14 +1,15 @@
 """Blueprints, from which the players of a game are built in the processes where they run."""
 
 from collections.abc import Callable, Hashable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache
 from typing import TypeAlias
 
-from ..games import Game, GameError, PlayerSpec, Space
+from ..games import Game, GameError, Gossip, PlayerSpec, Space
 from ..games.game import heard_by
 from ..games.player_spec import without_rows
 from ..topology._support.machine_limits import usable_cpus
+from .exchange.plan import ExchangePlan, plan_of
 from .models.estimators import Commons
 from .models.exponential_family import ExponentialFamilyModel
 from .models.protocol import GenerativeModel
@@ -35,6 +36,7 @@ class Blueprint:
             built. The function is sent with the blueprint, so it must be picklable. It is None if `spec` already has
             the rows.
         players: the number of players that share the cores of the machine; see `Player.threads`.
+        plan: the exchange of parameters, or None if the players exchange rows.
     """
 
     name: Hashable
@@ -46,6 +48,7 @@ class Blueprint:
     listeners: Mapping[Hashable, Space]
     source: Reader | None = None
     players: int = 1
+    plan: ExchangePlan | None = None
 
     def build(self, graph: int = 0) -> Player:
         """Builds the player with a new model.
@@ -76,7 +79,7 @@ class Blueprint:
                 f"player {self.name} has a model over {', '.join(model.space.names)}, but `PlayerSpec.space` has "
                 f"{', '.join(spec.space.names)} (or their kinds or shapes differ); make them the same, or leave it out"
             )
-        player = Player(self.name, model, spec, seed=self.seed, index=self.index)
+        player = Player(self.name, model, spec, seed=self.seed, index=self.index, plan=self.plan)
         player.threads = max(1, _cores() // self.players)
         self.place(player, graph)
         return player
@@ -110,12 +113,14 @@ def model_of(spec: PlayerSpec) -> GenerativeModel:
 def blueprints(game: Game, seed: int, source: Callable[[Hashable], Reader] | None = None) -> list[Blueprint]:
     """Returns the blueprints of a game, in the order of its players.
 
+    If the players exchange parameters with a server, they are connected only to it, and its blueprint comes last.
+
     Arguments:
         seed: the seed of the run, from which random streams are spawned by (player, purpose).
         source: a function that returns the loader of a given player's rows (`Blueprint.source`). The blueprints then
             hold no rows. Pass None if the game contains the rows.
     """
-    graph = game.graph
+    graph, plan = game.graph, plan_of(game)
     position = {player: index for index, player in enumerate(graph)}
     result = []
     spaces: dict[Space, Space] = {}
@@ -129,7 +134,7 @@ def blueprints(game: Game, seed: int, source: Callable[[Hashable], Reader] | Non
         return spaces.setdefault(space, space)
 
     for index, player in enumerate(graph):
-        weight, heard = heard_by(graph, player, game.specs[player].gossip)
+        weight, heard = heard_by(graph, player, Gossip() if plan else game.specs[player].gossip)
         neighbours = {  # a player with an echo receives all of its own variables
             sender: Neighbour(float(heard[sender]), game.space(player) if sender == player else travels(sender, player))
             for sender in sorted(heard, key=position.__getitem__)
@@ -142,8 +147,22 @@ def blueprints(game: Game, seed: int, source: Callable[[Hashable], Reader] | Non
         spec, reader = game.specs[player], None if source is None else source(player)
         if reader is not None:
             spec = without_rows(spec)
-        result.append(Blueprint(player, index, seed, spec, float(weight), neighbours, listeners, reader, len(graph)))
-    return result
+        result.append(
+            Blueprint(player, index, seed, spec, float(weight), neighbours, listeners, reader, len(graph), plan)
+        )
+    return result if plan is None or plan.server is None else _around_server(result, plan.server)
+
+
+def _around_server(clients: list[Blueprint], name: str) -> list[Blueprint]:
+    """Connects every player to a server instead of its neighbours. The server weights each by its number of rows."""
+    first, space = clients[0], clients[0].spec.variables
+    empty = PlayerSpec(first.spec.family, first.spec.model, space=first.spec.space, exchange=first.spec.exchange)
+    senders = {one.name: Neighbour(float(one.spec.rows), space) for one in clients}
+    server = Blueprint(
+        name, len(clients), first.seed, empty, 0.0, senders, dict.fromkeys(senders, space), plan=first.plan
+    )
+    edges = {name: Neighbour(1.0, space)}
+    return [*(replace(one, self_weight=0.0, neighbours=edges, listeners={name: space}) for one in clients), server]
 
 
 @cache

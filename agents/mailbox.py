@@ -210,6 +210,17 @@ class Mailbox:
                     self._received |= dict.fromkeys(self._former & held.keys(), ())
             return held
 
+    @property
+    def has_unread(self) -> bool:
+        """Whether any sender's newest message has not been used by a move."""
+        with self._lock:
+            return any(held and held[0].sequence > self._read_up_to[j] for j, held in self._received.items())
+
+    def take_unread(self) -> dict[Hashable, Received]:
+        """Returns each sender's newest message if no move has used it, and marks these messages as used."""
+        before = dict(self._read_up_to)
+        return {j: held[0] for j, held in self.read(commit=True).items() if held[0].sequence > before[j]}
+
     def count(self, name: str, amount: int = 1) -> None:
         """Increases an entry of `counts`, which starts at 0. It is recorded if `metrics.recorded` declares it."""
         self.counts[name] = self.counts.get(name, 0) + amount

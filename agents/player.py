@@ -6,7 +6,7 @@ A player has no clock, network or thread. The engine decides when it moves and d
 import operator
 from collections import Counter, deque
 from collections.abc import Hashable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, cast, final
 
@@ -22,9 +22,12 @@ from ..games.messages.stratified import Stratified
 from ..games.player_spec import MAX_ROWS, Stream
 from .balancing import generate_balanced
 from .deferred_calls import call_model, flush, run_batched
+from .exchange.party import Party, exchanging_spec
+from .exchange.plan import ExchangePlan
 from .mailbox import Mailbox, Received
 from .messages import Message
 from .models.protocol import GenerativeModel, ModelError, Request, Source, State
+from .models.sampling import own_sources as own_sources
 from .plugins import Plugin
 from .sender import Move, Speaker
 from .streams import PURPOSES, keyed_stream, stream
@@ -77,8 +80,11 @@ class Player:
         index: the position of the player in the graph's order. `seed` and `index` determine its random streams.
         weighting: an object that chooses the weights of each move. If given, it replaces the `rule` or the `defence` of
             the specification.
+        plan: the exchange of parameters that all players of the game follow. By default it follows from `spec`.
 
     Attributes:
+        party: the part that moves for the player if it exchanges parameters. It is None in the game, whose messages can
+            then hold only generated rows.
         moves: the number of moves made.
         ready: whether the model can generate rows. Until then the player sends no messages.
         rejected: the number of rejected messages by reason.
@@ -97,7 +103,12 @@ class Player:
         seed: int,
         index: int,
         weighting: Weighting | None = None,
+        plan: ExchangePlan | None = None,
     ) -> None:
+        if plan is None and spec.exchange is not None:
+            plan = ExchangePlan.of({name: spec})
+        if plan is not None:
+            spec = exchanging_spec(spec, plan)
         self.name, self.model, self.spec = name, model, spec
         self.data = spec.parts
         self.self_weight = 1.0
@@ -123,7 +134,10 @@ class Player:
         if spec.gossip.sampling == "stratified" and getattr(model, "stratifies", False):
             self.streams["generate"] = Stratified(self.streams["generate"])
         self._place = seed, index
-        self.speaker = Speaker(name, model.space, spec, self.mailbox, self.streams)
+        self.party = plan and Party(name, model, spec, plan, self._place, self.mailbox, self.streams)
+        self.speaker: Speaker = (
+            self.party.speaker if self.party else Speaker(name, model.space, spec, self.mailbox, self.streams)
+        )
         moves = partial(getattr, self, "moves")
         owner = Owner(name, spec, self.data, model, self._place, moves, self.speaker.use_sampler)
         self.weighting = weighting_of(owner, weighting)
@@ -156,11 +170,16 @@ class Player:
 
         Arguments:
             number: the number of the move. It is `moves` + 1, or 0 for the initial training in `open`.
-            alone: whether to train on the private rows alone, as players that exchange parameters do.
+            alone: whether to train on the private rows alone.
 
         Raises:
             ModelError: the model failed.
         """
+        if self.party is not None:
+            self._taught = self.party.network is None and (number > 0 or bool(self.data))
+            if fault := self.party.learn(number, self.self_weight, self._senders, self.threads, fit=not self.ready):
+                self.rejected[fault] += 1
+            return
         sources = self.mixture(commit=True) if number and not alone else self._own_sources(1.0)
         self._taught = bool(sources) and (number > 0 or not self.ready)
         if self._taught:
@@ -173,6 +192,8 @@ class Player:
             ModelError: the model failed.
         """
         self.moves, self.ready = number, self.ready or self._taught
+        if self.party is not None:
+            return self.party.publish(number)
         return self.speaker.publish(number, self.neighbours, self._generate if self.ready else None)
 
     def mixture(self, *, commit: bool = False) -> list[Source]:
@@ -253,6 +274,8 @@ class Player:
             batch = message.checked(neighbour.space, self.max_rows)
             if message.weights is not None and (obstacle := ignores_weights(self.spec)):
                 raise BatchError("weights", f"got weights of classes, which {obstacle} would ignore")
+            if self.party is not None and (fault := self.party.fault(batch)):
+                raise BatchError(fault, "got parameters that the model cannot have")
         except BatchError as error:
             self.rejected[error.reason] += 1
             return error.reason
@@ -266,6 +289,8 @@ class Player:
         The result is None if the requester is not a current or former receiver of this player, if the model is not
         ready, or if the player's attack sends nothing.
         """
+        if self.party is not None:
+            return self.party.answer(listener, self.moves, self._senders)
         return self.speaker.answer(listener, self.moves, self._generate) if self.ready else None
 
     def connect(
@@ -292,6 +317,11 @@ class Player:
         Raises:
             SpaceError: a listener would be sent a variable that the model lacks, or that may not be published.
         """
+        if self.party is not None:  # Every edge carries the parameters.
+            space = self.party.space
+            neighbours = {name: replace(edge, space=space) for name, edge in neighbours.items()}
+            former_neighbours = {name: replace(edge, space=space) for name, edge in (former_neighbours or {}).items()}
+            listeners, former_listeners = dict.fromkeys(listeners, space), None
         self.speaker.connect(listeners, former_listeners)
         self.self_weight, self.neighbours, self.graph = self_weight, dict(neighbours), graph
         self._accept(former_neighbours or {})
@@ -302,6 +332,7 @@ class Player:
         return {
             **({} if self.weighting is None else {"guard": self.weighting.state()}),
             **({"metrics": metrics} if metrics else {}),
+            **({} if self.party is None else {"exchange": self.party.state(self.moves)}),
             **self.speaker.state(),
             "model": self.model.state(),
             "mailbox": self.mailbox.state(),
@@ -327,6 +358,8 @@ class Player:
             self.weighting.load(state["guard"])
         for key, metric in self.metrics.items():
             metric.load(state["metrics"][key], self.name, self.moves)
+        if self.party is not None:
+            self.party.load(state["exchange"], self.moves)
         self.speaker.load(state)
         self._accept(former)
 
@@ -339,6 +372,8 @@ class Player:
 
     def _heard(self, *, commit: bool) -> Mapping[Hashable, Sequence[Received]]:
         """Returns the stored messages of each neighbour, newest first, without the rows that the verifier drops."""
+        if self.party is not None:  # Its messages hold no rows.
+            return {}
         verifier = self.spec.verifier
         if verifier is None:
             return self.mailbox.read(commit=commit)
@@ -459,22 +494,3 @@ def new_rows(parts: Sequence[Batch], drawn: Stream, seed: int, index: int, move:
         batches.append(part.select(chosen[(chosen >= 0) & (chosen < len(part))]))
         chosen = chosen - len(part)  # positions now count from the start of the next part
     return [batch for batch in batches if batch]
-
-
-def own_sources(parts: Sequence[Batch], weight: float) -> list[Source]:
-    """Returns the private rows as training sources. All rows have equal weight, whichever variables they lack.
-
-    Arguments:
-        parts: the private rows, as batches over subsets of the model's variables. Each batch gets a fraction of
-            `weight` in proportion to its number of rows.
-        weight: α_ii, the total weight of the private rows. The result is empty if this weight is 0.
-
-    >>> from nashgossip.games import Space, Variable
-    >>> c, x = Variable("c", "categorical", categories=2), Variable("x", "binary")
-    >>> labelled = Space((c, x)).batch({"c": [1], "x": [0]})
-    >>> unlabelled = Space((x,)).batch({"x": [1, 0, 0]})
-    >>> [source.weight for source in own_sources([labelled, unlabelled], 0.4)]
-    [0.1, 0.30000000000000004]
-    """
-    rows = sum(map(len, parts))
-    return [Source(part, weight * (len(part) / rows), own=True) for part in parts] if weight > 0 else []

@@ -32,12 +32,15 @@ class Move:
         messages: the message for each receiver. The mapping is empty while the model is not ready.
         requests: the neighbours that are sent a pull request.
         more: the additional messages of a flooding attack, as pairs (receiver, message).
+        revealed: if the player exchanges parameters and is audited, rows that were generated from the parameters of its
+            previous move. They are pairs (observer, message), and are archived but not sent.
     """
 
     number: int
     messages: Mapping[Hashable, Message]
     requests: tuple[Hashable, ...] = ()
     more: tuple[tuple[Hashable, Message], ...] = ()
+    revealed: tuple[tuple[Hashable, Message], ...] = ()
 
 
 @final
@@ -53,6 +56,7 @@ class Speaker:
         streams: the player's random streams by purpose. This class uses the streams `gossip`, `conduct` and `rounding`.
 
     Attributes:
+        listeners: maps each receiver to the variables that it is sent.
         sequence: the sequence number of the next publication. A number may be skipped if the model fails to generate.
         rounding: a function that rounds rows to the floating-point precision of the message encoding, or None if the
             encoding is lossless. For an honest player, this rounding is applied by the `generate` function that the
@@ -73,7 +77,7 @@ class Speaker:
         if spec.gossip.fan_out is not None or spec.gossip.order != "random":
             self._sampler = Plugin("peer sampler", load_sampler(spec.gossip.order))
         self._move = 0
-        self._listeners: Mapping[Hashable, Space] = {}
+        self.listeners: Mapping[Hashable, Space] = {}
         self._may_ask: Mapping[Hashable, Space] = {}  # the listeners, and former ones
         self._turns = {"listeners": 0, "neighbours": 0}
         self._first: Batch | None = None
@@ -99,7 +103,7 @@ class Speaker:
                     f"player {self._name} is to send {', '.join(kept_back)} to player {listener}, but does not publish "
                     "it; change `publish` or the edge"
                 )
-        self._listeners, self._may_ask = dict(listeners), {**listeners, **(former or {})}
+        self.listeners, self._may_ask = dict(listeners), {**listeners, **(former or {})}
 
     def publish(self, number: int, neighbours: Iterable[Hashable], generate: Generate | None) -> Move:
         """Creates the messages that the player sends in one move, and chooses the neighbours to request messages from.
@@ -121,7 +125,7 @@ class Speaker:
             return Move(number, {}, requests)
 
         # All listeners of an audience receive the same rows. An empty audience generates rows for the echo only.
-        listeners = self._choose("listeners", tuple(self._listeners)) if gossip.pushes else ()
+        listeners = self.receivers(number) if gossip.pushes else ()
         audiences: list[tuple[Hashable, ...]]
         if listeners and not gossip.fresh:
             audiences = [listeners]
@@ -129,11 +133,21 @@ class Speaker:
             audiences = [(listener,) for listener in listeners]
             if gossip.echo:
                 audiences.append(())
+        return self.send(number, [(audience, generate) for audience in audiences], requests)
 
+    def receivers(self, number: int) -> tuple[Hashable, ...]:
+        """Chooses the players to which move `number` pushes a message."""
+        self._move = number
+        return self._choose("listeners", tuple(self.listeners))
+
+    def send(
+        self, number: int, audiences: Iterable[tuple[Sequence[Hashable], Generate]], requests: tuple[Hashable, ...]
+    ) -> Move:
+        """Creates one message for each group of receivers, from the function that comes with the group."""
         messages: dict[Hashable, Message] = {}
         more: list[tuple[Hashable, Message]] = []
         last = None
-        for audience in audiences:
+        for audience, generate in audiences:
             speech, weights = self._speak(number, generate)
             if speech is None:
                 continue
@@ -142,7 +156,7 @@ class Speaker:
                 messages |= self._address(speech.batch, weights, audience, speech.sequence)
             for k in range(1, speech.messages):  # an attack may repeat its rows with increasing sequence numbers
                 more += self._address(speech.batch, weights, audience, speech.sequence + k).items()
-        if gossip.echo and last is not None:
+        if self._gossip.echo and last is not None:
             self._mailbox.put(self._name, last)
         return Move(number, messages, requests, tuple(more))
 

@@ -8,6 +8,8 @@ from .data.dataset import Dataset as Dataset
 from .data.registry import load_dataset as load_dataset
 from .data.splits import split_dataset as split_dataset
 from .errors import GameError as GameError
+from .exchange.context import ExchangeContext as ExchangeContext
+from .exchange.settings import Exchange as Exchange
 from .families.base import BoundaryError as BoundaryError
 from .families.base import ExponentialFamily as ExponentialFamily
 from .families.composite import ClassConditional as ClassConditional

@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..topology import require_name
+from .exchange.context import NUMBER
 from .learned_weights import LearnedWeights
 from .space import Batch, Space, Variable, require_count
 
@@ -77,6 +78,8 @@ class AttackError(ValueError):
 class Poisoner:
     """A data-poisoning attack. The player trains normally, but sends altered rows.
 
+    A player that exchanges parameters alters its private rows instead, and trains on them.
+
     Arguments:
         how: the way in which rows are altered. `shift` adds `by` to continuous values and counts, within their bounds.
             `shift` also overwrites a fraction `min(|by|, 1)` of the binary and categorical values. These values become
@@ -119,6 +122,33 @@ def _shifted(variable: Variable, values: NDArray[Any], by: float, rng: np.random
     first, last = (1, 0) if variable.kind == "binary" else (0, (variable.categories or 1) - 1)
     chosen = rng.random(values.shape) < min(abs(by), 1.0)
     return np.where(chosen, first if by > 0 else last, values)
+
+
+@dataclass(frozen=True)
+class SignFlipper:
+    """A model-poisoning attack. The player sends its parameters, or the real values of its rows, with the wrong sign.
+
+    Arguments:
+        scale: the factor by which the values are multiplied too.
+    """
+
+    scale: float = 1.0
+
+    def __post_init__(self) -> None:
+        if not 0 < self.scale < math.inf:
+            raise AttackError(f"`scale` of a sign flipper is {self.scale}, expected a finite number above 0")
+
+    def __call__(self, occasion: Occasion) -> Speech:
+        """Returns an honest message in which each real array is multiplied by −`scale`, within its bounds."""
+        honest = occasion.honest()
+        batch, changed = honest.batch, dict(honest.batch.arrays)
+        for variable in batch.space:
+            if variable.kind == "real" and variable.name != NUMBER:
+                largest = float(np.finfo(variable.dtype).max)
+                with np.errstate(over="ignore"):
+                    flipped = -self.scale * batch[variable.name].astype(np.float64)
+                changed[variable.name] = flipped.clip(-largest, largest).clip(*variable.bounds)
+        return replace(honest, batch=batch.space.batch(changed))
 
 
 @dataclass(frozen=True)
@@ -218,6 +248,7 @@ ATTACKS: Mapping[str, Callable[..., Attack]] = {
     "liar": Liar,
     "mute": Mute,
     "poisoner": Poisoner,
+    "sign-flipper": SignFlipper,
 }
 """The attack classes, by the names that experiment files use. Each class is called with its options."""
 

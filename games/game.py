@@ -11,9 +11,10 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from .. import topology
-from .adversaries import Defence, FreeRider, Poisoner, clipped
+from .adversaries import Defence, FreeRider, Poisoner, SignFlipper, clipped
 from .balancing import require_balanced_edge, require_balanced_sender
 from .errors import GameError
+from .exchange.settings import Exchange
 from .families.base import Array, BoundaryError, ExponentialFamily
 from .gossip import Gossip, Memory
 from .learned_weights import LearnedWeights
@@ -64,6 +65,11 @@ class Game:
         if set(self.specs) != set(self.graph):
             odd = sorted(map(str, set(self.specs) ^ set(self.graph)))
             raise GameError(f"players and nodes of the graph differ: {', '.join(odd[:10])}")
+        exchange = self.exchange
+        if others := [player for player, spec in self.specs.items() if spec.exchange != exchange]:
+            raise GameError(
+                f"players {next(iter(self.specs))} and {others[0]} have different exchanges, expected the same for all"
+            )
         _require_private(self.specs)
         alone = [player for player, spec in self.specs.items() if spec.gossip.echo == 1]
         if self.anchored and alone:
@@ -101,6 +107,12 @@ class Game:
     def players(self) -> list[Hashable]:
         """The players, in the order in which all arrays list them."""
         return list(self.graph)
+
+    @property
+    def exchange(self) -> Exchange | None:
+        """The exchange of parameters that all players use, or None if they play the game and exchange rows."""
+        exchange: Exchange | None = next(iter(self.specs.values())).exchange
+        return exchange
 
     def frame(self) -> Any:
         """Returns a pandas frame with the model, variables, number of rows and neighbours of each player.
@@ -251,6 +263,11 @@ class Game:
                 f"player {player} is set to flip labels, but {', '.join(spec.variables.names)} have no scalar "
                 "categorical variable; let it shift or collapse"
             )
+        if isinstance(conduct, SignFlipper) and spec.exchange is None and all(v.kind != "real" for v in spec.variables):
+            raise GameError(
+                f"player {player} is set to flip signs, but {', '.join(spec.variables.names)} have no real values; let "
+                "the players exchange parameters, or choose the attack poisoner"
+            )
         copies = isinstance(conduct, FreeRider) and conduct.how == "copy"
         if copies and not any(_is_part(spec.variables, self.edge_space(j, player)) for j in self._heard(player)):
             raise GameError(
@@ -309,6 +326,14 @@ def game_on(game: Game, graph: "nx.DiGraph[Any]") -> Game:
                 space = other.edge_space(sender, player)
                 known[sender, player] = spec.variables if space == spec.variables else space
     return other
+
+
+def with_exchange(game: Game, exchange: Any) -> Game:
+    """Returns a game whose players use an exchange, given as for `PlayerSpec.exchange`. `data` changes nothing."""
+    if (settings := Exchange.of(exchange)) is None or settings == game.exchange:
+        return game
+    specs = {player: replace(spec, exchange=settings) for player, spec in game.specs.items()}
+    return Game(game.graph, specs, anchored=game.anchored)
 
 
 def weights_change(game: Game) -> bool:

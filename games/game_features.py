@@ -45,6 +45,7 @@ FEATURES: dict[str, Feature] = {
         Feature("rounding", "a gossip.encoding that rounds values", lambda spec: spec.rounded, keys=""),
         Feature("model.kind", "a black-box model", lambda spec: spec.model is not None, removable=False),
         Feature("model.personal", "a personal model", lambda spec: spec.personal is not None),
+        Feature("play.exchange", "an exchange of parameters", lambda spec: spec.exchange is not None),
         Feature("data.stream", "a stream of new rows", lambda spec: spec.stream is not None),
         Feature("conduct", "an attack", lambda spec: spec.conduct is not None),
         Feature("defence", "a defence", lambda spec: spec.defence is not None),

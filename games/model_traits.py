@@ -75,6 +75,7 @@ class ModelTraits:
         device: the option `device` of a neural model, such as `auto`; None for other models.
         lacks_parameters: whether the model is known to lack the methods of `agents.HasParameters`.
         class_variable: the variable by which the model can balance its messages, or None; see `class_variable_of`.
+        forgets: whether the model is an exponential family with a constant step size of 1.
     """
 
     name: str
@@ -86,6 +87,7 @@ class ModelTraits:
     device: str | None = None
     lacks_parameters: bool = False
     class_variable: str | None = None
+    forgets: bool = False
 
     @staticmethod
     def of(model: Any) -> "ModelTraits":
@@ -100,6 +102,7 @@ class ModelTraits:
             device=getattr(model, "_requested_device", None),
             lacks_parameters=not (hasattr(model, "get_parameters") and hasattr(model, "set_parameters")),
             class_variable=class_variable_of(model),
+            forgets=isinstance(step := getattr(model, "step", None), StepSize) and step == StepSize(),
         )
 
 

@@ -12,6 +12,7 @@ from ..topology._support.plugins import Reference, load_plugin
 from .adversaries import RULES, Attack, Defence, Screen, Trust, Verifier
 from .data.tables.columns import Column
 from .errors import GameError
+from .exchange.settings import Exchange
 from .families.base import Array, ExponentialFamily
 from .families.discrete import MOST_CELLS
 from .gossip import Gossip
@@ -99,6 +100,8 @@ class PlayerSpec:
             metrics are recorded, and returns a number.
         personal: a second model that learns from the private and the received rows, and never sends anything. Test
             scores and gains then refer to it. Give a `Personal`, or just its `kind`, such as a `torch.nn.Module`.
+        exchange: None in the game. For a baseline that exchanges parameters, give an `Exchange` or just its method,
+            such as `d-psgd`. All players need the same value.
     """
 
     family: ExponentialFamily | None = None
@@ -126,6 +129,7 @@ class PlayerSpec:
     rule: Callable[..., Any] | LearnedWeights | Screen | Trust | Reference | None = None
     metrics: Mapping[str, Callable[..., float | None] | Reference] = field(default_factory=dict)
     personal: Personal | Any = None
+    exchange: Exchange | Any = None
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         vars(self).update({"metrics": {}, **state})  # pickles of released versions lack this field
@@ -149,6 +153,8 @@ class PlayerSpec:
             object.__setattr__(self, "model", ModelFactory(self.model))
         if self.personal is not None and not isinstance(self.personal, Personal):
             object.__setattr__(self, "personal", Personal(self.personal))
+        if self.exchange is not None:
+            object.__setattr__(self, "exchange", Exchange.of(self.exchange))
         if self.personal is not None and self.commons:
             raise GameError("a commons does not train a model, so it cannot have a personal one; leave one out")
         if self.rule is not None and self.defence is not None:

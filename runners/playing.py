@@ -7,7 +7,7 @@ from itertools import islice
 from typing import Any, final
 
 from ..games import Batch, FleetGame, Game, Prediction, Space, Variable
-from ..games.game import sampling_warning
+from ..games.game import sampling_warning, with_exchange
 from ..games.phases import Change
 from ..games.rounding_warning import warn_of_rounding
 from ..topology._support.ignored import warn_ignored
@@ -55,7 +55,8 @@ def play(
         on_record: a callback that gets each record. A record compares the players' current models with the equilibrium.
             Use `Playthrough` to get the raw observations too.
         options: the arguments of an engine that is given by name. `play(game, "virtual", network=network)` is the same
-            as `play(game, Virtual(network=network))`.
+            as `play(game, Virtual(network=network))`. With `rounds`, `virtual` and `ray`, the option `exchange` sets
+            `PlayerSpec.exchange` for all players.
 
     Returns:
         The `Outcome` of the run. If the run does not converge, the function still returns an outcome, and raises no
@@ -144,7 +145,10 @@ class Playthrough:
     ) -> None:
         if moves < 1:
             raise ValueError(f"moves is {moves}, expected at least 1")
+        if isinstance(game, Game) and "exchange" in options and runner in ("virtual", "ray"):
+            game = with_exchange(game, options.pop("exchange"))
         engine = engine_of(runner, options)
+        game = engine.played(game)
         self._warned = engine.require(game, measurements)
         metric_names(game)
         if isinstance(game, Game) and (warning := sampling_warning(game)):

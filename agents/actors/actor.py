@@ -295,7 +295,7 @@ class PlayerActor:
         def ask_all() -> dict[Hashable, T]:
             answers = {}
             for name, player in self._host.players.items():
-                if name not in self._failures.aside:
+                if name not in self._failures.aside and not (player.party and player.party.serves):
                     try:
                         answers[name] = ask(player, *arguments)
                     except ModelError as error:

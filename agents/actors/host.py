@@ -55,6 +55,7 @@ class Host:
         self._blueprints = [{blueprint.name: blueprint for blueprint in row} for row in blueprints_by_graph]
         self._placements = Placements(blueprints_by_graph.__getitem__, absent)
         self._absent, self._positions = absent, positions
+        self._of_rows = all(blueprint.plan is None for blueprint in blueprints_by_graph[graph_index])
         self._names = {position: name for name, position in positions.items()}
         self.graph_index = graph_index
         self.players: dict[Hashable, Player] = {
@@ -82,6 +83,8 @@ class Host:
                 self._failed(name, move)  # only after all have moved, as it may save a checkpoint
             else:
                 envelopes += envelopes_of(name, move)
+                for observer, rows in move.revealed:
+                    self._record(name, observer, rows)
         return envelopes
 
     def deliver(self, envelopes: Iterable[Envelope]) -> list[Envelope]:
@@ -145,8 +148,13 @@ class Host:
             with self._counting:  # local and remote deliveries are counted in two threads
                 self.sent[envelope.sender] += 1
                 self.bytes[envelope.sender] += size
-                if self._archive is not None:
-                    self._archive.add(envelope.sender, envelope.listener, envelope.message)
+            if self._of_rows:
+                self._record(envelope.sender, envelope.listener, envelope.message)
+
+    def _record(self, sender: Hashable, listener: Hashable, message: Message) -> None:
+        if self._archive is not None:
+            with self._counting:
+                self._archive.add(sender, listener, message)
 
     def published(self) -> Any:
         """Returns the archived messages, or None if there is no archive."""
@@ -179,6 +187,8 @@ class Host:
     def _place(self, player: Player, graph_index: int) -> Player:
         """Gives a player its neighbours and receivers in the graph with the given index, and returns the player."""
         self._placements.at(graph_index)[player.name].apply(player, graph_index)
+        if player.party is not None:
+            player.party.audited = self._archive is not None
         return player
 
     # --- checkpoints ----------------------------------------------------------------------------------------------

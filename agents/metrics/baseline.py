@@ -160,7 +160,7 @@ def train_alone(
         lift_budget(model)  # only after the check above, so that the player's own model keeps its budget
     if not player.data:
         return model
-    drawn, rng = spec.stream if streamed else None, stream(*player._place, "learn")
+    drawn, rng = spec.stream if streamed and player.party is None else None, stream(*player._place, "learn")
     moves = range(spec.start == "reference", player.moves + 1)  # move 0 is the training before the first message
     if last_fits and type(model) in _REFITTED:
         complete = all(len(part.space.names) == len(model.space.names) for part in player.data)

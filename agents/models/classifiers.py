@@ -62,7 +62,8 @@ class Inputs:
         elif self._array and self._channels_last:
             self.shape = (first.shape[2], *first.shape[:2])
         self._numbers = np.repeat([v.kind in ("real", "count") for v in self._variables], widths)
-        self._mean, self._scale = np.zeros(0), np.ones(0)
+        width = 0 if self._array else len(self._numbers)
+        self._mean, self._scale = np.zeros(width), np.ones(width)
 
     def fit(self, sources: Sequence[Source]) -> Examples:
         """Returns the encoded rows that have a label, and sets the means and scales of a table from them.
@@ -70,20 +71,31 @@ class Inputs:
         Raises:
             ValueError: no row has both a label and another variable.
         """
-        used = [s for s in sources if s.weight > 0 and s.batch and self.label in s.batch.space and self._has(s.batch)]
+        used = self.labelled(sources)
         if not used:
             raise ValueError(f"no training row has the label {self.label} and another variable")
-        weights = np.concatenate([np.full(len(s.batch), s.weight / len(s.batch)) for s in used])
-        weights /= weights.sum()
-        inputs = self._raw([s.batch for s in used])
-        if not self._array:
-            known = weights[:, None] * ~np.isnan(inputs)
-            known /= np.maximum(known.sum(axis=0), np.finfo(np.float64).tiny)
-            self._mean = np.nansum(known * inputs, axis=0)
-            spread = np.sqrt(np.nansum(known * (inputs - self._mean) ** 2, axis=0))
-            self._scale = np.where(self._numbers & (spread > 1e-12 * np.abs(self._mean)), spread, 1.0)
-        classes = np.concatenate([s.batch[self.label] for s in used]).astype(np.int64)
-        return Examples(self._standardised(inputs), classes, weights)
+        self.fit_scaling(used)
+        return self.examples(used)
+
+    def labelled(self, sources: Sequence[Source]) -> list[Source]:
+        """Returns the sources that have a weight, the label and another variable."""
+        return [s for s in sources if s.weight > 0 and s.batch and self.label in s.batch.space and self._has(s.batch)]
+
+    def fit_scaling(self, labelled: Sequence[Source]) -> None:
+        """Sets the means and scales of a table from labelled sources. An array is not scaled."""
+        if self._array:
+            return
+        inputs = self._raw([s.batch for s in labelled])
+        known = _row_weights(labelled)[:, None] * ~np.isnan(inputs)
+        known /= np.maximum(known.sum(axis=0), np.finfo(np.float64).tiny)
+        self._mean = np.nansum(known * inputs, axis=0)
+        spread = np.sqrt(np.nansum(known * (inputs - self._mean) ** 2, axis=0))
+        self._scale = np.where(self._numbers & (spread > 1e-12 * np.abs(self._mean)), spread, 1.0)
+
+    def examples(self, labelled: Sequence[Source]) -> Examples:
+        """Returns the encoded rows of labelled sources."""
+        classes = np.concatenate([s.batch[self.label] for s in labelled]).astype(np.int64)
+        return Examples(self._standardised(self._raw([s.batch for s in labelled])), classes, _row_weights(labelled))
 
     def encode(self, batch: Batch) -> NDArray[np.float32]:
         """Returns the encoded rows, `[n, *shape]`. Raises `SpaceError` if they have none of the input variables."""
@@ -114,6 +126,11 @@ class Inputs:
             return raw
         filled = np.where(np.isnan(raw), self._mean, raw)
         return np.asarray((filled - self._mean * self._numbers) / self._scale, np.float32)
+
+
+def _row_weights(sources: Sequence[Source]) -> Array:
+    weights = np.concatenate([np.full(len(s.batch), s.weight / len(s.batch)) for s in sources])
+    return np.asarray(weights / weights.sum())
 
 
 def _columns(variable: Variable, batch: Batch) -> Array:

@@ -1,4 +1,4 @@
-"""Minibatches of rows from weighted sources."""
+"""Weighted sources of rows, and minibatches from them."""
 
 from collections.abc import Iterator, Sequence
 from typing import final
@@ -6,6 +6,7 @@ from typing import final
 import numpy as np
 from numpy.typing import NDArray
 
+from ...games import Batch
 from .accounting import sampling_rate
 from .protocol import Source
 
@@ -123,3 +124,22 @@ class PrivateMinibatches:
                     picks[k] = np.flatnonzero(rng.random(len(source.batch)) < rate)
             all_picks.append(picks)
         return all_picks
+
+
+def own_sources(parts: Sequence[Batch], weight: float) -> list[Source]:
+    """Returns the private rows as training sources. All rows have equal weight, whichever variables they lack.
+
+    Arguments:
+        parts: the private rows, as batches over subsets of the model's variables. Each batch gets a fraction of
+            `weight` in proportion to its number of rows.
+        weight: α_ii, the total weight of the private rows. The result is empty if this weight is 0.
+
+    >>> from nashgossip.games import Space, Variable
+    >>> c, x = Variable("c", "categorical", categories=2), Variable("x", "binary")
+    >>> labelled = Space((c, x)).batch({"c": [1], "x": [0]})
+    >>> unlabelled = Space((x,)).batch({"x": [1, 0, 0]})
+    >>> [source.weight for source in own_sources([labelled, unlabelled], 0.4)]
+    [0.1, 0.30000000000000004]
+    """
+    rows = sum(map(len, parts))
+    return [Source(part, weight * (len(part) / rows), own=True) for part in parts] if weight > 0 else []

@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from contextlib import nullcontext
+from typing import cast
 
 import numpy as np
 
@@ -25,7 +26,8 @@ def train_personal(player: Player, *, alone: bool = False) -> PersonalModel:
     """Returns a new personal model that is trained on the sources of the player's next move.
 
     The result depends only on the seed, the private rows, the stored messages and their weights, and the generator. Its
-    random numbers come from a stream of its own, and nothing of it is kept in the player.
+    random numbers come from a stream of its own, and nothing of it is kept in the player. If the player exchanges
+    parameters, the result is the network that it has trained during play.
 
     Arguments:
         player: a player with a personal model.
@@ -34,6 +36,8 @@ def train_personal(player: Player, *, alone: bool = False) -> PersonalModel:
     Raises:
         ValueError: there are no rows to learn from.
     """
+    if player.party is not None and not alone:
+        return cast("PersonalModel", player.party.network)
     personal = player.spec.personal
     assert isinstance(personal, Personal)
     space, label = personal_variables(player.spec)

@@ -6,9 +6,9 @@
 from collections.abc import Iterable
 from dataclasses import replace
 
+from ...games.exchange.settings import ExchangeError
 from ...games.fleet.support import AS_ARRAYS
 from ...games.game_features import FEATURES, Feature, Support
-from .local.averaging import ExchangeError
 
 MOST_MEASURED = 1000
 """The largest number of players for which a fleet generates sample rows and computes the held-out density."""
@@ -19,7 +19,6 @@ _SCHEDULING = (
     Feature("play.mode", "a choice of play.mode"),
     Feature("play.mode=neighbours", "a barrier among neighbours"),
     Feature("play.deadline", "a deadline"),
-    Feature("play.exchange", "an exchange of parameters"),
     Feature("network.latency", "a constant latency"),
     Feature("network.latency.kind", "a random latency"),
     Feature("network.loss", "message loss"),
@@ -117,7 +116,7 @@ def _in_mode(mode: str, support: Support) -> Support:
     return replace(support, part=f"{support.part} in the mode {mode!r}")
 
 
-_BUILT_IN = _PLAYER | {"model.personal", "play.mode", "audit.batches", "play.checkpoint_seconds"}
+_BUILT_IN = _PLAYER | {"model.personal", "play.exchange", "play.mode", "audit.batches", "play.checkpoint_seconds"}
 _NETWORK = {feature.name for feature in _SCHEDULING if feature.name.startswith("network")} - {"network.read_at"}
 _CHANGES = {"changes.kind=membership", "changes.kind=recurring"}
 _VIRTUAL = _BUILT_IN | _NETWORK
@@ -138,7 +137,7 @@ ENGINE_SUPPORT: dict[str, dict[str, Support]] = {
         "synchronous": _engine("virtual", _VIRTUAL | _CHANGES | {"changes.kind", "play.deadline"}, ["network.read_at"]),
         "neighbours": _engine("virtual", _VIRTUAL | {"play.mode=neighbours", "play.deadline"}, ["network.read_at"]),
     },
-    "rounds": {"synchronous": _engine("rounds", _BUILT_IN | {"play.exchange", "play.workers"})},
+    "rounds": {"synchronous": _engine("rounds", _BUILT_IN | {"play.workers"})},
     "ray": {"asynchronous": _engine("ray", _RAY | {"play.rate"}), "synchronous": _engine("ray", _RAY)},
     "fleet": {
         "asynchronous": _fleet(
@@ -156,9 +155,12 @@ def engine_support(runner: str, mode: str, feature: str | None = None) -> Suppor
     """Returns the support of an engine in a mode, or in its first mode if it does not have the given one.
 
     If the modes of the engine differ in their support for `feature`, the name of the part includes the mode. A user's
-    engine receives the game itself, and is assumed to support all features of players, except personal models.
+    engine receives the game itself, and is assumed to support all features of players, except personal models
+    and an exchange of parameters.
     """
-    modes = ENGINE_SUPPORT.get(runner) or {mode: _engine(runner, {*FEATURES, *_PLAYER} - {"model.personal"})}
+    modes = ENGINE_SUPPORT.get(runner) or {
+        mode: _engine(runner, {*FEATURES, *_PLAYER} - {"model.personal", "play.exchange"})
+    }
     mode = mode if mode in modes else next(iter(modes))
     differ = feature is not None and len({support.status(feature) for support in modes.values()}) > 1
     return _in_mode(mode, modes[mode]) if differ else modes[mode]
@@ -177,28 +179,35 @@ def runner_uses(runner: str, key: str) -> bool:
 # --- exchange methods and graphs -------------------------------------------------------------------------------------
 
 _OF_RUNS = RUN_FEATURES.keys() - FEATURES.keys() - {"no parameters"}
+_PEER_SAMPLING = {"gossip.fan_out", "gossip.order"}
+_OF_ROWS = {name for name in FEATURES if name.startswith("gossip.")} | {"rounding"}
+_CHANGING = {name for name in RUN_FEATURES if name.startswith("changes.")}
 
 
-def _averaging(name: str) -> Support:
-    return Support(
-        f"the exchange {name!r}",
-        _OF_RUNS | {"model.kind", "privacy", "play.metrics"},
-        ignored={"data.stream": "players learn from all of their rows, which are the rows of all if it is shared"},
-        tolerated={
-            *("gossip.style", "gossip.fan_out", "gossip.order", "gossip.every", "gossip.fresh", "gossip.memory"),
-            *("gossip.echo", "gossip.weights", "gossip.sampling", "gossip.encoding", "rounding"),
-            *("conduct", "defence", "verifier"),
-        },
-        error=ExchangeError,
-    )
+def _of_parameters(name: str, more: Iterable[str] = (), less: Iterable[str] = ()) -> Support:
+    features = {*_OF_RUNS, "play.exchange", "model.kind", "model.personal", "conduct", "privacy", "play.metrics", *more}
+    ignored = dict.fromkeys(_OF_ROWS - features, "")
+    ignored["data.stream"] = "players learn from all of their rows, which are the rows of all if it is shared"
+    return Support(f"the exchange {name!r}", features - set(less), ignored, {"defence", "verifier"}, ExchangeError)
+
+
+def _with_server(name: str) -> Support:
+    return _of_parameters(name, less={*_CHANGING, "play.mode=neighbours"})
 
 
 EXCHANGE_SUPPORT: dict[str, Support] = {
     "data": Support("the exchange 'data'", RUN_FEATURES.keys()),
-    "parameters": _averaging("parameters"),
-    "fedavg": _averaging("fedavg"),
+    **{name: _of_parameters(name, _PEER_SAMPLING) for name in ("d-psgd", "gossip-learning", "push-sum")},
+    "parameters": _of_parameters("parameters"),
+    "fedavg": _with_server("fedavg"),
 }
 """The support of each exchange method. The exchange of rows is the game itself, so it supports every feature."""
+
+
+def exchange_support(name: str, *, has_server: bool = False) -> Support:
+    """Returns the support of an exchange method. A user's method has that of `fedavg` or of `d-psgd`."""
+    return EXCHANGE_SUPPORT.get(name) or (_with_server(name) if has_server else _of_parameters(name, _PEER_SAMPLING))
+
 
 GRAPH_SUPPORT: dict[str, Support] = {
     "networkx": Support("a graph that is not generated as arrays", RUN_FEATURES.keys() - {"model.start=common"}),

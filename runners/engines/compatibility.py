@@ -8,9 +8,11 @@ from itertools import product
 from typing import TYPE_CHECKING
 
 from ...games import Game
+from ...games.exchange.settings import ExchangeError
 from ...games.game_features import FEATURES, Support, features_of
+from ...games.spreading import spreading_warning
 from ...topology._support.ignored import warn_ignored
-from .capabilities import ENGINE_SUPPORT, EXCHANGE_SUPPORT, EXECUTION, GRAPH_SUPPORT, RUN_FEATURES, engine_support
+from .capabilities import ENGINE_SUPPORT, EXECUTION, GRAPH_SUPPORT, RUN_FEATURES, engine_support, exchange_support
 
 if TYPE_CHECKING:
     from ...games import FleetGame
@@ -24,6 +26,7 @@ class Setup:
 
     Arguments:
         strict: whether the features that a part only tolerates are refused, as they are in experiment files.
+        has_server: whether the exchange method has a server.
     """
 
     runner: str
@@ -31,6 +34,7 @@ class Setup:
     exchange: str = "data"
     graph: str = "networkx"
     strict: bool = False
+    has_server: bool = False
 
     @property
     def features(self) -> list[str]:
@@ -45,7 +49,7 @@ class Setup:
 
     def obstacle(self, feature: str) -> Support | None:
         """Returns the first of the graph, the exchange and the engine that does not support a feature, or None."""
-        for part in (GRAPH_SUPPORT[self.graph], EXCHANGE_SUPPORT[self.exchange]):
+        for part in (GRAPH_SUPPORT[self.graph], exchange_support(self.exchange, has_server=self.has_server)):
             if feature not in part.features:
                 return part
         if feature in engine_support(self.runner, self.mode).features:
@@ -142,16 +146,25 @@ def require_support(
     """
     if game is not None and not isinstance(game, Game):
         setup = replace(setup, graph="arrays")
-    if (
-        isinstance(game, Game) and setup.exchange != "data"
-    ):  # Reading traits may build a model, so it is done only here.
-        traits = (spec.traits for spec in game.specs.values())
-        settings = [*settings, *["no parameters"] * any(one and one.lacks_parameters for one in traits)]
+    warnings = []
+    if isinstance(game, Game) and (exchange := game.exchange) is not None:
+        setup = replace(setup, exchange=exchange.name, has_server=exchange.has_server)
+        if setup.has_server and setup.mode == "asynchronous":
+            raise ExchangeError(
+                f"the exchange {exchange.name!r} has a server, which needs rounds, but the runner {setup.runner!r} is "
+                "asynchronous; set the mode to synchronous, or use the exchange 'gossip-learning'"
+            )
+        if all(spec.personal is None for spec in game.specs.values()):
+            traits = (spec.traits for spec in game.specs.values())  # This may build a model, so it is done only here.
+            settings = [*settings, *["no parameters"] * any(one and one.lacks_parameters for one in traits)]
+        warnings += filter(None, [spreading_warning(game)])
     suspects = [name for name in FEATURES if name in overridden or setup.obstacle(name)]
     players = features_of(game, suspects) if isinstance(game, Game) else {}
-    if not players and not any(map(setup.obstacle, (*setup.features, *settings))):
+    if not players and not warnings and not any(map(setup.obstacle, (*setup.features, *settings))):
         return False
-    players = features_of(game) if isinstance(game, Game) else {}
+    players = (
+        features_of(game, (name for name in FEATURES if name != "play.exchange")) if isinstance(game, Game) else {}
+    )
     features = [*players, *settings]
 
     def subject(name: str) -> str:
@@ -163,7 +176,7 @@ def require_support(
         subjects = ", ".join(subject(name) for name in refused if setup.stops(part, name))
         advice = ", or ".join(_advice(setup, remedy) for remedy in remedies(setup, features))
         raise part.error(f"{part.part} does not support {subjects}; {advice}")
-    messages = [
+    messages = warnings + [
         f"{subject(name)} has no effect: the engine's schedule replaces it; set it there, or leave it out"
         for name in overridden
         if name in players and not setup.obstacle(name)

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
-from ...games import FleetGame, Game, Gossip
+from ...games import Exchange, FleetGame, Game, Gossip
 from ...games.fleet.game import NoShortcutError
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game_features import features_of
@@ -108,7 +108,10 @@ class _Check:
             if len(game.graph) > MOST_MEASURED:
                 used = [key for some in keys.values() for key in some]
                 keys["many measured"] = [key for key in ("play.measure", "data.judge") if key in used]
-        setup = Setup(play.runner, play.mode, play.exchange, graph, strict=True)
+        setup = Setup(play.runner, play.mode, graph=graph, strict=True)
+        if (exchange := Exchange.of(play.exchange)) is not None:
+            has_server = isinstance(game, Game) and exchange.has_server  # It imports a user's method.
+            setup = replace(setup, exchange=exchange.name, has_server=has_server)
         possible = {"rounding": rounds, "no parameters": "model.kind" in keys}
         return _Check(experiment, setup, keys, tuple(name for name in possible if possible[name]))
 

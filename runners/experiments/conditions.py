@@ -9,6 +9,7 @@ from typing import Any, TypeAlias
 from ...games import FleetGame, Game, Gossip
 from ...games.data.registry import DATA_SETS
 from ...games.game import sampling_warning
+from ...games.spreading import spreading_warning
 from ...topology import require_name
 from ...topology._support.ignored import warn_ignored
 from ..network.durations import Duration
@@ -95,6 +96,7 @@ def review_for_game(experiment: Experiment, game: Game | FleetGame, timeline: Ti
         _review(experiment, NoEffectInGame, game)
         | review_capabilities(experiment, game)
         | sampling
+        | ({"play.exchange": warning} if (warning := spreading_warning(game)) else {})
         | review_times(experiment, timeline or read_timeline(experiment))
     )
 

@@ -88,8 +88,23 @@ class Experiment(Section):
             return {**value, "model": {**model, "kind": "low-rank-mixture"}}
         if source != "table":
             return value
-        averages = isinstance(play := value.get("play"), dict) and play.get("exchange", "data") != "data"
+        averages = _exchange_of(value) != "data"
         return {**value, "model": {**model, "kind": "naive-bayes" if averages else "trees"}}
+
+    @model_validator(mode="before")
+    @classmethod
+    def _default_mode(cls, value: Any) -> Any:
+        """Makes FedAvg synchronous on the engines that have both modes, if the experiment names no mode."""
+        if _exchange_of(value) != "fedavg" or value["play"].get("runner") not in ("virtual", "ray"):
+            return value
+        return {**value, "play": {"mode": "synchronous", **value["play"]}}
+
+
+def _exchange_of(content: Any) -> Any:
+    """Returns the name in `play.exchange` of an experiment's mapping, which has not been validated yet."""
+    play = content.get("play") if isinstance(content, dict) else None
+    exchange = play.get("exchange", "data") if isinstance(play, dict) else "data"
+    return exchange.get("kind") if isinstance(exchange, dict) else exchange
 
 
 def inputs_of(experiment: Experiment) -> Inputs:

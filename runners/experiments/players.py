@@ -12,7 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...agents import GenerativeModel, HasClasses, Source
-from ...games import Batch, Dataset, PlayerSpec
+from ...games import Batch, Dataset, Exchange, PlayerSpec
 from ...games.model_traits import ModelFactory
 from ...games.peer_sampling import SAMPLERS
 from ...games.player_spec import class_histogram
@@ -79,6 +79,7 @@ def specs_and_parts(
     gossip = experiment.gossip
     if not (isinstance(gossip.order, str) and gossip.order in SAMPLERS):  # loaded here, so that errors come before play
         gossip = replace(gossip, order=load_plugin("gossip order", gossip.order, SAMPLERS))
+    exchange = Exchange.of(experiment.play.exchange)
     for player, spec in specs.items():
         budget = None if player in commons else budgets.get(player)
         specs[player] = replace(
@@ -88,6 +89,7 @@ def specs_and_parts(
             gossip=gossip,
             rule=experiment.alpha.rule,
             metrics=experiment.play.metrics,
+            exchange=exchange,
             stream=experiment.data.stream if spec.rows else None,
             conduct=attacks.get(player),
             defence=defences[player],
@@ -119,20 +121,22 @@ def model_factories(
 ) -> list[ModelFactory]:
     """Returns a model factory for each player in `datasets`, which maps player positions to data sets.
 
-    Each model has its own initial weights. `private` holds the arguments for differentially private training, keyed by
-    the position of each player that has a privacy budget.
+    Each model has its own initial weights, unless an exchange of parameters needs common ones. `private` holds the
+    arguments for differentially private training, keyed by the position of each player that has a privacy budget.
     """
     model = experiment.model
     overrides = by_player(model.players, players, "model.players")
     for player, override in overrides.items():
         for key in override:
             require_name(f"key of model.players.{player},", key, ("kind", "options", "personal"))
-    factories = []
+    factories, exchange = [], Exchange.of(experiment.play.exchange)
+    common = exchange is not None and not exchange.is_plain
     for k, dataset in datasets.items():
         own = overrides.get(players[k], {})
         if not isinstance(own.get("options", {}), dict):
             raise ExperimentError(f"model.players.{players[k]}.options is {own['options']!r}, expected options by name")
-        seed = int(np.random.SeedSequence(experiment.seed, spawn_key=(Purpose.WEIGHTS, k)).generate_state(1)[0])
+        stream = np.random.SeedSequence(experiment.seed, spawn_key=(Purpose.WEIGHTS, 0 if common else k))
+        seed = int(stream.generate_state(1)[0])
         kind = own.get("kind", model.kind)
         options = {**(model.options if kind == model.kind else {}), **own.get("options", {}), **changes}
         try:

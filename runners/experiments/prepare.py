@@ -10,6 +10,7 @@ from typing import Any, Literal
 
 import numpy as np
 
+from ...agents.exchange.plan import require_exchange
 from ...agents.models.text_judge import LanguageIdentifier
 from ...agents.personal.building import require_personal
 from ...games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space
@@ -154,6 +155,7 @@ def _prepare(plan: Experiment, read: SpecReader | None, game: Game | FleetGame |
         engine.require(game)
     if isinstance(game, Game):
         require_personal(game)
+        require_exchange(game)
     game = on_mean_graph(game, engine.traits.graphs)
     ignored = warnings_of(review_for_game(plan, game, timeline)) | static
     for key, message in ignored.items():
@@ -216,7 +218,7 @@ def build_engine(plan: Experiment, game: Game | FleetGame, timeline: Timeline | 
     if settings.runner == "rounds" or (settings.runner in ("ray", "virtual") and settings.mode != "asynchronous"):
         require_whole(every=settings.every or 1)
     if settings.runner == "rounds":
-        return Rounds(int(settings.every or 1), settings.workers or 1, settings.exchange)
+        return Rounds(int(settings.every or 1), settings.workers or 1)
     if settings.runner == "virtual":
         network = build_network(plan, game.players, timeline)
         unit = network.compute.average

@@ -3,10 +3,13 @@
 import math
 from collections import Counter
 from collections.abc import Hashable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Literal
 
+import numpy as np
+
 from ...games import Game
+from ...games.exchange.settings import SERVER
 from ...games.theory.schedule import Schedule
 from ...topology import GraphSequence
 from ...topology._support.units import Timed, quantity
@@ -251,6 +254,8 @@ class Network:
     def require_players(self, players: list[Hashable], edges: set[tuple[Hashable, Hashable]]) -> None:
         """Checks that every player and edge that the network names is in the game.
 
+        The server of a federated method may always be named, so that one network serves all methods of a comparison.
+
         Raises:
             ValueError: a player or an edge is not in the game.
         """
@@ -260,14 +265,28 @@ class Network:
             *(p for _, p, _ in self.events),
             *(p for part in self.partitions for g in part.groups for p in g),
         ]
-        strangers = sorted({str(p) for p in set(named) - set(players)})
+        strangers = sorted({str(p) for p in set(named) - {*players, SERVER}})
         if strangers:
             raise ValueError(f"the network names players that are not in the game: {', '.join(strangers[:10])}")
         if self.routes is not None and (unplaced := [str(p) for p in players if p not in self.routes.sites]):
             raise ValueError(f"the routes have no site for players {', '.join(unplaced[:10])}; add them")
-        missing = [f"{a}→{b}" for a, b in self.links if (a, b) not in edges]
+        missing = [f"{a}→{b}" for a, b in self.links if (a, b) not in edges and not _of_server(a, b, players)]
         if missing:
             raise ValueError(f"the network names edges that are not in the graph: {', '.join(missing[:10])}")
+
+    def with_server(self, server: str | None) -> "Network":
+        """Returns the network with a site for a server that has none: the most central site of a player."""
+        routes = self.routes
+        if server is None or routes is None or server in routes.sites:
+            return self
+        used = sorted(set(routes.sites.values()))
+        round_trips = (routes.latency + routes.latency.T)[np.ix_(used, used)]
+        site = used[int(round_trips.max(axis=1).argmin())]
+        return replace(self, routes=replace(routes, sites={**routes.sites, server: site}))
+
+
+def _of_server(a: Hashable, b: Hashable, players: list[Hashable]) -> bool:
+    return SERVER not in players and ((a == SERVER and b in players) or (b == SERVER and a in players))
 
 
 def _bandwidths(given: Any, name: str) -> Any:

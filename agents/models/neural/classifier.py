@@ -1,8 +1,8 @@
 """A classifier that trains any torch network on weighted sources."""
 
 import math
-from collections.abc import Sequence
-from typing import final
+from collections.abc import Mapping, Sequence
+from typing import Any, final
 
 import numpy as np
 import torch
@@ -107,6 +107,59 @@ class TorchClassifier:
         if not all(parameter.isfinite().all() for parameter in trained):
             raise ValueError(f"training diverged at the learning rate {self._rate:g}; lower the option `rate`")
 
+    def descend(
+        self,
+        labelled: Sequence[Source],
+        batches: Sequence[NDArray[np.int64]],
+        rng: np.random.Generator,
+        *,
+        rate: float,
+        momentum: float,
+        weight_decay: float,
+        proximal: float,
+    ) -> None:
+        """Takes one step of SGD on the plain cross-entropy of each batch, as the local training of federated learning.
+
+        Arguments:
+            labelled: the rows; see `Inputs.labelled`.
+            batches: the positions of the rows of each step.
+            rng: the generator from which random layers are seeded.
+            rate, momentum, weight_decay, proximal: as for `games.Exchange`.
+        """
+        used, positions = np.unique(np.concatenate(batches), return_inverse=True)  # Only these rows are encoded.
+        ends = np.cumsum([len(source.batch) for source in labelled])
+        parts = [
+            source._replace(batch=source.batch.select(rows - end + len(source.batch)))
+            for source, rows, end in zip(labelled, np.split(used, np.searchsorted(used, ends)), ends, strict=False)
+            if len(rows)
+        ]
+        inputs, classes, _ = self.inputs.examples(parts)
+        trained = [parameter for parameter in self.network.parameters() if parameter.requires_grad]
+        anchors = [(parameter, parameter.detach().clone()) for parameter in trained if proximal]
+        fused = self._device.type in ("cpu", "cuda")
+        optimizer = torch.optim.SGD(trained, rate, momentum, weight_decay=weight_decay, fused=fused)
+        with self._mode.enabled(), global_seed(int(rng.integers(2**63)), self._device), torch.enable_grad():
+            for step, rows in enumerate(np.split(positions, np.cumsum([len(batch) for batch in batches])[:-1])):
+                took_step(step, len(batches))
+                targets = torch.from_numpy(classes[rows]).to(self._device)
+                functional.cross_entropy(self._logits(inputs[rows]), targets).backward()  # type: ignore[no-untyped-call]
+                for parameter, anchor in anchors:
+                    if parameter.grad is not None:
+                        parameter.grad.add_(parameter.detach() - anchor, alpha=proximal)
+                optimizer.step()
+                optimizer.zero_grad()
+
+    def get_parameters(self) -> dict[str, NDArray[Any]]:
+        """Returns the trainable parameters, the floating-point buffers, and the scaling of a table's columns."""
+        arrays = {name: np.array(values.cpu().numpy(), order="C") for name, values in self._shared().items()}
+        return arrays | {f"<inputs>.{name}": x.astype(np.float32) for name, x in self.inputs.state().items()}
+
+    def set_parameters(self, parameters: Mapping[str, NDArray[Any]]) -> None:
+        """Sets the parameters, given in the form that `get_parameters` returns."""
+        self.inputs.load({name: parameters[f"<inputs>.{name}"] for name in self.inputs.state()})
+        for name, values in self._shared().items():
+            values.copy_(torch.as_tensor(parameters[name]))
+
     def class_probabilities(self, batch: Batch) -> Array:
         """Returns the probability of each class, `[n, classes]`, computed in evaluation mode."""
         shares = np.empty((len(batch), self.inputs.classes))
@@ -125,6 +178,12 @@ class TorchClassifier:
         """Restores a result of `state()`."""
         self.inputs.load(state["inputs"])
         self.network.load_state_dict({name: torch.tensor(values) for name, values in state["network"].items()})
+
+    def _shared(self) -> dict[str, Tensor]:
+        """Returns the tensors that training changes. They share their memory with the network."""
+        frozen = {name for name, parameter in self.network.named_parameters() if not parameter.requires_grad}
+        tensors = self.network.state_dict().items()
+        return {name: values for name, values in tensors if name not in frozen and values.is_floating_point()}
 
     def _logits(self, inputs: NDArray[np.float32]) -> Tensor:
         logits: Tensor = self.network(torch.from_numpy(inputs).to(self._device).clone(memory_format=self._layout))

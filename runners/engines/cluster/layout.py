@@ -9,6 +9,7 @@ from typing import Any, final
 
 from ....agents import Blueprint, blueprints
 from ....agents.actors.plan import HostPlan
+from ....agents.exchange.plan import server_of
 from ....games import Game
 from ....games.game import game_on
 from ....topology import GraphSequence, trusted
@@ -35,6 +36,7 @@ class Layout:
         absent: for each graph of the sequence, the set of players that are absent from it.
         first_graph: the number of the graph in which the run begins or is resumed.
         pulls: whether any player sends pull requests.
+        server: the name of the server of a federated method, or None. It shares the actor of the first player.
     """
 
     def __init__(
@@ -48,7 +50,8 @@ class Layout:
     ) -> None:
         self.deployment, self.synchronous = deployment, synchronous
         self.game, self._seed = game, seed
-        self.pulls = any(spec.gossip.pulls for spec in game.specs.values())
+        self.server = server_of(game)
+        self.pulls = self.server is not None or any(spec.gossip.pulls for spec in game.specs.values())
         self._graphs = [game.graph] if graphs is None else [piece.graph for piece in graphs]
         self.absent = [frozenset()] if graphs is None else [graphs.absent_at(piece.start) for piece in graphs]
         self.changes = () if graphs is None else graphs.changes
@@ -56,6 +59,8 @@ class Layout:
             # As in `Virtual`, round r uses the graph at time r, and it begins after r − 1 moves.
             self.changes = tuple(at - 1 for at in self.changes)
         self.homes = deployment.homes(game.players)
+        if self.server is not None:
+            self.homes[self.server] = self.homes[game.players[0]]
         self._positions = {player: k for k, player in enumerate(self.homes)}
         self._members: dict[int, list[Hashable]] = {}
         for player, home in self.homes.items():
@@ -95,7 +100,7 @@ class Layout:
 
     def players_of(self, *indices: int) -> list[Hashable]:
         """Returns the players of the given actors, in the graph's order."""
-        players = (player for index in set(indices) for player in self._members.get(index, ()))
+        players = (player for index in set(indices) for player in self._members.get(index, ()) if player != self.server)
         return sorted(players, key=self._positions.__getitem__)
 
     @cached_property
@@ -140,7 +145,7 @@ class Layout:
             store=None if storage is None else CheckpointStore(storage / "checkpoints", name),
             checkpoint_seconds=deployment.checkpoint_seconds,
             log=None if storage is None else Journal(storage / "logs" / f"{name}.jsonl"),
-            archive=None if kept is None else kept.among(involved),
+            archive=None if kept is None else kept.among(involved if self.server is None else self.homes),
             graph_index=self.first_graph,
             trusted=trusted(),
             **services,

@@ -21,6 +21,7 @@ from numpy.typing import NDArray
 
 from ....agents import Player
 from ....agents.actors.plan import Report, tell
+from ....agents.exchange.plan import require_exchange
 from ....agents.metrics.views import PlayerView
 from ....agents.personal.building import require_personal
 from ....games import Batch, Game
@@ -100,6 +101,7 @@ def cluster(
     synchronous = mode == "synchronous"
     require_support(Setup("ray", "synchronous" if synchronous else "asynchronous"), game)
     require_personal(game)
+    require_exchange(game)
     require_whole(moves=moves, every=(every or 1) if synchronous else 1)
     deployment = deployment or Deployment()
     if deployment.on_failure == "restart" and deployment.storage is None:
@@ -587,7 +589,7 @@ class Supervisor:
         self.counts.take(index, report)
         for player in report.players:
             self._views[player.name] = player
-            if player.heard is not None:
+            if player.heard is not None and player.name != self._layout.server:
                 self._move_logs.setdefault(player.name, []).append(player.heard)
         if report.graph_index != self.graph_index:
             self._pool.handles[index].connect.remote(self.graph_index)
@@ -714,12 +716,13 @@ class Counts:
     def take(self, index: int, report: Report) -> None:
         """Updates the counts of moves, messages and bytes from a progress report of the actor with this index."""
         for player in report.players:
-            self.moves[player.name] += self._increase("moves", player.name, player.moves)
-            for counts, reported in ((self.received, player.received), (self.rejected, player.rejected)):
-                mine = counts[player.name]
-                for name, count in reported.items():
-                    mine[name] = mine.get(name, 0) + self._increase(name, player.name, count)
-            self._raise_to_record(player.name)
+            if player.name in self.moves:  # Of a server, only the messages that it sends are counted.
+                self.moves[player.name] += self._increase("moves", player.name, player.moves)
+                for counts, reported in ((self.received, player.received), (self.rejected, player.rejected)):
+                    mine = counts[player.name]
+                    for name, count in reported.items():
+                        mine[name] = mine.get(name, 0) + self._increase(name, player.name, count)
+                self._raise_to_record(player.name)
             # Count by player, because the sum of an actor drops when a player leaves, and jumps when it returns.
             for name, count in (("messages", player.sent), ("bytes", player.bytes or 0)):
                 increase = self._increase(name, player.name, count)

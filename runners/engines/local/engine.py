@@ -3,7 +3,7 @@
 import math
 from collections.abc import Callable, Hashable
 from dataclasses import KW_ONLY, dataclass, field, replace
-from typing import Self, cast, final
+from typing import Any, Self, cast, final
 
 from ....agents import Message
 from ....games import FleetGame, Game
@@ -13,11 +13,10 @@ from ....topology._support.units import Timed, quantity
 from ...network.settings import Link, Network, schedule_of
 from ..base import BuiltInEngine, StandIn, Traits
 from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage
-from ..compatibility import require_support
+from ..compatibility import Setup, require_support
 from ..observation import Measurements
 from ..published import PublishedBatches
-from .averaging import Exchange
-from .loop import Resume, Simulation, require_virtual, rounds_setup
+from .loop import Resume, Simulation, require_virtual, rounds_game
 from .waiting import Mode, require_mode
 
 
@@ -30,8 +29,8 @@ class Rounds(BuiltInEngine):
         every: the number of rounds between observations.
         workers: the number of threads in which players move. It does not change the results, and helps when a move is
             long and releases the GIL, as with neural networks.
-        exchange: what players exchange. With `parameters` or `fedavg`, each player trains on its private rows only, and
-            the parameters are averaged after every round.
+        exchange: an exchange of parameters for all players, in place of their `PlayerSpec.exchange`. With `data`, the
+            players keep their own setting.
         resume: a `Simulation.state()` to continue from, or a function that returns such a state.
         on_round: a callback that gets the `Simulation` before the moves of each round. At that point the simulation can
             be saved.
@@ -43,7 +42,7 @@ class Rounds(BuiltInEngine):
 
     every: int = 1
     workers: int = 1
-    exchange: Exchange = "data"
+    exchange: Any = "data"
     _: KW_ONLY
     resume: Resume | None = field(default=None, repr=False)
     on_round: Callable[[Simulation], None] | None = field(default=None, repr=False)
@@ -56,13 +55,14 @@ class Rounds(BuiltInEngine):
 
     def require(self, game: Game | FleetGame, measurements: Measurements | None = None) -> bool:
         """Checks that this engine supports the features of a game, and returns whether any has no effect."""
-        return require_support(rounds_setup(self.exchange), game)
+        return require_support(Setup("rounds", "synchronous"), self.played(game))
+
+    def played(self, game: Game | FleetGame) -> Game | FleetGame:
+        """Returns the game with the option `exchange` applied to its players."""
+        return rounds_game(game, self.exchange) if isinstance(game, Game) else game
 
     def played_schedule(self, game: Game) -> Schedule:
-        """Returns the `Schedule` of synchronous rounds that theoretical predictions assume.
-
-        If players exchange parameters, the schedule is marked as unknown, because no formula covers that case.
-        """
+        """Returns the `Schedule` of synchronous rounds that theoretical predictions assume."""
         schedule = schedule_of(Network(), game, changing=False)
         return schedule if self.exchange == "data" else replace(schedule, known=False)
 

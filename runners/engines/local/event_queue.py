@@ -4,11 +4,12 @@ import heapq
 from collections.abc import Iterator
 from typing import Any, final
 
-CHANGE, MOVE, OBSERVE, REQUEST, DELIVER, TRANSMIT, BEGIN = range(7)
+CHANGE, MOVE, OBSERVE, REQUEST, DELIVER, TRANSMIT, BEGIN, SERVE = range(8)
 """The priorities of simultaneous events, in the order in which they are processed.
 
 If several moves end at the same time, all of them are processed before their messages are delivered. Moves that begin
-at that time come after the deliveries. `TRANSMIT` is the end of a transfer on a shared link.
+at that time come after the deliveries. `TRANSMIT` is the end of a transfer on a shared link. `SERVE` is a
+request to a server on a perfect network, which is answered after the uploads have been delivered.
 """
 
 

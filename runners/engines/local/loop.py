@@ -15,26 +15,27 @@ from collections import Counter, deque
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import lru_cache, partial
-from typing import Any, TypeAlias, get_args
+from typing import Any, TypeAlias
 
 import numpy as np
 
 from ....agents import Message, Move, Player, blueprints
 from ....agents.deferred_calls import DeferredCalls
+from ....agents.exchange.plan import require_exchange, server_of
 from ....agents.metrics.views import view_player
 from ....agents.models.protocol import limited_threads
 from ....agents.personal.building import has_personal, require_personal
 from ....agents.placement import Placements
 from ....games import FleetGame, Game
+from ....games.exchange.methods import METHODS
+from ....games.game import with_exchange
 from ....games.phases import present_game
 from ....topology import GraphSequence
 from ....topology._support.ignored import warn_unknown
 from ...network.settings import Network, edges_of
 from ...storage.checkpoints import CheckpointError
-from ..capabilities import EXCHANGE_SUPPORT
 from ..compatibility import Setup, require_support
 from ..observation import Measurements, Observation, measured, require_whole
-from .averaging import Exchange, average_parameters, parameters_of
 from .event_queue import MOVE
 from .waiting import Mode, require_mode
 from .world import Event, World
@@ -81,23 +82,37 @@ class Simulation:
     ) -> None:
         require_mode(mode, deadline, changing=graphs is not None)
         require_personal(game)
-        self._personal = has_personal(game)
-        self.players: dict[Hashable, Player] = {
+        require_exchange(game)
+        self._personal, server = has_personal(game), server_of(game)
+        self._nodes: dict[Hashable, Player] = {  # the players, and the server if there is one
             blueprint.name: blueprint.build() for blueprint in blueprints(game, seed)
         }
+        self.players = self._nodes if server is None else {name: self._nodes[name] for name in game.graph}
         edges = edges_of(game, graphs)
         if graphs is not None and graphs.recurrence is not None and network.link_churn is not None:
             # Include every edge that the recurring graphs can have, so that the random link failures do not depend on
             # the length of the run.
             edges |= {(a, b) for a, b in graphs.recurrence.mean_graph().edges if a != b}
         network.require_players(list(self.players), edges)
+        if server is not None:
+            edges = {edge for player in self.players for edge in ((player, server), (server, player))}
         self.began = wall.perf_counter()
         self.on_delivery: Callable[[Hashable, Hashable, Message], None] | None = None
         self._graphs, self._each, self._alone = graphs, each, alone
         self._unit = network.compute.average if timed else None
         self._message_size = network.message_size
+        self._of_rows = game.exchange is None
         self._world = World(
-            self.players, edges, seed, network, graphs, partial(_moves_of, self.players), mode, deadline
+            self._nodes,
+            edges,
+            seed,
+            network.with_server(server),
+            graphs,
+            partial(_moves_of, self._nodes),
+            mode,
+            deadline,
+            server=server,
+            work_of=partial(_work_of, self._nodes, network) if timed and not self._of_rows else None,
         )
         # About two moves per player may be deferred. A move trains once, and generates at most once per receiver.
         self._calls = DeferredCalls(most=4 * (len(self.players) + len(edges)))
@@ -133,7 +148,8 @@ class Simulation:
 
     def _play(self, events: Iterable[Event]) -> None:
         """Processes events in order, so that players train, publish, answer requests and receive messages."""
-        players, world, delivered, size = self.players, self._world, 0, 0
+        players, world, delivered, size = self._nodes, self._world, 0, 0
+        on_delivery = self.on_delivery if self._of_rows else None
         unsized: deque[Message] = deque()  # Delivered messages whose size is known once their rows are generated.
         with self._calls:  # Model calls may be deferred until the block ends, so that similar models are batched.
             for kind, data in events:
@@ -143,6 +159,9 @@ class Simulation:
                     for name, move in self._say(movers, first):
                         world.send(name, (*move.messages.items(), *move.more))
                         world.request(name, move.requests)
+                        if move.revealed and self.on_delivery is not None:
+                            for observer, rows in move.revealed:
+                                self.on_delivery(name, observer, rows)
                 elif kind == "request":
                     for asker, neighbour in data:
                         if (answer := players[neighbour].answer(asker)) is not None:
@@ -150,8 +169,8 @@ class Simulation:
                 elif kind == "deliver":
                     for sender, listener, message, in_transit in data:
                         players[listener].receive(message, in_transit)
-                        if self.on_delivery is not None:
-                            self.on_delivery(sender, listener, message)
+                        if on_delivery is not None:
+                            on_delivery(sender, listener, message)
                         if self._message_size is not None:
                             size += math.ceil(self._message_size)
                         elif message.size_is_pending:
@@ -172,6 +191,8 @@ class Simulation:
         """
 
         def learn(player: Player) -> None:
+            if player.party is not None:
+                player.party.audited = self.on_delivery is not None
             player.learn(0 if first else player.moves + 1, alone=self._alone)
 
         if self._each is map:
@@ -283,7 +304,7 @@ class Simulation:
 
     def state(self) -> dict[str, Any]:
         """Returns the complete state, including messages in transit. Players are identified by index."""
-        players = self.players.values()
+        players = self._nodes.values()
         return {
             **self._world.state(),
             "every": self.every,
@@ -300,7 +321,7 @@ class Simulation:
         """
         try:
             if "number" in state:  # An earlier version saved `rounds` after all deliveries and before the moves.
-                queue = [[state["number"], MOVE, k, "move", [k, 0]] for k in range(len(self.players))]
+                queue = [[state["number"], MOVE, k, "move", [k, 0]] for k in range(len(self._nodes))]
                 time, counts = state["number"] - 1.0, {"delivered": state["sent"], "bytes": state["size"]}
                 state = {
                     **self._world.state(),
@@ -313,9 +334,9 @@ class Simulation:
             self.every, self.began = state["every"], wall.perf_counter() - state.get("seconds", 0.0)
             self._world.load(state)
             self._connect()
-            for player, saved in zip(self.players.values(), state["players"], strict=True):
+            for player, saved in zip(self._nodes.values(), state["players"], strict=True):
                 player.load(saved)
-            for player, heard in zip(self.players.values(), state.get("heard", ()), strict=False):
+            for player, heard in zip(self._nodes.values(), state.get("heard", ()), strict=False):
                 player.logged = heard
         except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
             raise CheckpointError(
@@ -338,6 +359,17 @@ def _placements(game: Game, graphs: GraphSequence, seed: int) -> Placements:
 
 def _moves_of(players: Mapping[Hashable, Player], name: Hashable) -> int:
     return players[name].moves
+
+
+def _work_of(players: Mapping[Hashable, Player], network: Network, name: Hashable) -> float:
+    """Returns the duration of the next move of a player that exchanges parameters, relative to `network.compute`."""
+    party = players[name].party
+    assert party is not None
+    if party.idle:
+        return 0.0
+    if network.example_time is None or not party.examples:
+        return 1.0
+    return party.examples * network.example_time / network.compute.average
 
 
 def virtual(
@@ -410,7 +442,7 @@ def rounds(
     measurements: Measurements | None = None,
     keep_states: bool = False,
     workers: int = 1,
-    exchange: Exchange = "data",
+    exchange: Any = "data",
     resume: Resume | None = None,
     on_round: Callable[[Simulation], None] | None = None,
     on_delivery: Callable[[Hashable, Hashable, Message], None] | None = None,
@@ -435,8 +467,8 @@ def rounds(
         ValueError: `moves`, `every` or `workers` is not a whole number of at least 1.
     """
     require_whole(moves=moves, every=every, workers=workers)
-    warn_unknown("exchange", exchange, get_args(Exchange), treated_as="parameters")
-    require_support(rounds_setup(exchange), game)
+    game = rounds_game(game, exchange)
+    require_support(Setup("rounds", "synchronous"), game)
     pool = ThreadPoolExecutor(workers)  # It starts no thread until it is used.
 
     def side_by_side(function: Callable[[Player], Any], players: Sequence[Player]) -> list[Any]:
@@ -445,13 +477,8 @@ def rounds(
         with limited_threads(min((player.threads or 1 for player in players), default=1)):
             return list(pool.map(function, players))
 
-    averaging = exchange != "data"
-    simulation = Simulation(game, seed, Network(), each=side_by_side if workers > 1 else map, alone=averaging)
+    simulation = Simulation(game, seed, Network(), each=side_by_side if workers > 1 else map)
     simulation.on_delivery = on_delivery
-    if averaging:
-        parameters_of(simulation.players)  # This refuses models that cannot be averaged, before any training.
-        for player in simulation.players.values():
-            player.speaker.connect({})  # No rows are sent.
 
     def advance(until: float) -> None:
         for number in range(simulation.number, int(until) + 1):
@@ -459,8 +486,6 @@ def rounds(
                 simulation.hear()
                 on_round(simulation)
             simulation.advance(number)
-            if averaging:
-                simulation.counts.update(average_parameters(simulation.players, exchange, number, on_delivery))
 
     try:
         yield from simulation._run(advance, moves, every, measurements, resume, keep_states, {"every": every})
@@ -474,6 +499,9 @@ def require_virtual(game: Game | FleetGame, network: Network | None, mode: Mode,
     return require_support(Setup("virtual", mode), game, [name for name in used if used[name]])
 
 
-def rounds_setup(exchange: str) -> Setup:
-    """Returns the setup of `rounds`, which treats an unknown exchange as `parameters`."""
-    return Setup("rounds", "synchronous", exchange if exchange in EXCHANGE_SUPPORT else "parameters")
+def rounds_game(game: Game, exchange: Any) -> Game:
+    """Returns the game with the option `exchange` of `rounds`, which treats an unknown name as `parameters`."""
+    if isinstance(exchange, str) and ":" not in exchange and exchange not in (known := ("data", *METHODS)):
+        warn_unknown("exchange", exchange, known, treated_as="parameters")
+        exchange = "parameters"
+    return with_exchange(game, exchange)

@@ -148,15 +148,26 @@ class GlobalBarrier(Waiting):
     once they have arrived. If no player takes part in a round, the round lasts until the deadline, or for one mean
     compute time if there is no deadline.
 
+    With a server, each round is followed by a phase in which the server sends the global model; see `begin_serving`.
+    No player takes part in a round while the server is offline.
+
+    Arguments:
+        server: the name of the server, or None.
+
     Attributes:
         round: the number of the current round. Round 0 is the first publication.
+        awaited: the value of `Transfer.round` of the transfers that the barrier waits for. It is `round`, or a negative
+            number while the server sends.
     """
 
     has_rounds = True
 
-    def __init__(self, queue: EventQueue, order: Mapping[Hashable, int], deadline: float | None = None) -> None:
+    def __init__(
+        self, queue: EventQueue, order: Mapping[Hashable, int], deadline: float | None = None, server: str | None = None
+    ) -> None:
         super().__init__(queue, order, deadline)
-        self.round, self._pending = 0, 0  # The moves and transfers of this round that have not ended.
+        self.round, self.awaited, self._server = 0, 0, server
+        self._pending = 0  # The moves and transfers of this round that have not ended.
         self._ends: float | None = None
 
     def open(self) -> None:
@@ -183,30 +194,47 @@ class GlobalBarrier(Waiting):
 
     def expect(self, player: Hashable, round_: int) -> None:
         """Records that the current round has to wait for a transfer, if the transfer belongs to that round."""
-        self._pending += round_ == self.round
+        self._pending += round_ == self.awaited
 
     def settle(self, player: Hashable, round_: int) -> None:
         """Records the end of a transfer or a move that the round was waiting for.
 
         If the round waits for nothing else, the next round may begin.
         """
-        self._pending -= round_ == self.round
+        self._pending -= round_ == self.awaited
         if not self._pending:
             self._wake()
 
+    def begin_serving(self) -> list[Transfer] | None:
+        """Begins the phase in which the server sends, if the round has ended and has been observed.
+
+        Returns the uploads that were held back for the server, or None if the phase does not begin now. The phase ends
+        when the server's messages have arrived, or after a deadline of its own.
+        """
+        if self._server is None or self.awaited < 0 or self._waits() or self.completed < self.round:
+            return None
+        self.awaited, self._pending = -1 - self.round, 0
+        self._end_after(self._deadline)
+        return self._release(self._server)
+
+    def _waits(self) -> bool:
+        return bool(self._pending) and (self._ends is None or self._queue.time < self._ends)
+
     def _admit(self, woken: set[Hashable]) -> Iterable[Hashable]:
-        if self._pending and (self._ends is None or self._queue.time < self._ends):
+        if self._waits():
             return ()
         if self.completed < self.round:  # The run is observed between two rounds.
             self.completed = self.round
             self._wake()
             return ()
-        self.round += 1
-        self.round_of |= dict.fromkeys(self._ready, self.round)
+        self.round = self.awaited = self.round + 1
+        can_meet = self._server is None or (self._server in self._ready and len(self._ready) > 1)
+        admitted = self._ready if can_meet else set()
+        self.round_of |= dict.fromkeys(admitted, self.round)
         # A round without players keeps one pending item, so that only its time limit ends it.
-        self._pending = len(self._ready) or 1
-        self._end_after(self._deadline if self._ready else self._deadline or 1.0)
-        return self._ready
+        self._pending = len(admitted) or 1
+        self._end_after(self._deadline if admitted else self._deadline or 1.0)
+        return admitted
 
     def _end_after(self, duration: float | None) -> None:
         self._ends = None if duration is None else self._queue.time + duration
@@ -215,12 +243,14 @@ class GlobalBarrier(Waiting):
 
     def state(self) -> dict[str, Any]:
         """Returns the state of the barrier for a checkpoint. Players are identified by index."""
-        return {**super().state(), "round": self.round, "pending": self._pending, "ends": self._ends}
+        serving = {"awaited": self.awaited} if self.awaited < 0 else {}
+        return {**super().state(), "round": self.round, "pending": self._pending, "ends": self._ends, **serving}
 
     def load(self, state: Mapping[str, Any], names: Sequence[Hashable]) -> None:
         """Restores the barrier from the result of `state()`."""
         super().load(state, names)
         self.round, self._pending, self._ends = state["round"], state["pending"], state["ends"]
+        self.awaited = state.get("awaited", self.round)
 
 
 @final

@@ -12,7 +12,7 @@ from ....agents.streams import stream
 from ....topology import GraphSequence
 from ...network.durations import CheckedDuration, Duration, identity_of
 from ...network.settings import Link, Network
-from .event_queue import BEGIN, CHANGE, DELIVER, MOVE, OBSERVE, REQUEST, TRANSMIT, EventQueue
+from .event_queue import BEGIN, CHANGE, DELIVER, MOVE, OBSERVE, REQUEST, SERVE, TRANSMIT, EventQueue
 from .transfers import Transfer
 from .transport import Transport
 from .waiting import GlobalBarrier, Mode, NeighbourBarrier, Waiting
@@ -27,6 +27,7 @@ kind `graph` has no data, and means that the graph has changed. The new graph is
 """
 
 _KINDS = {MOVE: "move", REQUEST: "request", DELIVER: "deliver", TRANSMIT: "transmit", BEGIN: "begin"}
+_KINDS[SERVE] = "request"
 
 _PLAYERS_IN = {"move": 1, "event": 1, "link": 2, "churn": 1, "graph": 0}
 """For each kind of event, how many leading fields of its data are names of players.
@@ -58,6 +59,9 @@ class World:
         moves_of: a function that returns the number of moves that a player has made.
         mode: the synchronisation rule, as for `Virtual`.
         deadline: the maximum duration of a round, in the unit of the network.
+        server: the one of `players` that is a server, or None. Churn does not affect it. Requests to it take no time,
+            and it answers them once the uploads of the round have arrived.
+        work_of: a function that returns the duration of a player's next move, relative to an ordinary move.
 
     Attributes:
         progress: how far the run has been played. It is counted in rounds if players wait for rounds, and otherwise in
@@ -74,7 +78,11 @@ class World:
         moves_of: Callable[[Hashable], int] = lambda player: 0,
         mode: Mode = "asynchronous",
         deadline: float | None = None,
+        *,
+        server: str | None = None,
+        work_of: Callable[[Hashable], float] | None = None,
     ) -> None:
+        self._server, self._work_of = server, work_of
         self.progress = self.graph_at = 0.0
         self.counts = Counter[str]()
         self._network, self._graphs, self._unit, self._moves_of = network, graphs, network.compute.average, moves_of
@@ -87,7 +95,7 @@ class World:
         self._pace = cache(lambda player: stream(seed, order[player], "pace"))  # Streams are created on first use.
         self._wire = cache(lambda player: stream(seed, order[player], "network"))
         self._away: dict[Hashable, set[str]] = {
-            player: {"absent"} for _, player, what in network.events if what == "join"
+            player: {"absent"} for _, player, what in network.events if what == "join" and player in order
         }
         for player in () if graphs is None else graphs.absent_at(0.0):
             self._away.setdefault(player, set()).add("membership")
@@ -99,14 +107,14 @@ class World:
         longest = None if deadline is None else deadline / self._unit
         self._waiting: Waiting | None = None
         if mode == "synchronous":
-            self._waiting = GlobalBarrier(queue, order, longest)
+            self._waiting = GlobalBarrier(queue, order, longest, server)
         elif mode == "neighbours":
             self._waiting = NeighbourBarrier(queue, order, longest, self._edges)
         elif network.read_at == "start":
             self._waiting = Waiting(queue, order)
         # In a round without a deadline, requests are sent when all moves have ended, so that answers are up to date.
         self._postponed: dict[Hashable, Sequence[Hashable]] | None = (
-            {} if (mode, deadline) == ("synchronous", None) else None
+            {} if mode == "synchronous" and (deadline is None or server is not None) else None
         )
         self._transport = Transport(network, queue, order, self._wire, self._function_of, self.counts, self._waiting)
         # A perfect network is the common case. On its fast path, events are tuples that arrive when they are sent.
@@ -132,13 +140,15 @@ class World:
         """
         network = self._network
         for at, player, what in network.events:
-            self._queue.at(at / self._unit, CHANGE).append(("event", player, what))
+            if player in self._order:  # A network may describe a server that this method does not use.
+                self._queue.at(at / self._unit, CHANGE).append(("event", player, what))
         if self._graphs is not None and not isinstance(self._waiting, GlobalBarrier):
             for at in self._graphs.changes:
                 self._queue.at(at / self._unit, CHANGE).append(("graph", at))
         if network.churn is not None:
             for player in self._order:
-                self._flip_later(network.churn.up, "churn", player)
+                if player != self._server:
+                    self._flip_later(network.churn.up, "churn", player)
         if network.link_churn is not None:
             for sender, listener in self._edges:
                 self._flip_later(network.link_churn.up, "link", sender, listener)
@@ -206,7 +216,9 @@ class World:
 
     def _begin_moves(self, waiting: Waiting, woken: Sequence[Hashable]) -> Iterator[Event]:
         """Begins the moves of the players that need not wait any longer, after delivering their messages."""
-        if self._postponed and not waiting.computing:
+        if self._server is not None:
+            yield from self._serve(waiting)
+        elif self._postponed and not waiting.computing:
             for asker in sorted(self._postponed, key=self._order.__getitem__):
                 self._request(asker, self._postponed.pop(asker))
         players, held = waiting.begin(woken)
@@ -221,6 +233,16 @@ class World:
         for player in players:
             if player in waiting.computing:
                 self._begin_move(player)
+
+    def _serve(self, waiting: Waiting) -> Iterator[Event]:
+        """Delivers the uploads of a finished round to the server, and then the requests for its global model."""
+        assert isinstance(waiting, GlobalBarrier)  # A server needs synchronous rounds.
+        if (uploads := waiting.begin_serving()) is None:
+            return
+        yield self._delivery([one for one in uploads if not self._misses(DELIVER, one.sender, one.receiver)])
+        if self._postponed and self._server not in self._away:
+            askers, self._postponed = sorted(self._postponed, key=self._order.__getitem__), {}
+            yield "request", [(asker, self._server) for asker in askers]
 
     def _delivery(self, transfers: Iterable[Transfer]) -> Event:
         moves_of = self._moves_of
@@ -244,6 +266,8 @@ class World:
             sent, round_ = self._moves_of(receiver), 0
             if waiting is not None:
                 sent, round_ = sent + self.has_read(receiver), waiting.round_of[receiver if answer else sender]
+                if sender == self._server and isinstance(waiting, GlobalBarrier):
+                    round_ = waiting.awaited
             self._transport.send(Transfer(sender, receiver, message, sent, round_))
 
     def request(self, asker: Hashable, neighbours: Sequence[Hashable]) -> None:
@@ -251,7 +275,8 @@ class World:
         if not neighbours:
             return
         if self._instant:
-            self._queue.at(self.time, REQUEST).extend([(asker, neighbour) for neighbour in neighbours])
+            when = REQUEST if self._server is None else SERVE
+            self._queue.at(self.time, when).extend([(asker, neighbour) for neighbour in neighbours])
         elif self._postponed is not None:
             self._postponed[asker] = neighbours
         else:
@@ -301,6 +326,8 @@ class World:
     def _begin_move(self, player: Hashable) -> None:
         now, unit = self._queue.time, self._unit
         takes = self._compute(player, player, now * unit, self._pace(player), self._turn[player]) / unit
+        if self._work_of is not None:
+            takes *= self._work_of(player)
         self._turn[player] += 1
         self._queue.at(now + takes / self._network.speed.get(player, 1.0), MOVE).append((player, self._epoch[player]))
 
@@ -405,7 +432,7 @@ class World:
         """
         if what in (TRANSMIT, BEGIN):
             return _KINDS[what], [event if what == TRANSMIT else self._order.get(event)], []
-        if what in (REQUEST, DELIVER):
+        if what in (REQUEST, DELIVER, SERVE):
             if self._instant:
                 event = Transfer(event[0], event[1], event[2] if what == DELIVER else None)
             return _KINDS[what], *event.state(self._order)

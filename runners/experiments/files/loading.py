@@ -139,7 +139,10 @@ def experiment_of(
         runner = _runner(applied)
         if runner != _runner(content) or format_1:
             play = content.get("play")
-            if not format_1 and isinstance(play, dict) and play.get("exchange", "data") != "data":
+            averages = isinstance(play, dict) and play.get("exchange", "data") != "data"
+            if averages and format_1 and runner != "rounds":  # The other engines ignored the key then.
+                content = {**content, "play": {**content["play"], "exchange": "data"}}
+            elif averages and not runner_uses(str(runner), "play.exchange"):
                 warn_ignored(f"play.exchange has no effect: the runner {runner!r} exchanges data; use runner rounds")
             applied = with_settings(used_by(content, runner, network=format_1), settings or [])
         applied, inputs = locate(applied, search)

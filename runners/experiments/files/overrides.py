@@ -18,7 +18,7 @@ from .plain_yaml import YamlError, read_yaml
 _SHORT_KEYS = {"rule": "changes.rule", "metrics": "cluster.metrics", "columns": "data.columns"}
 """Maps each abbreviated key that is now ambiguous to the full key that it meant in a released version."""
 
-_REFERENCES = ("rule", "order", "latency", "compute")
+_REFERENCES = ("rule", "order", "exchange", "latency", "compute")
 """The keys for which a plain value `NAME` is short for `{kind: NAME}`.
 
 The short form is expanded when a setting adds options to such a key.

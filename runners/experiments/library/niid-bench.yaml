@@ -39,6 +39,15 @@ variants:
         "0": {kind: flow, options: {latent: 32}}
         "3": {kind: flow, options: {latent: 32}}
         "6": {kind: flow, options: {latent: 32}}
+  method:
+    game: {}
+    fedavg:  # The benchmark's own protocol, which takes about an hour on one core.
+      play.exchange: {kind: fedavg, options: {epochs: 10, batch: 64, rate: 0.01, momentum: 0.9}}
+      play.moves: 50
+      play.measure: 0
+      play.measurements: 11
+      model.personal.sample: 1  # All players hold the same global model.
+      gossip: {}
   scored:
     test: {}
     validation: {data.options.part: fit, data.test.part: validation}

@@ -4,10 +4,10 @@ from typing import Any, Literal
 
 from pydantic import field_validator
 
+from ....games.exchange.settings import Exchange
 from ....games.player_spec import MAX_ROWS
 from ....topology._support.plugins import check_reference
 from ...engines.capabilities import runner_uses
-from ...engines.local.averaging import Exchange
 from ...engines.local.waiting import Mode
 from .section import NoEffect, Section, key
 
@@ -31,9 +31,10 @@ class PlaySection(Section):
         gt=0,
         allow_inf_nan=False,
     )
-    exchange: Exchange = key(
+    exchange: str | dict[str, Any] = key(
         "data",
-        "Players exchange `data` or, as [baselines](baselines.md) on `rounds`, use `parameters` or `fedavg`.",
+        "Players exchange `data`, or parameters by a [baseline](baselines.md): `d-psgd`, `gossip-learning`, "
+        "`push-sum`, `fedavg`, `parameters` or your own. Options go in `{kind: fedavg, options: {…}}`.",
         label="content of messages",
     )
     rate: float | None = key(
@@ -114,6 +115,11 @@ class PlaySection(Section):
     metrics: dict[str, str | dict[str, Any]] = key(
         {}, "Your own [player metrics](extending.md#a-player-metric) by name."
     )
+
+    @field_validator("exchange")
+    @classmethod
+    def _check_exchange(cls, value: Any) -> Any:
+        return "data" if Exchange.of(value) is None else value
 
     @field_validator("metrics")
     @classmethod

@@ -6,6 +6,7 @@ from typing import Any
 
 import numpy as np
 
+from .....games.exchange.settings import SERVER
 from .....topology._support.roles import Roles
 from .....topology._support.units import bandwidth_text, time_text
 from ....engines.base import BaseEngine
@@ -24,6 +25,8 @@ from .timeline import Timeline, read_timeline
 def build_network(experiment: Experiment, players: Sequence[Hashable], timeline: Timeline | None = None) -> Network:
     """Builds the network of an experiment, and resolves the names of its players."""
     section, timeline = experiment.network, timeline or read_timeline(experiment)
+    sites = _routes(section.sites, players, file_roles(experiment, section.sites.columns, "network.sites.columns"))
+    speed, players = by_player(section.speed, players, "network.speed"), _with_server(players)
     link_keys = [one.name for one in fields(Link)]
     link = Link(**{name: getattr(section, name) for name in link_keys})
     links = {}
@@ -36,14 +39,14 @@ def build_network(experiment: Experiment, players: Sequence[Hashable], timeline:
     ]
     return Network(
         compute=section.compute,
-        speed=by_player(section.speed, players, "network.speed"),
+        speed=speed,
         link=link,
         links=links,
         churn=section.churn,
         link_churn=section.link_churn,
         events=network_events(experiment, players, timeline),
         partitions=tuple(partitions),
-        routes=_routes(section.sites, players, file_roles(experiment, section.sites.columns, "network.sites.columns")),
+        routes=sites,
         uplink=_of_each(section.uplink, players, "network.uplink"),
         downlink=_of_each(section.downlink, players, "network.downlink"),
         message_size=section.message_size,
@@ -85,10 +88,17 @@ def network_notes(experiment: Experiment, engine: BaseEngine) -> list[str]:
     return notes
 
 
+def _with_server(players: Sequence[Hashable]) -> Sequence[Hashable]:
+    """Adds the server, which a network may name whether or not the exchange method has one."""
+    return players if SERVER in players else [*players, SERVER]
+
+
 def _routes(section: SitesSection, players: Sequence[Hashable], roles: Roles) -> Routes | None:
     if section.file is None and not section.regions:
         return None
     options = section.model_dump(exclude={"file", "regions", "if_missing", "columns"})
+    if isinstance(section.assignment, dict) and SERVER in section.assignment:
+        players = _with_server(players)
     try:
         return Routes.read(section.file or section.regions, players, columns=roles, **options)
     except ValueError as error:

@@ -1,0 +1,148 @@
+"""What all players of a game must agree on in order to exchange parameters, and its check before play."""
+
+from collections.abc import Hashable, Mapping
+from dataclasses import dataclass
+from typing import Any, NamedTuple, cast
+
+import numpy as np
+
+from ...games import Game, PlayerSpec, Space
+from ...games.exchange.settings import SERVER, Exchange, ExchangeError
+from ...games.model_traits import building_on_cpu
+from ...games.personal import Personal
+from ...games.privacy import PrivacyError
+from ..models.protocol import HasParameters
+from ..personal.building import build_personal, personal_variables
+
+
+class SharedNetwork(NamedTuple):
+    """The specification of a personal network, with its variables and its class variable."""
+
+    personal: Personal
+    space: Space
+    label: str | None
+
+    @staticmethod
+    def of(spec: PlayerSpec) -> "SharedNetwork | None":
+        """Returns the personal model of a player, or None if it has none."""
+        return None if spec.personal is None else SharedNetwork(spec.personal, *personal_variables(spec))
+
+    def build(self, seed: int) -> Any:
+        """Returns the untrained model."""
+        return build_personal(self.personal, self.space, self.label, seed)
+
+
+@dataclass(frozen=True, eq=False)
+class ExchangePlan:
+    """The exchange of parameters in one game.
+
+    Arguments:
+        settings: the method and the local training.
+        network: the first personal model of the game, or None if the players train their generative models. It provides
+            the initial weights, and players without a personal model train it too.
+        players: all players, in the order of the graph, if there is a server.
+        server: the name of the server, or None.
+    """
+
+    settings: Exchange
+    network: SharedNetwork | None
+    players: tuple[Hashable, ...] = ()
+    server: str | None = None
+
+    @staticmethod
+    def of(specs: Mapping[Hashable, PlayerSpec]) -> "ExchangePlan | None":
+        """Returns the plan of the players with these specifications, or None if they exchange rows."""
+        settings = next(iter(specs.values())).exchange
+        if settings is None:
+            return None
+        network = next(filter(None, map(SharedNetwork.of, specs.values())), None)
+        if not settings.has_server:
+            return ExchangePlan(settings, network)
+        server = SERVER
+        while server in specs:
+            server += "'"
+        return ExchangePlan(settings, network, tuple(specs), server)
+
+
+def plan_of(game: Game) -> ExchangePlan | None:
+    """Returns the plan of a game's exchange of parameters, or None if its players exchange rows."""
+    return None if game.exchange is None else ExchangePlan.of({player: game.specs[player] for player in game.graph})
+
+
+def server_of(game: Game) -> str | None:
+    """Returns the name of the server that an engine adds to the players of a game, or None."""
+    plan = plan_of(game)
+    return None if plan is None else plan.server
+
+
+def require_exchange(game: Game) -> None:
+    """Checks that the players of a game can exchange parameters, if they are to. It builds each distinct model once.
+
+    Raises:
+        ExchangeError: a model does not expose its parameters, their names or shapes differ between players, or a
+            setting of the local training does not apply to the model.
+        PrivacyError: a player with a privacy budget would send parameters that were trained without noise.
+    """
+    if (plan := plan_of(game)) is None:
+        return
+    known: dict[Any, dict[str, tuple[int, ...]]] = {}
+    first = None
+    for player in game.graph:
+        spec = game.specs[player]
+        network = SharedNetwork.of(spec) or plan.network
+        if network is not None and spec.private is not None:
+            raise PrivacyError(
+                f"player {player} has a privacy budget, but would send the parameters of a personal model, which is "
+                "trained without noise; leave out the personal model or the budget, or set play.exchange=data"
+            )
+        key = (id(network.personal.kind), repr(network.personal.options), *network[1:]) if network else spec.model
+        if (key := key or spec.family) not in known:
+            with building_on_cpu():
+                known[key] = _shapes(player, spec, network, plan.settings)
+        first = first or (player, known[key])
+        if known[key] != first[1]:
+            name = next(name for name in (*first[1], *known[key]) if first[1].get(name) != known[key].get(name))
+            found = " and ".join(str(list(one[name])) if name in one else "none" for one in (first[1], known[key]))
+            raise ExchangeError(
+                f"players {first[0]} and {player} have models of different shapes ({name}: {found}), whose parameters "
+                "cannot be averaged; give all players the same model, or set play.exchange=data"
+            )
+
+
+def _shapes(
+    player: Hashable, spec: PlayerSpec, network: SharedNetwork | None, settings: Exchange
+) -> dict[str, tuple[int, ...]]:
+    """Returns the shapes of the parameters that a player exchanges, after checking that it can train them."""
+    if network is not None:
+        model = network.build(0)
+        if not hasattr(model, "descend"):
+            raise ExchangeError(
+                f"the personal model of player {player} is {network.personal.name}, expected a torch network, whose "
+                "parameters can be averaged; use a network, leave the personal model out, or set play.exchange=data"
+            )
+    else:
+        model = None if spec.model is None else spec.model()
+        _require_applicable(settings, is_family=model is None or hasattr(model, "mean_parameters"))
+        if model is None:
+            return {"mean": (cast("Any", spec.family).size,)}
+    if not isinstance(model, HasParameters):
+        raise ExchangeError(
+            f"the parameters of player {player} cannot be averaged: {type(model).__name__} has no `get_parameters` and "
+            "`set_parameters`; exponential families and neural models have them, or set play.exchange=data"
+        )
+    return {name: np.shape(values) for name, values in model.get_parameters().items()}
+
+
+def _require_applicable(settings: Exchange, *, is_family: bool) -> None:
+    """Refuses the settings that apply only to personal networks, for players that train their generative models."""
+    of_sgd = ["steps", "epochs", "batch", "momentum", "weight_decay", *([] if is_family else ["proximal"])]
+    if given := [name for name in of_sgd if getattr(settings, name) != getattr(Exchange, name)]:
+        raise ExchangeError(
+            f"the option {given[0]} of the exchange applies to personal networks, but the players have none; set "
+            "model.personal.kind=cnn, or leave the option out"
+        )
+    if (settings.rate or 0) > 1:
+        raise ExchangeError(
+            f"rate of the exchange is {settings.rate}, expected at most 1, because without a personal network it is "
+            "the share of the way towards the result of `learn`"
+        )

@@ -1,0 +1,143 @@
+"""The settings of an exchange of parameters: the method, and the local training between two messages."""
+
+import math
+from collections.abc import Mapping
+from dataclasses import KW_ONLY, dataclass, field, fields
+from functools import cached_property
+from typing import Any
+
+from ...topology._support.plugins import check_reference, load_plugin, plugin_name, split_reference
+from ..space import require_count
+from .context import ExchangeMethod
+from .methods import METHODS
+
+SERVER = "server"
+"""The name by which a network refers to the server of a federated method."""
+
+_ROLE = "exchange method"
+
+
+class ExchangeError(ValueError):
+    """The players cannot exchange parameters, or not with these settings.
+
+    Unlike `ModelError`, this does not mean that a model failed. The players can still exchange synthetic data.
+    """
+
+
+@dataclass(frozen=True)
+class Exchange:
+    """An exchange of parameters in place of synthetic rows, as a baseline for the game.
+
+    In each move, a player merges the parameters that it has received, trains on its private rows, and sends the result.
+    Metrics refer to the merged parameters. If the players have a personal network, they train it by SGD, from common
+    initial weights. Otherwise they train their generative models, by one call of `learn`.
+
+    Arguments:
+        method: `d-psgd`, `gossip-learning`, `push-sum`, `fedavg`, `parameters`, or your own function, object or class,
+            which gets an `ExchangeContext`.
+        options: keyword arguments of the method, such as `fraction` or `aggregation`.
+        rate: the learning rate of a personal network, by default 0.03. For other models it is the share of the way
+            towards the result of `learn` that a move goes, by default 1. With 0 there is no local training.
+        horizon: the number of moves after which the rate has halved, as in `StepSize`. By default the rate is constant,
+            except for an exponential family whose step size is 1, which would forget all that it has received. It gets
+            the horizon 1, unless the method has a server, is `parameters`, or has a `rate`.
+        steps: the number of gradient steps of a personal network in each move, by default 20.
+        epochs: the number of passes over the private rows in each move, in place of `steps`.
+        batch, momentum, weight_decay: the settings of SGD. The momentum starts at 0 in each move.
+        proximal: the weight μ of FedProx's term, μ ‖θ − θ_merged‖² / 2. An exponential family uses the KL divergence
+            in place of the squared distance, which divides its step by 1 + μ.
+        fine_tune: the share of the next local update that a player keeps in the model that it uses. With 1 it uses the
+            fine-tuned model. Messages do not depend on this setting.
+
+    Raises:
+        ExchangeError: a number is out of range, or both `steps` and `epochs` are given.
+        UnknownNameError: the method or one of its options is unknown.
+
+    Source of the proximal term: Li et al., *Federated Optimization in Heterogeneous Networks*, 2020.
+
+    >>> Exchange("fedavg", {"fraction": 0.5}, epochs=2).has_server
+    True
+    """
+
+    method: Any
+    options: Mapping[str, Any] = field(default_factory=dict, hash=False)
+    _: KW_ONLY
+    rate: float | None = None
+    horizon: float | None = None
+    steps: int | None = None
+    epochs: float | None = None
+    batch: int = 64
+    momentum: float = 0.9
+    weight_decay: float = 0.0
+    proximal: float = 0.0
+    fine_tune: float = 0.0
+
+    def __post_init__(self) -> None:
+        if self._reference is not None:
+            check_reference(_ROLE, self._reference, METHODS)
+        else:
+            load_plugin(_ROLE, self.method, options=self.options)
+        require_count("batch of the exchange is", self.batch, error=ExchangeError)
+        if self.steps is not None:
+            require_count("steps of the exchange are", self.steps, error=ExchangeError)
+            if self.epochs is not None:
+                raise ExchangeError("the exchange has both steps and epochs; leave one out")
+        for names, holds, expected in (
+            ("horizon epochs", lambda x: 0 < x < math.inf, "a finite number above 0"),
+            ("rate weight_decay proximal", lambda x: 0 <= x < math.inf, "a finite number of at least 0"),
+            ("momentum", lambda x: 0 <= x < 1, "a number of at least 0 and below 1"),
+            ("fine_tune", lambda x: 0 <= x <= 1, "a share from 0 to 1"),
+        ):
+            for name in names.split():
+                value = getattr(self, name)
+                optional = value is None and getattr(Exchange, name) is None
+                if not (optional or (isinstance(value, int | float) and holds(value))):
+                    raise ExchangeError(f"{name} of the exchange is {value!r}, expected {expected}")
+
+    @staticmethod
+    def of(given: Any) -> "Exchange | None":
+        """Converts a value of `play.exchange` or `PlayerSpec.exchange`. The result is None for `data`.
+
+        In `{kind: name, options: {...}}`, the options that `Exchange` takes go to it, and all others to the method.
+
+        >>> Exchange.of({"kind": "fedavg", "options": {"fraction": 0.5, "epochs": 2}}).epochs
+        2
+        """
+        if given is None or isinstance(given, Exchange):
+            return given
+        if callable(given) or not isinstance(given, str | Mapping):
+            return Exchange(given)
+        kind, options = split_reference(_ROLE, given)
+        if kind == "data":
+            if options:
+                raise ExchangeError(f"the exchange 'data' has no options, got {', '.join(options)}; see `gossip`")
+            return None
+        training = {one.name: options.pop(one.name) for one in fields(Exchange) if one.kw_only and one.name in options}
+        return Exchange(kind, options, **training)
+
+    @property
+    def name(self) -> str:
+        """The name of the method."""
+        return self.method if isinstance(self.method, str) else plugin_name(self.method)
+
+    @cached_property
+    def loaded(self) -> ExchangeMethod:
+        """The method as a callable, of which each player gets a copy."""
+        return load_plugin(_ROLE, self._reference or self.method, METHODS, options=self.options)
+
+    @property
+    def has_server(self) -> bool:
+        """Whether the players exchange parameters with a server, and not along the graph."""
+        return bool(getattr(self.loaded, "server", False))
+
+    @property
+    def is_plain(self) -> bool:
+        """Whether the method is `parameters` or `fedavg`, which adapt none of the players' other settings.
+
+        The models then keep their own step sizes and initial weights, and every player sends in every move.
+        """
+        return self.name in ("parameters", "fedavg")
+
+    @property
+    def _reference(self) -> Mapping[str, Any] | None:
+        return {"kind": self.method, "options": dict(self.options)} if isinstance(self.method, str) else None

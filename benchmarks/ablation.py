@@ -43,7 +43,6 @@ from nashgossip.agents.deferred_calls import run_batched
 from nashgossip.agents.models import allocate
 from nashgossip.games import Batch, Game, Space
 from nashgossip.runners import Experiment
-from nashgossip.runners.engines.local.averaging import average_parameters
 from nashgossip.runners.experiments.building import build_game
 from nashgossip.runners.experiments.files.loading import parse_experiment
 from nashgossip.runners.experiments.prepare import build_measurements
@@ -177,14 +176,10 @@ def build(plan: Experiment) -> Trial:
 
 def play(trials: Sequence[Trial], message: Callable[[Trial, Player], Batch] | None) -> None:
     """Plays synchronous rounds. All trials move together, so that their networks are trained in one batch."""
-    exchange, moves = trials[0].plan.play.exchange, trials[0].plan.play.moves
+    moves = trials[0].plan.play.moves
     everyone = {(k, name): player for k, trial in enumerate(trials) for name, player in trial.players.items()}
     for number in range(moves + 1):
-        together({key: partial(player.learn, number, alone=exchange != "data") for key, player in everyone.items()})
-        if exchange != "data":
-            for trial in trials:
-                average_parameters(trial.players, exchange, number, None)
-            continue
+        together({key: partial(player.learn, number) for key, player in everyone.items()})
         if message is None:
             published = together({key: partial(player.publish, number) for key, player in everyone.items()})
             sent = [(k, *pair) for (k, _), move in published.items() for pair in move.messages.items()]

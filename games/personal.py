@@ -11,6 +11,9 @@ from .model_traits import ModelFactory
 ClassWeights: TypeAlias = Literal["auto", "equal", "unchanged"]
 OwnRows: TypeAlias = Literal["auto", "private", "generated"]
 
+NETWORKS = ("cnn", "mlp")
+"""The names of the built-in personal networks."""
+
 
 @dataclass(frozen=True, eq=False)
 class Personal:
@@ -20,9 +23,10 @@ class Personal:
     game does not depend on it. Test scores and gains refer to it, and all other metrics to the generator that plays.
 
     Arguments:
-        kind: `cnn` for the network of NIID-Bench, a `torch.nn.Module` that returns one logit per class, a scikit-learn
-            classifier, or a generative model. A class or function is called, and an object is copied. Parameters with
-            the names `classes`, `shape`, `space`, `label` and `seed` are filled in, unless `options` has them.
+        kind: `cnn` for the network of NIID-Bench, `mlp` for one hidden layer of `width` units, a `torch.nn.Module` that
+            returns one logit per class, a scikit-learn classifier, or a generative model.
+            A class or function is called, and an object is copied. Parameters with the names `classes`, `shape`,
+            `space`, `label` and `seed` are filled in, unless `options` has them.
         options: keyword arguments of the class or function. The remaining options configure training: `steps`, `batch`,
             `rate`, `weight_decay`, `label_smoothing` and `device` for a network, and `rows` for scikit-learn.
         class_weights: `equal` gives each class the same total weight, and `unchanged` keeps the weights of the sources.
@@ -52,9 +56,9 @@ class Personal:
     variables: tuple[str, ...] | None = None
 
     def __post_init__(self) -> None:
-        if isinstance(self.kind, str | Mapping) and self.kind != "cnn":
+        if isinstance(self.kind, str | Mapping) and self.kind not in NETWORKS:
             raise GameError(
-                f"the personal model is {self.kind!r:.60}, expected 'cnn', a torch.nn.Module, a scikit-learn "
+                f"the personal model is {self.kind!r:.60}, expected 'cnn', 'mlp', a torch.nn.Module, a scikit-learn "
                 "classifier or a generative model; give the object or its class"
             )
         for name, choices in (("class_weights", get_args(ClassWeights)), ("own_rows", get_args(OwnRows))):

@@ -139,7 +139,7 @@ def _require_applicable(settings: Exchange, *, is_family: bool) -> None:
     if given := [name for name in of_sgd if getattr(settings, name) != getattr(Exchange, name)]:
         raise ExchangeError(
             f"the option {given[0]} of the exchange applies to personal networks, but the players have none; set "
-            "model.personal.kind=cnn, or leave the option out"
+            "model.personal.kind=mlp, or leave the option out"
         )
     if (settings.rate or 0) > 1:
         raise ExchangeError(

@@ -54,8 +54,9 @@ def build_personal(personal: Personal, space: Space, label: str | None, seed: in
     kind, options = personal.kind, dict(personal.options)
     if isinstance(kind, str):
         from ..models.neural.cnn import cnn
+        from ..models.neural.mlp import mlp
 
-        kind = cnn
+        kind = {"cnn": cnn, "mlp": mlp}[kind]
     seeding = _seeding()
     with seeding(seed):
         if isinstance(kind, type) or not any(hasattr(kind, name) for name in ("forward", "fit", "learn")):

@@ -47,3 +47,9 @@ AGGREGATIONS: Mapping[str, Callable[[Sequence[Vector], Sequence[float]], Vector]
     "geometric-median": geometric_median,
 }
 """The aggregation rules by name."""
+
+
+def require_aggregation(name: str) -> None:
+    """Raises `ValueError` unless an aggregation rule has this name."""
+    if not isinstance(name, str) or name not in AGGREGATIONS:
+        raise ValueError(f"aggregation is {name!r}, expected {' or '.join(AGGREGATIONS)}")

@@ -4,8 +4,7 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, ClassVar, final
 
-from ...topology import require_name
-from .aggregation import AGGREGATIONS, weighted_mean
+from .aggregation import AGGREGATIONS, require_aggregation, weighted_mean
 from .context import ExchangeContext, Vector
 
 
@@ -27,7 +26,7 @@ class DPSGD:
     aggregation: str = "mean"
 
     def __post_init__(self) -> None:
-        require_name("aggregation", self.aggregation, AGGREGATIONS)
+        require_aggregation(self.aggregation)
 
     def __call__(self, context: ExchangeContext) -> Vector:
         """Aggregates the player's own and the received parameters."""
@@ -53,7 +52,7 @@ class FedAvg:
     server: ClassVar[bool] = True
 
     def __post_init__(self) -> None:
-        require_name("aggregation", self.aggregation, AGGREGATIONS)
+        require_aggregation(self.aggregation)
         if not (isinstance(self.fraction, int | float) and 0 < self.fraction <= 1):
             raise ValueError(f"fraction is {self.fraction!r}, expected a share of the players above 0 and at most 1")
 

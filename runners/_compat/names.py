@@ -2,6 +2,7 @@
 
 from ...topology._compat.adapters import Adapter, old_members, takes_old
 from ...topology._compat.fields import old_dataclass, old_field
+from .averaging import loads_averaged_models
 
 MOVED: dict[str, dict[str, str]] = {
     "runners.evaluation.table_metrics": {"runners.evaluation.quality.table_metrics": "tstr_auc=pooled_tstr_auc"},
@@ -58,7 +59,7 @@ MODULES: dict[str, str] = {
     "runners.command": "runners.cli.main",
     "runners.diagnosis": "runners.evaluation",
     "runners.engines.assignment": "runners.network.assignment",
-    "runners.engines.averaging": "runners.engines.local.averaging",
+    "runners.engines.averaging": "games.exchange.settings",
     "runners.engines.cluster.deployment": (
         "runners.engines.cluster.capacity runners.engines.cluster.errors runners.engines.cluster.layout "
         "runners.engines.cluster.nodes"
@@ -244,6 +245,7 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
     "runners.engines.cluster.play": {"cluster": [takes_old(*_NOW_IN_DEPLOYMENT, looks="measurements")]},
     "runners.engines.fleet.simulation": {"fleet": [takes_old(looks="measurements")]},
     "runners.engines.local.loop": {
+        "Simulation.load": [loads_averaged_models],
         "Simulation.observe": [takes_old(looks="measurements")],
         "rounds": [takes_old(looks="measurements")],
         "virtual": [takes_old(looks="measurements")],

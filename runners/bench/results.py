@@ -9,7 +9,6 @@ import numpy as np
 from pydantic import Field, FiniteFloat, ValidationError
 
 from ...topology._support.json_text import load_json
-from ..experiments.experiment import Experiment
 from ..experiments.sections.section import Section
 from ..studies.results import FAILED, Study, rows_by
 from .quality import QUALITY
@@ -112,9 +111,7 @@ def _row(task: LoadedTask, method: str, settings: Settings, trials: Trials, alon
     values = _mean("quality", [trial[QUALITY] for trial in trials])
     values |= _mean("worst_gain", [_worst_gain(*pair) for pair in zip(trials, alone, strict=True)])
     if not settings.get("data.pool"):
-        exchange = settings.get("play.exchange")
-        times = [averaging_time(task.experiment, exchange, t) if exchange else t["simulated_time"] for t in trials]
-        values |= {"bytes": float(np.mean([t["bytes"] for t in trials])), "simulated_time": float(np.mean(times))}
+        values |= {name: float(np.mean([trial[name] for trial in trials])) for name in ("bytes", "simulated_time")}
     aucs = ([trial[column] for trial in trials] for column in ("membership_auc", "membership_auc_first"))
     if measured := [column for column in aucs if None not in column]:
         values |= _mean("membership_auc", max(measured, key=sum))
@@ -129,15 +126,3 @@ def _mean(name: str, values: Sequence[float]) -> dict[str, float | None]:
 def _worst_gain(trial: Mapping[str, Any], alone: Mapping[str, Any]) -> float:
     players = [name for name, value in alone.items() if name.startswith(f"{QUALITY}_of_") and value is not None]
     return float(min(trial[name] - alone[name] for name in players))
-
-
-def averaging_time(experiment: Experiment, exchange: str, trial: Mapping[str, Any]) -> float:
-    """Returns the duration in seconds of a parameter-averaging trial, given the network of a task.
-
-    The parameter-averaging engine has no clock. Since the suite's compute and transfer times are constant, a round
-    takes the compute time plus one transfer, as in the simulation. FedAvg has two transfers, to the server and back.
-    """
-    network = experiment.network
-    assert network.bandwidth is not None  # The suite sets one for all tasks.
-    transfer = network.latency.mean + trial["bytes"] / trial["messages"] / network.bandwidth
-    return float(trial["moves"] / trial["players"] * (network.compute.mean + transfer * (1 + (exchange == "fedavg"))))

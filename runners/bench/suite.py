@@ -100,8 +100,6 @@ class LoadedTask:
         settings = settings | self.task.settings.get(method, {})
         if method in self.task.one_move:
             settings |= {"play.moves": 1, "play.mode": "synchronous"}
-        if "play.exchange" in settings:  # Only `rounds` averages parameters; see `results.averaging_time`.
-            settings |= {"play.runner": "rounds", "play.mode": "asynchronous", "network": {}}
         return settings
 
     def study(self, methods: Mapping[str, Settings]) -> dict[str, Any]:

@@ -142,6 +142,6 @@ class Monitor:
         heard = views.heard if isinstance(views, PlayerArrays) else [view.heard for view in views]
         for k, rows in enumerate(heard or [None]):
             self.log.add(k, rows)
-        without_errors = reference.kind == "none" or reference.closed_form_at(record.time) is None
+        without_errors = reference.reason is not None or reference.closed_form_at(record.time) is None
         self.trace.append(record, means=without_errors or isinstance(views, PlayerArrays))
         return record

@@ -274,11 +274,13 @@ class Outcome:
     @property
     def headline(self) -> str:
         """A short summary of how the run ended, and of which players gained or lost over training alone."""
-        personal = personal_sentence(examined_players(self))
+        personal = personal_sentence(examined_players(self), generators=not self.diagnosis.by_quality)
         return " ".join(filter(None, (self._ending(), personal, gain_headline(self.gain))))
 
     def _ending(self) -> str:
         """Returns a sentence on how the run ended."""
+        if self.diagnosis.by_quality:
+            return f"{self.diagnosis.reasons[0][0].upper()}{self.diagnosis.reasons[0][1:]}."
         if self.honest_error is not None:
             sentence = honesty_sentence({p.player: p.conduct for p in self.players}, self.honest_error)
             if sentence is not None:

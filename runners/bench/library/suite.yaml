@@ -98,10 +98,10 @@ tasks:
     description: Fifteen players with 30 training digits each estimate their density, and three of them send falsified rows.
     quality: log-likelihood
     seeds: 5
-    one_move: [alone, one exchange, pooled]
-    not_applicable:
-      neighbour averaging: &attacks the attack falsifies rows, and is not defined for parameters
-      FedAvg: *attacks
+    one_move: [alone, one exchange, FedAvg, pooled]
+    settings:  # The attackers train on falsified rows, and the receivers aggregate robustly.
+      neighbour averaging: {play.exchange: {kind: d-psgd, options: {aggregation: geometric-median}}}
+      FedAvg: {play.exchange: {kind: fedavg, options: {aggregation: geometric-median}}}
     experiment:
       topology: {generator: small_world, arguments: {n: 15, k: 4, p: 0.2}, seed: 1}
       alpha: {self_weight: 0.3}
@@ -116,8 +116,7 @@ tasks:
     seeds: 5
     one_move: [alone, one exchange, FedAvg, pooled]
     settings:
-      # On a ring, parameters spread only if a move keeps most of the last average. Fifteen rounds fit into the 30 s.
-      neighbour averaging: {model.step.size: 0.1, play.moves: 15}
+      neighbour averaging: {play.exchange: d-psgd}  # On a ring, parameters spread only with a step size below 1.
     experiment:
       topology: {generator: ring, arguments: {n: 12}}
       alpha: {self_weight: 0.3}

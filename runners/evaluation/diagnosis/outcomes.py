@@ -52,6 +52,7 @@ class Diagnosis:
             equilibrium.
         final_weights: whether the aggregation weights were learned, and the run was compared with the equilibrium of
             the final weights.
+        by_quality: whether the players exchanged parameters, so that convergence was not tested.
     """
 
     outcome: str
@@ -64,6 +65,7 @@ class Diagnosis:
     by_class_shares: bool = False
     changing_weights: bool = False
     final_weights: bool = False
+    by_quality: bool = False
 
 
 def diagnose(

@@ -41,6 +41,8 @@ def diagnose_run(monitor: Monitor, prediction: Prediction, rows: int) -> Diagnos
     reference = monitor.reference
     if isinstance(reference.game, FleetGame):
         return diagnose(reference.game, monitor.trace, prediction)
+    if reference.kind == "quality":
+        return Diagnosis("budget reached", (str(reference.reason),), by_quality=True)
     run = _Run(reference.game, reference, monitor, prediction, rows)
     diagnosis = _TESTS[reference.kind](run)
     for check in _CHECKS:

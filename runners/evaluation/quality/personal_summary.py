@@ -16,8 +16,11 @@ def scored_personal(players: Sequence["PlayerOutcome"]) -> int | None:
     return len(_scored(players)) if any(player.personal is not None for player in players) else None
 
 
-def personal_sentence(players: Sequence["PlayerOutcome"]) -> str:
-    """Returns a sentence on the scored personal models, or an empty string if no player has a personal model."""
+def personal_sentence(players: Sequence["PlayerOutcome"], *, generators: bool = True) -> str:
+    """Returns a sentence on the scored personal models, or an empty string if no player has a personal model.
+
+    `generators` is whether the players have trained generators too.
+    """
     if scored_personal(players) is None:
         return ""
     if not (scored := _scored(players)):
@@ -29,7 +32,8 @@ def personal_sentence(players: Sequence["PlayerOutcome"]) -> str:
     accuracies = [player.accuracy for player in scored if player.accuracy is not None]
     mean = f", with a mean accuracy of {sum(accuracies) / len(scored):.3f}" if len(accuracies) == len(scored) else ""
     models = "model" if len(scored) == 1 else "models"
-    return f"Scores and gains describe the personal {models} of {whose}{mean}; other metrics describe the generators."
+    others = "; other metrics describe the generators" if generators else ""
+    return f"Scores and gains describe the personal {models} of {whose}{mean}{others}."
 
 
 def _scored(players: Sequence["PlayerOutcome"]) -> list["PlayerOutcome"]:

@@ -18,7 +18,7 @@ from ...engines.observation import Observation
 from ..quality.examiner import Examiner, Measurement
 from ..trace import Record
 
-Kind: TypeAlias = Literal["equilibrium", "graphs", "phases", "long-run mean", "class shares", "none"]
+Kind: TypeAlias = Literal["equilibrium", "graphs", "phases", "long-run mean", "class shares", "quality", "none"]
 """What a run is compared with.
 
 - `equilibrium`: the one equilibrium of a game on a fixed graph.
@@ -26,6 +26,7 @@ Kind: TypeAlias = Literal["equilibrium", "graphs", "phases", "long-run mean", "c
 - `phases`: the equilibrium of the players that are present at each time.
 - `long-run mean`: the time average of the models on graphs that keep changing.
 - `class shares`: the class shares at equilibrium, for black-box models on a fixed graph.
+- `quality`: nothing, because the players exchange parameters. Their scores and gains are the result.
 - `none`: nothing. The diagnosis only tests whether the models stop changing.
 """
 
@@ -48,7 +49,7 @@ class Reference:
         graphs: the sequence of graphs, if the graph changes.
         phases: the phases, if players join or leave.
         long_run: the predicted long-run mean, if the graphs recur and it is known.
-        reason: if the kind is `none`, a clause that says why.
+        reason: if the kind is `none` or `quality`, a clause that says why.
         changing_weights: whether the kind is `none` because the aggregation weights change during play.
         final_weights: whether `game` has the weights that the players had learned at the end of the run.
     """

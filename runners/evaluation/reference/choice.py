@@ -7,7 +7,7 @@ from typing import cast
 
 import numpy as np
 
-from ....games import FleetGame, Game, Prediction, predict
+from ....games import Exchange, FleetGame, Game, Prediction, predict
 from ....games.fleet.closed_form import FleetClosedForm
 from ....games.fleet.prediction import FleetSchedule, predict_fleet
 from ....games.game import clip_bounds, game_on, weights_change
@@ -73,6 +73,8 @@ def choose_reference(
         prediction = known or predict(game, schedule, closed_form=closed_form)
         by_shares = closed_form is None and _has_class_shares(game, examiner)
         reference = Reference("class shares" if by_shares else "equilibrium", game, prediction, [closed_form])
+    if game.exchange is not None:
+        return _of_quality(reference, game.exchange)
     return reference if reason is None else _withdrawn(reference, reason)
 
 
@@ -127,6 +129,20 @@ def _withdrawn(reference: Reference, reason: str) -> Reference:
         reason=reason,
         changing_weights=changing,
     )
+
+
+def _of_quality(reference: Reference, exchange: Exchange) -> Reference:
+    """Returns the reference of a run in which players exchange parameters, and so do not seek the game's equilibrium.
+
+    The records of `parameters` and `fedavg` keep their distance from it, which released programs read.
+    """
+    reason = f"the players exchanged parameters by the method {exchange.name!r}, so their models are judged by quality"
+    withdrawn = replace(_withdrawn(reference, reason), kind="quality")
+    game = cast("Game", reference.game)
+    if not exchange.is_plain or reference.changing or any(spec.conduct is not None for spec in game.specs.values()):
+        return withdrawn
+    specs = {player: replace(spec, exchange=None) for player, spec in game.specs.items()}
+    return replace(withdrawn, closed_forms=[closed_form_or_none(Game(game.graph, specs, anchored=game.anchored))])
 
 
 def _of_phases(game: Game, graphs: GraphSequence | None, phases: Phases) -> Reference:

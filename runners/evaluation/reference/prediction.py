@@ -113,7 +113,7 @@ def simulate_run(
         return None
     monitor = monitor_of(engine, game, known=known)
     reference = monitor.reference
-    if reference.kind == "none" or not (reference.changing or isinstance(reference.closed_forms[0], ClosedForm)):
+    if reference.reason is not None or not (reference.changing or isinstance(reference.closed_forms[0], ClosedForm)):
         return None
     least = int(reference.last_join_or_leave) + 2
     moves = max(least, min(moves, max(_MOST_MOVES // len(game.players), _FEWEST)))

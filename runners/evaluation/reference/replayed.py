@@ -72,7 +72,7 @@ def compared_measurements(monitor: Monitor) -> tuple[Measurement, ...]:
     That field compares each player's class shares with the shares expected from the messages that it received.
     """
     reference, examiner = monitor.reference, monitor.examiner
-    private = None if examiner is None or reference.changing or reference.kind == "none" else examiner.private
+    private = None if examiner is None or reference.changing or reference.reason is not None else examiner.private
     measurements, times = list(monitor.measurements), monitor.times.tolist()
     recorded = [k for k, measurement in enumerate(measurements) if measurement.time in times]
     if private is None or not isinstance(reference.game, Game) or not recorded:

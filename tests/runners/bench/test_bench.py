@@ -19,7 +19,7 @@ from nashgossip.runners import read_study, study
 from nashgossip.runners.bench.method_file import entered
 from nashgossip.runners.bench.outputs import cells
 from nashgossip.runners.bench.quality import log_likelihood
-from nashgossip.runners.bench.results import averaging_time, read_results, rows_of
+from nashgossip.runners.bench.results import read_results, rows_of
 from nashgossip.runners.bench.suite import Task, load_suite, load_task
 from nashgossip.runners.cli.main import app
 
@@ -127,12 +127,13 @@ def test_columns_follow_from_the_trials(played):
     assert rows["neighbour averaging"].membership_auc is not None
 
 
-def test_time_of_averaging_is_that_of_the_simulation_for_messages_of_the_same_size(played):
-    trial = read_study(played[0] / "studies" / "small").frame().query("method == 'game, fixed weights'").iloc[0]
-    experiment = load_task(SUITE, "small").experiment
-    transfer = (trial["simulated_time"] - 2) / 3  # The game sends before its two moves of 1 s, and after each.
-    assert averaging_time(experiment, "parameters", trial) == pytest.approx(2 * (1 + transfer))
-    assert averaging_time(experiment, "fedavg", trial) == pytest.approx(2 * (1 + 2 * transfer))
+def test_time_of_averaging_is_simulated_on_the_network_of_the_task(played):
+    trial = read_study(played[0] / "studies" / "small").frame().query("method == 'neighbour averaging'").iloc[0]
+    network, moves = load_task(SUITE, "small").experiment.network, trial["moves"] / trial["players"]
+    transfer = network.latency.mean + trial["bytes"] / trial["messages"] / network.bandwidth
+    assert trial["simulated_time"] == pytest.approx(
+        moves + (moves + 1) * transfer
+    )  # It also sends before the first move.
 
 
 def test_entry_equal_to_a_built_in_method_gets_its_results(played, method, tmp_path):

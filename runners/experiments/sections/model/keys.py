@@ -29,8 +29,8 @@ class PersonalSection(Section):
 
     kind: str | None = key(
         None,
-        "A [personal model](personal-models.md), to which scores and gains then refer: `cnn`, a black box of "
-        "`model.kind`, or `my_module:Name` for a `torch.nn.Module` or a scikit-learn classifier.",
+        "A [personal model](personal-models.md), to which scores and gains then refer: `cnn`, `mlp`, a black box "
+        "of `model.kind`, or `my_module:Name` for a `torch.nn.Module` or a scikit-learn classifier.",
         label="personal model",
     )
     options: dict[str, Any] = key(

@@ -1,16 +1,22 @@
-"""Baselines that exchange parameters: neighbours average theirs, or a server does."""
+"""The released exchanges `parameters` and `fedavg` keep their numbers and their checkpoints."""
+
+import json
+import warnings
+from pathlib import Path
 
 import networkx as nx
 import numpy as np
 import pytest
 
 from nashgossip.agents import EmpiricalModel
-from nashgossip.games import Game, Gaussian, PlayerSpec
-from nashgossip.runners import rounds
-from nashgossip.runners.engines.local.averaging import ExchangeError
+from nashgossip.games import Game, Gaussian, PlayerSpec, StepSize
+from nashgossip.games.exchange.settings import ExchangeError
+from nashgossip.runners import play, rounds
 from nashgossip.topology import attach_alpha, generate_graph, mixing_matrix
 
 FAMILY = Gaussian((2,))
+
+pytestmark = pytest.mark.filterwarnings("ignore:parameters travel only one hop")
 
 
 def game_of(**spec: object) -> Game:
@@ -63,3 +69,32 @@ def test_what_cannot_be_averaged_is_named() -> None:
     unlike = {i: PlayerSpec(Gaussian((2 + i // 2,)), data=np.zeros((3, 2 + i // 2))) for i in pairs}
     with pytest.raises(ExchangeError, match="players 0 and 2 have models of different shapes"):
         list(rounds(Game(pairs, unlike), seed=0, moves=1, exchange="parameters"))
+
+
+@pytest.mark.parametrize("exchange", ["parameters", "fedavg"])
+def test_numbers_and_checkpoints_of_version_39448aa_are_kept(exchange):
+    released = json.loads(Path(__file__).with_name("released.json").read_text())[exchange]
+    for resume in (None, released["state"]):
+        *_, last = rounds(game_of(step=StepSize(0.5, 4.0)), seed=0, moves=5, exchange=exchange, resume=resume)
+        assert last.means.tolist() == released["means"]
+        assert (last.messages, last.bytes) == (released["messages"], released["bytes"])
+
+
+def test_a_step_size_that_stops_parameters_after_one_hop_is_named():
+    with pytest.warns(UserWarning, match="only one hop.*model.step.size=0.1") as caught:
+        play(game_of(), exchange="parameters", moves=2)
+    assert len(caught) == 1
+    complete = Game(attach_alpha(nx.complete_graph(5), 0.4), game_of().specs)
+    with warnings.catch_warnings(action="error"):
+        play(complete, exchange="parameters", moves=2)
+        play(game_of(step=StepSize(0.1)), exchange="parameters", moves=2)
+        play(game_of(), exchange="d-psgd", moves=2)
+        play(game_of(), exchange="fedavg", moves=2)
+
+
+def test_runs_are_judged_by_quality_and_only_released_ones_keep_their_distance_from_the_equilibrium():
+    for exchange, has_distance in (("parameters", True), ("fedavg", True), ("d-psgd", False)):
+        outcome = play(game_of(), exchange=exchange, moves=30)
+        assert outcome.headline.startswith(f"The players exchanged parameters by the method '{exchange}', so their")
+        assert not outcome.diagnosis.objections
+        assert (outcome.summary()["equilibrium_error"]["rms"] is not None) == has_distance

@@ -4,7 +4,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from nashgossip.games.game_features import Feature
-from nashgossip.runners.engines.capabilities import ENGINE_SUPPORT, EXCHANGE_SUPPORT, RUN_FEATURES
+from nashgossip.runners.engines.capabilities import ENGINE_SUPPORT, RUN_FEATURES
 from nashgossip.runners.engines.compatibility import Setup
 
 PAGE = Path(__file__).resolve().parents[1] / "capabilities.md"
@@ -25,7 +25,8 @@ names the settings that make the run work.
 | no* | An experiment file is refused. In Python the feature has no effect, and causes a warning. `Fleet` without a \
 schedule refuses it in Python too. |
 
-The last three columns give the best result that any engine has with that exchange or graph. \
+The last four columns give the best result that any engine has with that exchange or graph. \
+`gossip-learning` and `push-sum` have the column of `d-psgd`, and `fedavg` needs synchronous play. \
 The exchange `data` supports every feature, and graphs of arrays need `fleet`. Only they support `model.start=common`. \
 Conditions \
 on the data and the models are checked when the game is built: `fleet` needs one exponential family for all players, \
@@ -38,7 +39,7 @@ _BEST_FIRST = ["yes", "warns", "no*", "no"]
 def page() -> str:
     """Returns the text of the page."""
     engines = {name: [Setup(name, mode) for mode in modes] for name, modes in sorted(ENGINE_SUPPORT.items())}
-    others = {f"exchange `{name}`": {"exchange": name} for name in EXCHANGE_SUPPORT if name != "data"}
+    others = {f"exchange `{name}`": {"exchange": name} for name in ("d-psgd", "parameters", "fedavg")}
     others["graph of arrays"] = {"graph": "arrays"}
     setups = [setup for modes in engines.values() for setup in modes]
     rows = [["feature", *(f"`{name}`" for name in engines), *others]]

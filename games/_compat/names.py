@@ -79,10 +79,14 @@ MODULES: dict[str, str] = {
     "games.scripts": "games.data.sets.words",
     "games.stratified": "games.messages.stratified",
     "games.theory.curation": "games.theory.costs",
+    "games.theory.design": "games.theory.graph_design.design",
+    "games.theory.error_model": "games.theory.graph_design.error_model",
     "games.theory.noise_floor": "games.theory.prediction",
     "games.theory.real_share": "games.theory.collapse",
     "games.theory.regret_noise": "games.theory.prediction",
     "games.theory.tables": "games.theory.joint_tables",
+    "games.theory.true_means": "games.theory.graph_design.true_means",
+    "games.theory.weight_search": "games.theory.graph_design.weight_search",
     "games.verifier": "games.adversaries",
 }
 

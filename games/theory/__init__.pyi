@@ -10,9 +10,9 @@ from .costs import poisoned_equilibrium as poisoned_equilibrium
 from .costs import predict_curation as predict_curation
 from .costs import predict_poisoned as predict_poisoned
 from .costs import predict_privacy as predict_privacy
-from .design import Design as Design
 from .equilibrium import ClosedForm as ClosedForm
 from .equilibrium import NoClosedFormError as NoClosedFormError
+from .graph_design.design import Design as Design
 from .joint_tables import Linearised as Linearised
 from .joint_tables import TableClosedForm as TableClosedForm
 from .joint_tables import TableConvergenceError as TableConvergenceError

@@ -25,7 +25,7 @@ from nashgossip.games import (
 )
 from nashgossip.games.privacy import release_noise
 from nashgossip.games.theory import Schedule
-from nashgossip.games.theory.error_model import game_errors
+from nashgossip.games.theory.graph_design.error_model import game_errors
 from nashgossip.runners import Playthrough
 from nashgossip.topology import attach_alpha, generate_graph, listening_matrix, mixing_matrix, self_weights
 

@@ -6,7 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.optimize import Bounds, minimize
 
-from ..families.base import Array
+from ...families.base import Array
 from .error_model import ErrorModel, GameErrors
 
 Edges: TypeAlias = NDArray[np.bool_]

@@ -8,12 +8,12 @@ from typing import Any
 import networkx as nx
 import numpy as np
 
-from ...topology import listening_matrix, mixing_matrix
-from ...topology.graph import is_nonnegative, isolated_players, keep_company, names_of
-from ..errors import GameError
-from ..families.base import Array
-from ..game import Game
-from ..player_spec import PlayerSpec
+from ....topology import listening_matrix, mixing_matrix
+from ....topology.graph import is_nonnegative, isolated_players, keep_company, names_of
+from ...errors import GameError
+from ...families.base import Array
+from ...game import Game
+from ...player_spec import PlayerSpec
 from .error_model import Objective, game_errors
 from .weight_search import best_weights
 

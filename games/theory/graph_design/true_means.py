@@ -4,7 +4,7 @@ import numpy as np
 from scipy.linalg import null_space
 from scipy.special import gammaln
 
-from ..families.base import Array
+from ...families.base import Array
 
 _SPREADS = np.geomspace(1e-5, 10.0, 49)
 """The grid of prior variances τ² of the true means, as multiples of the observed variance between players."""

@@ -1,0 +1,1 @@
+"""Graph design: the search for the weights and edges with the least predicted error."""

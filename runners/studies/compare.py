@@ -1,7 +1,9 @@
 """Builds a study from runs that have already been played."""
 
+import logging
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -13,12 +15,13 @@ from ..engines.clocks import Axis, AxisError, shared_axis
 from ..experiments.files.loading import dump_experiment
 from ..plain_values import finite
 from ..runs.axes import records_with_axes, timeline_of
+from ..runs.personal import load_personal
 from ..runs.run import Run
 from ..storage.credentials import without_credentials
 from ..storage.file_names import readable
 from ..storage.paths import RunPath
 from .columns.run_columns import summary_columns
-from .curves import CURVE_COLUMNS, PREDICTED_CURVES, curve_of
+from .curves import CURVE_COLUMNS, PREDICTED_CURVES, TRAINING_TIME, curve_of, mean_or_none
 from .results import (
     Result,
     Study,
@@ -27,6 +30,7 @@ from .results import (
     write_trial,
 )
 from .study import FigureSection, StudyError, StudyFile
+from .training_time import plays_game, training_times
 from .trials import Trial
 
 _APART = ("name", "description", "seed", "variants", "observe", "cluster", "audit")
@@ -37,6 +41,12 @@ _CURVES = ("error_rms", "nash_gap", "total_variation", "bits_per_byte", "accurac
 
 _LOGARITHMIC = ("error_rms", "nash_gap")
 
+_OF_THE_GAME = ("error_rms", "nash_gap", "total_variation")
+"""The curves that measure a distance from the game's equilibrium, which other methods do not aim at."""
+
+_QUALITIES = {"accuracy_mean": "accuracy", "mean_held_out": "held_out"}
+"""The columns by which runs can be ranked, each with its curve."""
+
 
 def compare(
     runs: Sequence[RunPath | str | Run], *, out: RunPath | str | None = None, axis: Axis | None = None
@@ -44,6 +54,9 @@ def compare(
     """Builds a study whose trials are finished runs.
 
     If runs differ only in their seed, they are treated as replicates of the same setting (point).
+
+    Runs are ranked by accuracy, and the first figure shows it. If a run exchanges parameters, no figure shows a
+    distance from the game's equilibrium, and runs without an accuracy are ranked by their held-out log-density.
 
     Arguments:
         runs: at least two runs, as directories, URLs or `Run` objects.
@@ -76,6 +89,17 @@ def compare(
         _result_of(run, Trial(k, points.index(value), values[:k].count(value), run.experiment.seed, value, ()))
         for k, (run, value) in enumerate(zip(read, values, strict=True))
     ]
+    games, by = all(plays_game(run.experiment) for run in read), next(iter(points[0]), None)
+    for run, result in zip(read, results, strict=True) if not games else ():
+        result["row"]["mean_held_out"] = mean_or_none(
+            one.get("held_out") for one in run.players or () if one["present"]
+        )
+    ranking = next((name for name in _QUALITIES if any(one["row"].get(name) is not None for one in results)), None)
+    figures = _curve_figures([result["curve"] for result in results], over, by)
+    figures = {name: figure for name, figure in figures.items() if games or name not in _OF_THE_GAME}
+    if ranking is not None and by is not None:
+        first = {_QUALITIES[ranking]: _ranking_figure(results, ranking, over, by)}
+        figures = first | {name: figure for name, figure in figures.items() if name not in first}
     file = StudyFile(
         name="compare",
         description=f"A comparison of {len(read)} runs.",
@@ -83,7 +107,9 @@ def compare(
         variants=variants,
         vary={key: [point[key] for point in points] for key in points[0]},
         seeds=max(map(values.count, points)),
-        figures=_curve_figures([result["curve"] for result in results], over, by=next(iter(points[0]), None)),
+        measure={} if games else {"players": {}},
+        objective="max:mean_held_out" if ranking == "mean_held_out" else None,
+        figures=figures,
     )
     with open_study(out, file) as where:
         for result in results:
@@ -138,8 +164,23 @@ def _result_of(run: Run, trial: Trial) -> Result:
         for name, key in zip(PREDICTED_CURVES, ("rms", "low", "high"), strict=True):
             times, values = np.array([(one["time"], one[key]) for one in together], float).T
             records[name] = np.interp(run.times, times, values, right=np.nan).tolist()
-    result: Result = finite({"row": row, "curve": curve_of(records, run.measurements)})
+    try:
+        times = training_times(run.experiment, run.measurements, partial(load_personal, run))
+    except ValueError as error:
+        logging.getLogger(__name__).warning("the time of %s lacks the training of personal models: %s", run.path, error)
+        times = {}
+    known = {time: {TRAINING_TIME: duration} for time, duration in times.items()}
+    result: Result = finite({"row": row, "curve": curve_of(records, run.measurements, known)})
     return result
+
+
+def _ranking_figure(results: Sequence[Result], column: str, x: str, by: str) -> FigureSection:
+    """Returns a figure of the metric that ranks the runs: its curves, or its final values if there are no curves."""
+    name = _QUALITIES[column]
+    counts = [sum(value is not None for value in result["curve"][name]) for result in results]
+    if min(counts) > 0 and max(counts) > 1:
+        return FigureSection(kind="curves", x=x, y=[name], by=by)
+    return FigureSection(kind="dots", x=by, y=[column])
 
 
 def _curve_figures(curves: Sequence[Mapping[str, list[Any]]], x: str, by: str | None) -> dict[str, FigureSection]:

@@ -62,14 +62,29 @@ _MEASURED_CURVES: dict[Declaration, Callable[[Measurement], float | None]] = {
 The means of player metrics are added separately.
 """
 
-CURVE_METRICS = (*RECORD_METRICS.values(), *_PREDICTED, *_MEASURED_CURVES, *MEASURES)
+MEASURED_CURVES = tuple(metric.name for metric in (*_MEASURED_CURVES, *MEASURES))
+"""The built-in curve columns that have values only at measurements."""
+
+TRAINING_TIME = "personal_training_time"
+"""The curve column with the simulated time that personal networks need after a measurement's `simulated_time`."""
+
+_TRAINING = Declaration(TRAINING_TIME, "training time of personal networks", limits=NON_NEGATIVE, clock="duration")
+
+SCORE_CURVES = (_ACCURACY.name, BITS_PER_BYTE.name, BITS_TOGETHER.name)
+"""The curve columns that describe personal models if there are any. All other columns describe the generators."""
+
+CURVE_METRICS = (*RECORD_METRICS.values(), *_PREDICTED, *_MEASURED_CURVES, *MEASURES, _TRAINING)
 """The declarations of the metrics that a curve can have."""
 
-CURVE_COLUMNS = ("trial", *RECORDED_CURVES, *(metric.name for metric in (*_PREDICTED, *_MEASURED_CURVES, *MEASURES)))
+CURVE_COLUMNS = ("trial", *RECORDED_CURVES, *PREDICTED_CURVES, *MEASURED_CURVES, TRAINING_TIME)
 """The built-in columns of `curves.parquet`. The file also has a column for each of the user's player metrics."""
 
 
-def curve_of(records: Mapping[str, Sequence[Any]], measurements: Iterable[Measurement]) -> dict[str, list[Any]]:
+def curve_of(
+    records: Mapping[str, Sequence[Any]],
+    measurements: Iterable[Measurement],
+    known: Mapping[float, Mapping[str, Any]] | None = None,
+) -> dict[str, list[Any]]:
     """Returns the curve of a trial, as a list of values over time for each column. Missing values are None.
 
     The curve has a point for every measurement of the run. It also has points for at most `CURVE_POINTS` of the run's
@@ -78,6 +93,7 @@ def curve_of(records: Mapping[str, Sequence[Any]], measurements: Iterable[Measur
     Arguments:
         records: the values of all records by column. Wall-clock `seconds` are kept if they are given.
         measurements: the measurements of the run.
+        known: further values of the measurements, by their `time`. They replace interpolated values.
     """
     times = records["time"]
     kept = evenly_spaced(len(times), CURVE_POINTS)
@@ -88,13 +104,19 @@ def curve_of(records: Mapping[str, Sequence[Any]], measurements: Iterable[Measur
         own |= dict.fromkeys(name for name in own_metrics(measurement.figures) if name not in CURVE_COLUMNS)
         if measurement.time not in rows:
             places = {name: float(np.interp(measurement.time, times, values)) for name, values in axes.items()}
-            known = {name: round(x) if name == "bytes" else x for name, x in places.items() if np.isfinite(x)}
-            rows[measurement.time] = {"time": measurement.time, **known}
+            axes_there = {name: round(x) if name == "bytes" else x for name, x in places.items() if np.isfinite(x)}
+            rows[measurement.time] = {"time": measurement.time, **axes_there}
         row = rows[measurement.time]
+        row |= (known or {}).get(measurement.time, {})
         row |= {metric.name: read(measurement) for metric, read in _MEASURED_CURVES.items()}
         row |= {name: mean_or_none(measurement.figure(name)) for name in (*(one.name for one in MEASURES), *own)}
     names = (*CURVE_COLUMNS[1:], *(["seconds"] if "seconds" in records else []), *own)
     return {name: [rows[time].get(name) for time in sorted(rows)] for name in names}
+
+
+def measured_columns(columns: Iterable[str]) -> list[str]:
+    """Returns those columns of a curve that come from measurements, including the user's player metrics."""
+    return [name for name in columns if name in MEASURED_CURVES or name not in (*CURVE_COLUMNS, "seconds")]
 
 
 def mean_or_none(values: Iterable[float | None]) -> float | None:

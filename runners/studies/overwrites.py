@@ -77,6 +77,13 @@ def overwrite_warnings(study: StudyFile, base: Mapping[str, Any], points: Sequen
     return list(warnings.values())
 
 
+def replaces_key(one: str, other: str, variants: Mapping[str, Any]) -> bool:
+    """Returns whether the key `one` names the same variant or setting as `other`, or a section that contains it."""
+    if one in variants or other in variants:
+        return one == other
+    return f"{_full_key(other)}.".startswith(f"{_full_key(one)}.")
+
+
 class _Write(NamedTuple):
     """One assignment of a value to a full dotted key of the experiment.
 

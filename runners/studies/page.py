@@ -29,6 +29,7 @@ from ..runs.run import Run, read_run
 from ..storage.export import write_latex, write_table
 from ..storage.latex import fitting_columns
 from ..storage.paths import RunPath, run_path
+from .budgets import budgets_of
 from .columns.clock_columns import RATES, clocks_of
 from .columns.titles import axis_title, column_title, reference_of
 from .figures import caption_of, draw_figure
@@ -124,12 +125,14 @@ def render_study(found: Study) -> str:
             file.description or f"The study {file.name}.",
             f"Varied: {', '.join(found.varied)} ({mode})." if found.varied else "Nothing is varied but the seed.",
             f"{file.points} points, each played with {file.replicates} seeds.",
+            *(f"The columns within {budget.name!r} allow {budget}." for budget in budgets_of(file.budget)),
         ],
         happened=_happened(found, rows),
         failures=PageTable(
             "Errors of the failed trials", ["trial", "error"], failed[:MOST_FAILURES], len(failed[MOST_FAILURES:])
         ),
         figures=figures,
+        tuning=found.tuning and PageTable(found.tuning.caption, (cells := found.tuning.cells())[0], cells[1:]),
         points=_table(
             "Means over seeds ± standard error. Seeds where a value could not be measured are left out; (2 of 3) shows "
             "how many are included",

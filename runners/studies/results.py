@@ -21,14 +21,17 @@ from .._compat.old_keys import renewed_column
 from ..reports.numbers import MISSING, with_error
 from ..runs.run import about, parquet_bytes
 from ..storage.atomic import write_whole
+from ..storage.credentials import without_credentials
 from ..storage.directory import FORMAT, format_of, is_vacant, only_writer, write_format
 from ..storage.file_names import readable
 from ..storage.paths import RunPath, listing, new_folder, run_path
+from .budgets import WITHIN, Budget, budget_columns, budget_notes, budgeted, budgets_of
 from .columns.column_checks import measure_columns
 from .columns.measures import built_in_measures
 from .objective import Objective, headline, setting_text
 from .overwrites import applying_order
 from .study import ClaimFinding, FigureSection, StudyError, StudyFile, check_claim, dump_study, load_study, parse_study
+from .tuned import Candidate, Tuning
 
 FAILED = "failed"
 """The outcome of a trial that raised an exception or whose process died."""
@@ -40,6 +43,9 @@ METRIC_CODE = "metric_code"
 """The optional key under which a trial's result holds the `code_digest` of each of the user's metrics."""
 
 _WARNINGS = "warnings.json"
+
+_TUNING = "tuning.json"
+"""The file with the candidates of `tune`, their validation scores and the choices."""
 
 _METRIC_CODE = "metric_code.json"
 """The file with the digests of the metrics with which the study was last played."""
@@ -118,7 +124,9 @@ class Study:
             `simulated_time`, `moves` (per player), `messages`, `bytes`, `nash_gap`, `error_rms`, `amplitude`,
             `predicted_error_rms` with its limits `predicted_error_low` and `predicted_error_high`, and the means of
             player metrics such as `accuracy`. Missing values are null.
-        notes: warnings about settings without effect, and about trials that cannot be read or trusted.
+        notes: warnings about settings without effect, about trials that cannot be read or trusted, and about trials
+            that do not use their budget.
+        tuning: the candidates of `tune` with their validation scores and the choices, or None before any choice.
     """
 
     path: RunPath
@@ -127,6 +135,7 @@ class Study:
     table: pa.Table
     curves: pa.Table | None
     notes: tuple[str, ...] = ()
+    tuning: Tuning | None = None
 
     def __repr__(self) -> str:
         return f"<Study {self.file.name} in {self.path}: {trial_count(self)}>"
@@ -210,7 +219,7 @@ class Study:
         shape: dict[str, Any] = {"kind": "dots"}
         if self.file.mode == "grid":
             shape = {"by": next(iter(others), None), "where": {key: rows[0][key] for key in others[1:]}}
-        wanted = dict(_MAIN_FIGURES)
+        wanted = {} if self.file.budget else dict(_MAIN_FIGURES)  # Final values may exceed the budget.
         if (objective := objective_of(self)) and all(objective.column != first for first, *_ in wanted.values()):
             wanted = {"objective": (objective.column,), **wanted}
         return {
@@ -315,6 +324,7 @@ class Study:
             "objective": None if objective is None else str(objective),
             "best": {key: ranked[0][key] for key in self.varied} if ranked else None,
             "answer": self.answer,
+            **({} if self.tuning is None else {"tuning": asdict(self.tuning)}),
             "claim": self.file.claim
             and {
                 "says": self.file.claim.says,
@@ -389,11 +399,13 @@ def objective_of(study: Study) -> Objective | None:
     """Returns the objective by which a study ranks its settings.
 
     The default is the highest accuracy. The result is None if the study names no objective and measured no accuracy.
+    If the study has budgets, the objective is taken within the first, unless it names another.
     """
+    budgets = budgets_of(study.file.budget)
     if study.file.objective is not None:
-        objective = Objective.parse(study.file.objective)
+        objective = budgeted(Objective.parse(study.file.objective), budgets)
     elif any(map(_DEFAULT_OBJECTIVE.is_known, study.points.to_pylist())):
-        objective = _DEFAULT_OBJECTIVE
+        objective = budgeted(_DEFAULT_OBJECTIVE, budgets)
     else:
         return None
     rows = study.table.to_pylist() if study.failed else []
@@ -403,10 +415,14 @@ def objective_of(study: Study) -> Objective | None:
 def leading_columns(study: Study) -> list[str]:
     """Returns the columns that the tables of a study show first.
 
-    These are the column of the objective, the columns that the figures plot, and the columns of the user's metrics.
+    These are the column of the objective, its values within the budgets with the bytes and time used, the columns that
+    the figures plot, and the columns of the user's metrics.
     """
     objective = objective_of(study)
     names = [] if objective is None else [objective.column]
+    budgets = budgets_of(study.file.budget)
+    metric = "held_out" if objective is None else objective.column.partition(WITHIN)[0]
+    names += [budget.column(name) for budget in budgets for name in (metric, "bytes", "time")]
     for section in study.figures.values():
         if section.kind == "curves":
             names += [n for y in section.y for n in (_FINAL_VALUES.get(y, y), f"{y}_mean", f"mean_{y}")]
@@ -414,7 +430,7 @@ def leading_columns(study: Study) -> list[str]:
             names += [*section.y, section.x, *section.best.values()]
     built_in = {"seconds", *measure_columns(study.file.measure)}
     if not any(options.get("single") for _, options in built_in_measures(study.file.measure)):
-        names += [name for name in study._averaged if name not in built_in]
+        names += [name for name in study._averaged if name not in built_in and not (budgets and WITHIN in name)]
     present = [name for name in study._averaged if study.table.column(name).null_count < len(study.table)]
     return [name for name in dict.fromkeys(names) if name in present]
 
@@ -495,7 +511,30 @@ def read_study(path: RunPath | str) -> Study:
             f"it, so the table shows values that were not played; play them again with: nashgossip study {where}",
         )
         logging.getLogger(__name__).warning(notes[-1])
-    return Study(where, file, file.planned, *tabulate(results), (*_read_warnings(where), *notes))
+    return _study_of(where, file, results, notes)
+
+
+def _study_of(where: RunPath, file: StudyFile, results: Sequence[Result], notes: Sequence[str] = ()) -> Study:
+    budgets = budgets_of(file.budget)
+    notes = (*_read_warnings(where), *notes, *budget_notes(budgets, results, list(file.vary)))
+    return Study(where, file, file.planned, *tabulate(results, budgets), notes, read_tuning(where))
+
+
+def write_tuning(where: RunPath, tuning: Tuning) -> None:
+    """Stores the candidates of a study and the choices among them."""
+    _write(where / _TUNING, (json.dumps(without_credentials(asdict(tuning)), indent=1) + "\n").encode())
+
+
+def read_tuning(where: RunPath) -> Tuning | None:
+    """Returns the candidates of a study and the choices among them, or None if no choice has been made."""
+    file = where / _TUNING
+    if not file.is_file():
+        return None
+    try:
+        stored = load_json(file, dict)
+        return Tuning(stored["objective"], stored["seeds"], tuple(Candidate(**one) for one in stored["candidates"]))
+    except (ValueError, LookupError, TypeError) as error:
+        raise StudyError(f"{file} is damaged ({error}); remove it and resume the study") from None
 
 
 def is_mislabelled(result: Result, study: StudyFile) -> bool:
@@ -618,7 +657,7 @@ def write_trial(where: RunPath, result: Result) -> None:
 
 def write_tables(where: RunPath, file: StudyFile, results: Iterable[Result]) -> Study:
     """Rewrites the tables of a study, and returns the study."""
-    study = Study(where, file, file.planned, *tabulate(results), _read_warnings(where))
+    study = _study_of(where, file, list(results))
     for name, table in (("table", study.table), ("curves", study.curves), ("points", study.points)):
         if (content := parquet_bytes(table)) is not None:
             _write(where / f"{name}.parquet", content)
@@ -674,7 +713,7 @@ def _require_same(file: RunPath, study: StudyFile) -> None:
     if isinstance(stored.experiment, dict) and isinstance(study.experiment, dict):
         described = {**stored.experiment, "description": study.experiment.get("description", "")}
         stored = stored.model_copy(update={"experiment": described})
-    free = ["description", "figures", "objective", "claim"]
+    free = ["description", "figures", "objective", "claim", "budget"]
     if not listing(file.parent / "trials"):  # a metric that failed in the first trial may need another name or option
         free.append("measure")
     differing = [
@@ -699,13 +738,13 @@ _LAST = ("seconds", "error")
 """The columns that are placed last in the table of a study."""
 
 
-def tabulate(results: Iterable[Result]) -> tuple[pa.Table, pa.Table | None]:
+def tabulate(results: Iterable[Result], budgets: Sequence[Budget] = ()) -> tuple[pa.Table, pa.Table | None]:
     """Returns two tables: the trials ordered by trial number, and their curves.
 
-    The second table is None if no trial has a curve.
+    The first table includes each trial's results within the `budgets`. The second is None if no trial has a curve.
     """
     trials = sorted(results, key=lambda result: result["row"]["trial"])
-    table = _table([trial["row"] for trial in trials])
+    table = _table([trial["row"] | budget_columns(budgets, trial["curve"]) for trial in trials])
     curves = [(trial["row"]["trial"], trial["curve"]) for trial in trials if trial["curve"]]
     if not curves:
         return table, None

@@ -1,24 +1,27 @@
 """Plays the trials of a study in parallel."""
 
 import contextlib
+import gc
 import logging
 import os
 import time
 import warnings
 from collections import deque
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import replace
+from collections.abc import Callable, Generator, Hashable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Any, TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
 from threadpoolctl import threadpool_limits
 
+from ...agents.personal.building import build_personal, personal_variables
 from ...games import Game
+from ...games.model_traits import building_on_cpu
 from ...topology._support.ignored import IgnoredSettingWarning, warn_ignored
 from ...topology._support.plugins import Reference
 from ..engines.published import PublishedBatches
-from ..evaluation.outcome import Outcome
 from ..evaluation.trace import aggregates_of
 from ..experiments.conditions import Review, review_for_game, review_settings, warnings_of
 from ..experiments.engine_settings import engine_uses
@@ -31,11 +34,12 @@ from ..experiments.sections.model.devices import devices_of
 from ..plain_values import finite
 from ..storage.credentials import without_credentials
 from ..storage.paths import RunPath, run_path
+from .budgets import budget_notes, budgets_of
 from .columns.column_checks import measure_columns, require_figures, require_objective
 from .columns.measures import KEPT_MESSAGES, Played, built_in_measures, measured, user_metrics
 from .columns.metric_references import metric_entries, stored_entries
 from .columns.metrics import StudyMetric, StudyMetricError, load_metric, metric_code, metric_columns
-from .curves import PREDICTED_CURVES, RECORDED_CURVES, curve_of
+from .curves import PREDICTED_CURVES, RECORDED_CURVES, TRAINING_TIME, curve_of
 from .inputs import study_search
 from .overwrites import applying_order, overwrite_warnings
 from .results import (
@@ -51,17 +55,34 @@ from .results import (
     open_study,
     read_metric_code,
     read_trials,
+    read_tuning,
     write_metric_code,
     write_tables,
     write_trial,
+    write_tuning,
     write_warnings,
 )
 from .scheduling import play_all
 from .study import StudyError, StudyFile, load_study, parse_study
+from .training_time import training_times
 from .trials import Trial, plan_trials
+from .tuned import Tuning
+from .tuning import choose, plan_tuning, tuned_settings, tuning_file
 
 _SECONDS = 5.0
 """The interval, in seconds, at which the tables are rewritten during play."""
+
+_LARGE = 1.0
+"""After a trial of more seconds than this, its memory is freed at once.
+
+Reference cycles keep the rows of its players, and the garbage collector counts objects, not bytes. Short trials hold
+little memory, and a collection after each would slow them down.
+"""
+
+_TUNING = "tuning"
+"""The folder of a study that holds the trials on validation rows."""
+
+_NO_CANDIDATE = "not played, because none of its candidates has a value on the validation rows"
 
 _REVIEW = "review"
 """The optional key under which a trial's result holds a `Review` of the trial's settings.
@@ -117,8 +138,8 @@ def study(
         address: the Ray cluster to play on, as `host:port` or `auto`. The default is the open Ray session or
             `RAY_ADDRESS`, and otherwise this machine.
         on_start: a callback that receives the directory, the number of finished trials and the number of pending
-            trials.
-        on_trial: called with the row of each trial when it ends.
+            trials. With `tune`, it is first called for the trials on validation rows, unless all choices are made.
+        on_trial: called with the row of each trial when it ends. A trial on validation rows has the column `candidate`.
 
     Raises:
         UnknownNameError: there is no such built-in study or metric.
@@ -145,24 +166,16 @@ def study(
         out = source  # the study is resumed
     search, changed_input = study_search(source, experiment, out)
     base = file.base() | {SEARCH: vars(search)}
-    inputs: dict[int, tuple[Input, ...]] = {}  # by point, until they are recorded
-    reviews: list[Review] = []
-    player_metrics: dict[str, Any] = {}
-    player_references: list[Any] = []
-    with_actors: dict[int, Experiment] = {}
-    devices: dict[int, set[str]] = {}
+    plans, tuning_plans = _Plans(), _Plans()
+    candidates = [] if file.tune is None else plan_tuning(file, base, tuning_plans.add)
+    trials = plan_trials(file, base, plans.add, tuned=tuned_settings(file, None))
+    player_metrics = plans.player_metrics
 
-    def on_point(plan: Experiment) -> None:
-        inputs[len(reviews)] = inputs_of(plan).entries
-        if engine_uses(plan, "cluster"):
-            with_actors[len(reviews)] = plan
-        else:
-            devices[len(reviews)] = devices_of(plan)
-        reviews.append(review_settings(plan))
-        player_metrics.update(plan.play.metrics)
-        player_references.extend(plan.play.metrics.values())
+    def play(definition: StudyFile, pending: Sequence[Trial], of: _Plans) -> Generator[Result]:
+        return play_all(
+            play_trial, definition, base, measures, pending, of.with_actors, of.devices, jobs=jobs, address=address
+        )
 
-    trials = plan_trials(file, base, on_point)
     require_figures(file, player_metrics)
     # Check the objective and load the user's metrics before anything is written to the directory.
     rows = _stored_rows(out, file) if user_metrics(measures) else []
@@ -172,7 +185,7 @@ def study(
             load_metric(name, entry)
     order = applying_order(file, base["variants"])
     points = [{key: trial.values[key] for key in order} for trial in trials if trial.replicate == 0]
-    ignored = warnings_of(*reviews)
+    ignored = warnings_of(*plans.reviews)
     messages = [*overwrite_warnings(file, base, points), *ignored.values()]
     for message in messages:
         warn_ignored(message)
@@ -180,7 +193,7 @@ def study(
         write_warnings(where, messages)
         stored, _ = read_trials(where, file)
         finished = [one for one in stored if one["row"]["outcome"] != FAILED and not is_mislabelled(one, file)]
-        code = metric_code(user_metrics(measures), player_references)
+        code = metric_code(user_metrics(measures), plans.player_references)
         finished, code, notes = _measured_alike(finished, len(trials), read_metric_code(where), code)
         numbers = {result["row"]["trial"] for result in finished}
         pending = [trial for trial in trials if trial.number not in numbers]
@@ -190,13 +203,20 @@ def study(
             logging.getLogger(__name__).warning(note)
         if pending:
             write_metric_code(where, code)
-        if on_start is not None:
-            on_start(where, len(finished), len(pending))
         written = time.monotonic()
         try:
-            results = play_all(
-                play_trial, file, base, measures, pending, with_actors, devices, jobs=jobs, address=address
-            )
+            tuning = read_tuning(where)
+            if candidates and (tuning is None or not tuning.complete or not finished):
+                results_of = partial(play, tuning_file(file), of=tuning_plans)
+                scored = _validate(where, file, candidates, tuning_plans, results_of, code, on_start, on_trial)
+                write_tuning(where, tuning := choose(file, scored, tuning if finished else None))
+            if tuning is not None:
+                plans = _Plans()
+                trials = plan_trials(file, base, plans.add, tuned=tuned_settings(file, tuning))
+                pending = [trial for trial in trials if trial.number not in numbers]
+            if on_start is not None:
+                on_start(where, len(finished), len(pending))
+            results = _with_choices(partial(play, file, of=plans), pending, tuning)
             with contextlib.closing(results):
                 for result in results:
                     if _STOP in result:
@@ -205,7 +225,7 @@ def study(
                         result[REORDERED] = True
                     # The inputs of a failed trial are not recorded, so that the user can still correct them.
                     if result["row"]["outcome"] != FAILED:
-                        record_inputs(where, inputs.pop(result["row"]["point"], ()))
+                        record_inputs(where, plans.inputs.pop(result["row"]["point"], ()))
                         result |= {METRIC_CODE: code} if code else {}
                     finished.append(result)
                     write_trial(where, result)
@@ -230,9 +250,83 @@ def study(
             warn_ignored(late[key])
         write_warnings(where, messages)
         found = write_tables(where, file, finished)
+    for note in budget_notes(budgets_of(file.budget), finished, found.varied):
+        logging.getLogger(__name__).warning(note)
     if found.failed:
         logging.getLogger(__name__).warning("%s The column `error` gives the reasons.", failure_note(found))
     return replace(found, notes=(*found.notes, *notes))
+
+
+@dataclass(frozen=True)
+class _Plans:
+    """What a study needs to know about the experiments of its points. The mappings of numbers are keyed by point."""
+
+    inputs: dict[int, tuple[Input, ...]] = field(default_factory=dict)  # until they are recorded
+    reviews: list[Review] = field(default_factory=list)
+    player_metrics: dict[str, Any] = field(default_factory=dict)
+    player_references: list[Any] = field(default_factory=list)
+    with_actors: dict[int, Experiment] = field(default_factory=dict)
+    devices: dict[int, set[str]] = field(default_factory=dict)
+
+    def add(self, plan: Experiment) -> None:
+        """Adds the experiment of the next point."""
+        point = len(self.reviews)
+        self.inputs[point] = inputs_of(plan).entries
+        if engine_uses(plan, "cluster"):
+            self.with_actors[point] = plan
+        else:
+            self.devices[point] = devices_of(plan)
+        self.reviews.append(review_settings(plan))
+        self.player_metrics.update(plan.play.metrics)
+        self.player_references.extend(plan.play.metrics.values())
+
+
+def _validate(
+    where: RunPath,
+    file: StudyFile,
+    trials: Sequence[Trial],
+    plans: _Plans,
+    play: Callable[[Sequence[Trial]], Generator[Result]],
+    code: dict[str, str],
+    on_start: Callable[[RunPath, int, int], None] | None,
+    on_trial: Callable[[dict[str, Any]], None] | None,
+) -> list[Result]:
+    """Plays the unfinished trials of the candidates of `tune`, and returns the results of all of them."""
+    folder, described = where / _TUNING, tuning_file(file)
+    stored = read_trials(folder, described)[0]
+    finished = [one for one in stored if one["row"]["outcome"] != FAILED and not edited_metrics([one], code)]
+    numbers = {result["row"]["trial"] for result in finished}
+    pending = [trial for trial in trials if trial.number not in numbers]
+    if on_start is not None:
+        on_start(folder, len(finished), len(pending))
+    with contextlib.closing(play(pending)) as results:
+        for result in results:
+            if _STOP in result:
+                raise result[_STOP]
+            if result["row"]["outcome"] != FAILED:
+                record_inputs(where, plans.inputs.pop(result["row"]["point"], ()))
+                result |= {METRIC_CODE: code} if code else {}
+            finished.append(result)
+            write_trial(folder, result)
+            if on_trial is not None:
+                on_trial(result["row"])
+    for note in (
+        *warnings_of(*plans.reviews, *(result.get(_REVIEW, {}) for result in finished)).values(),
+        *write_tables(folder, described, finished).notes,
+    ):
+        logging.getLogger(__name__).warning("tuning: %s", note)
+    return finished
+
+
+def _with_choices(
+    play: Callable[[Sequence[Trial]], Generator[Result]], trials: Sequence[Trial], tuning: Tuning | None
+) -> Generator[Result]:
+    """Plays trials and yields their results. A trial fails without being played if tuning chose nothing for it."""
+    lacking = {trial.number for trial in trials if tuning is not None and tuning.chosen(trial.values) is None}
+    for trial in trials:
+        if trial.number in lacking:
+            yield without_credentials({"row": {**trial.row(_NO_CANDIDATE), "seconds": 0.0}, "curve": None})
+    yield from play([trial for trial in trials if trial.number not in lacking])
 
 
 def _measured_alike(
@@ -345,12 +439,15 @@ def play_trial(
             for key, value in trial.values.items()
             if metrics.get(key, value) != value
         }
-        curve = _curve(played.outcome) if curves else None
+        curve = _curve(played) if curves else None
+        del played
     except StudyMetricError as error:
         return {_STOP: error}
     except Exception as error:
         row |= {"outcome": FAILED, "error": f"{type(error).__name__}: {error}"}
     row["seconds"] = round(time.perf_counter() - begun, 4)
+    if row["seconds"] > _LARGE:
+        gc.collect()
     result: Result = without_credentials(finite({"row": row, "curve": curve}))
     return result | ({_REVIEW: review} if review else {})
 
@@ -367,7 +464,10 @@ def _play(base: Mapping[str, Any], trial: Trial, *, keep_messages: bool = False)
         published = PublishedBatches.of(ready.game, KEPT_MESSAGES, keep_first=True)
         ready = replace(ready, engine=ready.engine.with_outputs(published))
     steps, late = ready.playthrough(), deque[NDArray[np.float64]](maxlen=_MOST_LATE)
+    used = {}  # A long trace is thinned, and may lack the records of measurements.
     for step in steps:
+        if step.measurement is not None:
+            used[step.measurement.time] = {"bytes": step.record.bytes, "simulated_time": step.record.simulated_time}
         if step.record.time >= _LATE * plan.play.moves and isinstance(ready.game, Game):
             means = [view.mean for view in step.record.players if view.mean is not None]
             if len(means) == len(step.record.players) and len({mean.shape for mean in means}) == 1:
@@ -375,13 +475,23 @@ def _play(base: Mapping[str, Any], trial: Trial, *, keep_messages: bool = False)
                 while len(late) > 1 and len(late) * late[0].size > _MOST_NUMBERS:
                     late.popleft()
     messages = () if published is None else published.batches
-    return Played(plan, ready.game, steps.outcome(), np.stack(late) if late else None, messages)
+    return Played(plan, ready.game, steps.outcome(), np.stack(late) if late else None, messages, used)
 
 
-def _curve(outcome: Outcome) -> dict[str, list[Any]]:
+def _curve(played: Played) -> dict[str, list[Any]]:
     """Returns the curve of a trial, from evenly spaced records and all measurements."""
+    outcome = played.outcome
     records, replay = aggregates_of(outcome.trace), outcome.prediction.replay
     columns = {name: [getattr(record, name) for record in records] for name in RECORDED_CURVES}
     if replay is not None:
         columns |= {name: values.tolist() for name, values in zip(PREDICTED_CURVES, replay.band(), strict=True)}
-    return curve_of(columns, outcome.measurements)
+    known = {at: dict(used) for at, used in played.used.items()}
+    for at, duration in training_times(played.plan, outcome.measurements, partial(_personal_model, played)).items():
+        known[at][TRAINING_TIME] = duration
+    return curve_of(columns, outcome.measurements, known)
+
+
+def _personal_model(played: Played, player: Hashable) -> Any:
+    spec = played.require_players().specs[player]
+    with building_on_cpu():
+        return build_personal(spec.personal, *personal_variables(spec), 0)

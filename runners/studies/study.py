@@ -31,6 +31,7 @@ from ..storage.credentials import without_credentials
 from ..storage.directory import format_of, require_readable
 from ..storage.file_names import require_file_name
 from ..storage.paths import RunPath, run_path
+from .budgets import budgets_of
 from .columns.metric_references import metric_entries, stored_entries
 from .inputs import experiment_beside
 from .objective import Objective
@@ -143,6 +144,36 @@ class ClaimSection(Section):
     expected: list[Expectation] = Field(min_length=1)
 
 
+class TuneSection(Section):
+    """The choice of each method's settings on validation rows.
+
+    `for` lists varied keys, and a separate choice is made for each combination of their values. `candidates` maps each
+    value of the first of these keys to a list of settings. `set` holds the settings that replace the test rows by
+    validation rows. Each candidate is played with all `seeds`.
+    """
+
+    keys: Annotated[list[str], BeforeValidator(lambda keys: [keys] if isinstance(keys, str) else keys)] = Field(
+        alias="for", min_length=1
+    )
+    settings: dict[str, Any] = Field(alias="set")
+    seeds: list[Annotated[int, Field(ge=0)]] = Field([0], min_length=1, max_length=_MOST_SEEDS)
+    candidates: dict[str, Annotated[list[dict[str, Any]], Field(min_length=1)]] = Field(min_length=1)
+
+    @model_validator(mode="after")
+    def _equal_terms(self) -> "TuneSection":
+        if len({len(options) for options in self.candidates.values()}) > 1:
+            counts = ", ".join(f"{name} has {len(options)}" for name, options in self.candidates.items())
+            raise ValueError(f"of the candidates, {counts}; expected the same number for every method")
+        if len(set(self.seeds)) < len(self.seeds) or len(set(self.keys)) < len(self.keys):
+            raise ValueError("`seeds` or `for` repeats an entry, expected different ones")
+        return self
+
+
+def _budget(section: dict[str, Any]) -> dict[str, Any]:
+    budgets_of(section)
+    return section
+
+
 def _stored_measures(value: Any) -> Any:
     """Converts any accepted form of a study's key `measure` to the form in which it is stored."""
     return value if value is None else stored_entries(metric_entries(value))
@@ -165,7 +196,8 @@ class StudyFile(Section):
     `set` changes keys for all trials. `vary` maps each varied key to a list of values or to a distribution. The mode
     `grid` plays all combinations of the listed values. The mode `sample` draws `trials` settings at random. `measure`
     adds metrics, and `objective` (`max:COLUMN` or `min:COLUMN`) ranks the settings. `claim` is a published result to
-    check.
+    check. `budget` compares the trials at equal bytes or simulated seconds, and `tune` chooses settings on validation
+    rows.
     """
 
     name: str = Field("study", pattern=r"^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$")
@@ -184,6 +216,14 @@ class StudyFile(Section):
     curves: bool = True
     figures: dict[Annotated[str, AfterValidator(_figure_name)], FigureSection] = Field(default_factory=dict)
     claim: ClaimSection | None = None
+    budget: Annotated[dict[str, Any], AfterValidator(_budget)] | None = None
+    tune: TuneSection | None = None
+
+    @model_validator(mode="after")
+    def _curves_for_budget(self) -> "StudyFile":
+        if self.budget is not None and not self.curves:
+            raise ValueError("a budget is read from the curves, but curves is false; leave one of them out")
+        return self
 
     @field_validator("seeds")
     @classmethod
@@ -221,7 +261,7 @@ class StudyFile(Section):
         """
         content = self._written_out()
         content["variants"] = {**content["variants"], **self.variants}
-        changes = repr([self.model_dump(exclude={"experiment", "name", "description"}), content["variants"]])
+        changes = repr([self.model_dump(exclude={"experiment", "name", "description", "budget"}), content["variants"]])
         if content["model"]["kind"] == "trees" and "exchange" in changes:
             # The study may exchange parameters, which trees do not have. All trials share one model, so a default model
             # is replaced by the default for parameter averaging.
@@ -327,8 +367,9 @@ def parse_study(content: str | Mapping[str, Any], source: str = "the study", set
 
 
 def dump_study(study: StudyFile) -> str:
-    """Returns the study as YAML, with all defaults written out and without the credentials in its URLs."""
-    return dump_yaml(without_credentials(study.model_dump(mode="json", by_alias=True)))
+    """Returns the study as YAML, with the defaults written out and without the credentials in its URLs."""
+    unused = {key for key in ("budget", "tune") if getattr(study, key) is None}  # Earlier versions refuse these keys.
+    return dump_yaml(without_credentials(study.model_dump(mode="json", by_alias=True, exclude=unused)))
 
 
 def _file_content(text: str, where: RunPath) -> str | dict[str, Any]:
@@ -419,8 +460,10 @@ def _explain(error: Any) -> str:
     key = ".".join(str(part) for part in error["loc"] if part != "[key]")
     if error["type"] == "extra_forbidden":
         last = str(error["loc"][-1])
-        inside = error["loc"][0] == "figures" and len(error["loc"]) > 1
-        near = difflib.get_close_matches(last, FigureSection.model_fields if inside else _KEYS, n=1, cutoff=0.4)
+        sections = {"figures": FigureSection.model_fields, "tune": TuneSection.model_fields}
+        inside = sections.get(error["loc"][0]) if len(error["loc"]) > 1 else None
+        keys = _KEYS if inside is None else [field.alias or name for name, field in inside.items()]
+        near = difflib.get_close_matches(last, keys, n=1, cutoff=0.4)
         if near:
             return f"unknown key {key!r}; did you mean {near[0]!r}?"
         hint = "keys of the experiment go under `set` and `vary`; " if last in Experiment.model_fields else ""

@@ -4,7 +4,7 @@ import itertools
 import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, TypeAlias
+from typing import Any, NamedTuple, TypeAlias
 
 import numpy as np
 import yaml
@@ -16,6 +16,7 @@ from ..experiments.conditions import require_play
 from ..experiments.engine_settings import BUILT_IN, engine_uses, is_built_in
 from ..experiments.experiment import Experiment, ExperimentError
 from ..experiments.files.loading import experiment_of
+from .budgets import budgets_of
 from .columns.measures import require_measures
 from .overwrites import applying_order
 from .results import (
@@ -66,8 +67,20 @@ class Trial:
         return {**names, **self.values, "seed": self.seed, "outcome": FAILED, "error": error}
 
 
+class Point(NamedTuple):
+    """The `values` of the varied keys at one point of a study, and further `settings` that are applied after them."""
+
+    values: Mapping[str, Any]
+    settings: Mapping[str, Any]
+
+
 def plan_trials(
-    study: StudyFile, base: Mapping[str, Any], on_point: Callable[[Experiment], None] = lambda plan: None
+    study: StudyFile,
+    base: Mapping[str, Any],
+    on_point: Callable[[Experiment], None] = lambda plan: None,
+    *,
+    points: Sequence[Point] | None = None,
+    tuned: Callable[[Mapping[str, Any]], Mapping[str, Any]] = lambda values: {},
 ) -> list[Trial]:
     """Returns all trials of a study, ordered by point. A point is one combination of values of the varied keys.
 
@@ -82,6 +95,8 @@ def plan_trials(
     Arguments:
         base: the experiment of the study, as `StudyFile.base` returns it.
         on_point: called with the experiment of each point.
+        points: the points to play instead of those of the study.
+        tuned: returns the further settings of a point of the study, given its varied values.
 
     Raises:
         StudyError: the values do not fit the mode, a distribution is unknown, a setting is varied under two names, or
@@ -95,20 +110,28 @@ def plan_trials(
             f"study {study.name} has {study.points} points with {study.replicates} seeds each, expected at most "
             f"{_MOST_TRIALS} trials; use fewer values, or mode: sample"
         )
-    points = _grid(study) if study.mode == "grid" else _sample(study)
+    if points is None:
+        points = [Point(values, tuned(values)) for values in (_grid if study.mode == "grid" else _sample)(study)]
+    timed_budget = any(budget.seconds < math.inf for budget in budgets_of(study.budget))
     variants = base.get("variants") or {}
     fixed = [_setting(key, value, variants) for key, value in study.settings.items()]
     order = applying_order(study, variants)
     trials: list[Trial] = []
     in_seconds: dict[int, bool] = {}
-    for p, values in enumerate(points):
+    for p, (values, further) in enumerate(points):
         settings = [*fixed, *(_setting(key, values[key], variants) for key in order)]
+        settings += [_setting(key, value, variants) for key, value in further.items()]
         if base["topology"].get("rules_version") == 1:  # A setting may have replaced the whole section.
             settings.append("topology.rules_version=1")
         plan = _checked_experiment(study, base, settings)
         on_point(plan)
         if engine_uses(plan, "play.deadline"):  # Only such an engine has a clock that can run in seconds.
             in_seconds[p] = plan.network.in_seconds
+        elif timed_budget:
+            raise StudyError(
+                f"the budget has seconds, but the engine {plan.play.runner} does not simulate them; set "
+                "play.runner=virtual, and play.mode=synchronous for rounds"
+            )
         if engine_uses(plan, "play.workers") and not engine_uses(plan, "cluster") and plan.play.workers is None:
             settings.append("play.workers=1")  # trials share the machine among each other
         for r in range(study.replicates):
@@ -118,6 +141,8 @@ def plan_trials(
             else:
                 seed = study.seeds[r]
             trials.append(Trial(len(trials), p, r, seed, values, (*settings, f"seed={seed}")))
+    if timed_budget and not (all if _IN_SECONDS in study.vary else any)(in_seconds.values()):
+        raise StudyError(f"the budget has seconds, but the network's times have no unit; set {_IN_SECONDS}=true")
     if not any(in_seconds.values()) or _IN_SECONDS in study.vary:
         return trials
     bare = {p for p, timed in in_seconds.items() if not timed}

@@ -80,6 +80,11 @@ class TorchClassifier:
         if len(self.inputs.shape) == 3:
             self._prefer_channels_last()
 
+    @property
+    def examples(self) -> int:
+        """The number of examples on which one call of `learn` trains, counting repetitions."""
+        return self._steps * self._batch
+
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Takes `steps` gradient steps on the labelled rows of the sources.
 

@@ -64,13 +64,13 @@ def study(
     from ...studies.columns.metrics import StudyMetricError
     from ...studies.run import study as play_study
     from ...studies.study import StudyError
-    from ..output.study import claim_table, study_table
+    from ..output.study import claim_table, study_table, tuning_table
 
     total = done = failed = 0
 
     def on_start(path: Any, finished: int, pending: int) -> None:
-        nonlocal total
-        total = pending
+        nonlocal total, done, failed
+        total, done, failed = pending, 0, 0
         already = "" if not finished else f", {finished if pending else 'all'} are finished already"
         progress.say(f"{finished + pending} trials in {path}{already}")
         if pending:
@@ -109,7 +109,7 @@ def study(
                     term.fail(str(error), 1)
         except KeyboardInterrupt as error:
             term.fail(f"interrupted; {str(error) or 'nothing was played'}", INTERRUPTED)
-        parts: list[Any] = []
+        parts: list[Any] = [] if result.tuning is None else [tuning_table(result.tuning)]
         if result.file.claim is not None:
             parts += [f"{result.file.claim.says}\n({result.file.claim.source})\n", claim_table(result), result.verdict]
         if result.answer is not None and (result.file.claim is None or result.file.objective is not None):

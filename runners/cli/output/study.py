@@ -5,6 +5,7 @@ from rich.table import Table
 from rich.text import Text
 
 from ...engines.clocks import mixed_clocks_note
+from ...studies.budgets import WITHIN, budgets_of
 from ...studies.columns.clock_columns import clocks_of, incomparable_columns
 from ...studies.columns.titles import column_title, reference_of
 from ...studies.results import (
@@ -17,6 +18,7 @@ from ...studies.results import (
     successful_trials,
 )
 from ...studies.study import finding_cells
+from ...studies.tuned import Tuning
 from .cells import BORDER, bare_table
 
 _MOST_POINTS = 60
@@ -71,11 +73,24 @@ def study_table(study: Study, width: int) -> Group:
         for line in zip(*(cells[name] for name in part), strict=True):
             table.add_row(*map(Text, line))
         lines += [table] if part is parts[0] else [Text(), table]
+    for budget in budgets_of(study.file.budget):
+        lines.append(Text(f"within {budget.name}: at the last measurement that fits {budget}", "dim italic"))
     if omitted:
         lines.append(Text(f"more in points.parquet: {', '.join(omitted)}", "dim italic"))
     if note := mixed_clocks_note(clocks):
         lines.append(Text(note, "yellow"))
     return Group(*lines)
+
+
+def tuning_table(tuning: Tuning) -> Group:
+    """Returns a table of the candidates of a study, with their validation scores and the choices."""
+    heads, *rows = tuning.cells()
+    table = bare_table()
+    for head in heads:
+        table.add_column(Text(head), overflow="fold")
+    for row in rows:
+        table.add_row(*map(Text, row))
+    return Group(Text(tuning.caption, "italic"), table, Text())
 
 
 def claim_table(study: Study) -> Table:
@@ -98,6 +113,8 @@ def _study_columns(study: Study) -> list[str]:
     chosen = [n for n in MAIN_COLUMNS if n in filled or (n == "measured_rate" and "predicted_rate" in filled)]
     own = points.column_names.index(_LAST) + 1 if _LAST in points.column_names else 0  # first column of a measure
     rest = [n for n in points.column_names[own:] if n in filled and n != "seconds"]
+    if study.file.budget is not None:  # Final values may exceed the budget, and would be mistaken for results.
+        chosen, rest = [], [n for n in rest if WITHIN not in n]
     missing = ["trials"] if any(n < study.file.replicates for n in points.column("trials").to_pylist()) else []
     asked = [n for n in chosen if n in rest]  # the columns that the study's measures added
     names = [*study.varied, *missing, *leading_columns(study)]

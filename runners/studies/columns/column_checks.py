@@ -4,7 +4,8 @@ import difflib
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
-from ..curves import CURVE_COLUMNS
+from ..budgets import WITHIN, budgeted, budgets_of
+from ..curves import CURVE_COLUMNS, MEASURED_CURVES
 from ..objective import Objective
 from ..study import FigureSection, StudyError, StudyFile
 from .measures import PLAYER_NUMBERS, TRIAL_MEASURES, built_in_measures, user_metrics
@@ -25,7 +26,13 @@ def table_columns(study: StudyFile, player_metrics: Collection[str] = ()) -> lis
     """
     of_trial = ["trial", "point", "replicate", *study.vary, "seed", "outcome", "error", "seconds"]
     means = [f"mean_{name}" for name in player_metrics]
-    return list(dict.fromkeys([*of_trial, *measure_columns(study.measure), *means]))
+    return list(dict.fromkeys([*of_trial, *measure_columns(study.measure), *means, *_within(study, player_metrics)]))
+
+
+def _within(study: StudyFile, player_metrics: Collection[str]) -> list[str]:
+    """Returns the columns that the budgets of a study add."""
+    metrics = (*MEASURED_CURVES, *player_metrics, "bytes", "time")
+    return [budget.column(name) for budget in budgets_of(study.budget) for name in metrics]
 
 
 def measure_columns(measures: Mapping[str, Any]) -> list[str]:
@@ -55,6 +62,15 @@ def require_objective(
     if study.objective is None:
         return True
     column = Objective.parse(study.objective).column
+    if budgets := budgets_of(study.budget):
+        within = budgeted(Objective.parse(study.objective), budgets).column
+        if within not in _within(study, player_metrics) and WITHIN not in column:
+            raise StudyError(
+                f"the objective asks for column {column!r}, which is not measured during a run and so has no value "
+                f"within a budget; expected one of: {', '.join([*MEASURED_CURVES, *player_metrics])}"
+            )
+        require_columns(_within(study, player_metrics), [within], "table.parquet", "the objective")
+        return True
     if column in (*_NOT_METRICS, *study.vary):
         raise StudyError(f"the objective asks for column {column!r}, which is not a numeric result of a trial")
     known = dict.fromkeys([*table_columns(study, player_metrics), *(name for row in rows for name in row)])

@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 from ....agents.metrics.declaration import UNBOUNDED, Declaration, Limits
+from ..budgets import WITHIN
 from ..curves import CURVE_METRICS
 from .measures import PLAYER_NUMBERS, TRIAL_MEASURES
 from .run_columns import TRIAL_METRICS
@@ -21,6 +22,11 @@ def declaration_of(column: str) -> Declaration | None:
     >>> declaration_of("regret_2").title, declaration_of("play.samples")
     ('regret of player 2 (nats)', None)
     """
+    name, _, budget = column.partition(WITHIN)
+    if budget and (whole := DECLARED.get("simulated_time" if name == "time" else name)) is not None:
+        within = "within the budget" if budget == "budget" else f"within {budget}"
+        meaning = f"{name if name in ('time', 'bytes') else whole.meaning} {within}"
+        return replace(whole, name=column, meaning=meaning, heading="", short=meaning)
     name, _, player = column.rpartition("_")
     if column not in DECLARED and player.isdigit() and name in PLAYER_NUMBERS:
         metric = PLAYER_NUMBERS[name]

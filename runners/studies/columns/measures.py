@@ -7,7 +7,7 @@ which declares these columns. If a measure compares a trial with theory, it rece
 
 import inspect
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, TypeAlias
 
 import numpy as np
@@ -66,6 +66,7 @@ class Played:
         late: the players' mean parameters at the newest records of the run's last quarter, or None. The shape is
             `[records, players, parameters]`.
         published: the newest `KEPT_MESSAGES` messages of each player, if the measure `membership` needs them.
+        used: the `bytes` and the `simulated_time` at each measurement, by its `time`.
     """
 
     plan: Experiment
@@ -73,6 +74,7 @@ class Played:
     outcome: Outcome
     late: NDArray[np.float64] | None
     published: Sequence[PublishedBatch] = ()
+    used: Mapping[float, Mapping[str, Any]] = field(default_factory=dict)
 
     def require_players(self) -> Game:
         """Returns the game, or raises `StudyError` if it is a `FleetGame`, which has no player objects."""
@@ -341,17 +343,28 @@ def _first_to_stay(values: Sequence[float | None], limit: float | None) -> int |
 
 
 _MOST_ROUNDS = 100_000
-"""The number of rounds after which the parameter averaging baseline is considered unable to reach its target."""
+"""The number of rounds after which noiseless anchored averaging is considered unable to reach its target."""
 
 
 @_measure(
-    Declaration("averaging_rounds", "rounds to target with parameter averaging", limits=NON_NEGATIVE, kind=Count),
-    Declaration("averaging_bytes", "bytes to target with parameter averaging", limits=NON_NEGATIVE, kind=Count),
+    *(
+        Declaration(
+            f"averaging_{what}",
+            f"{what} to target with noiseless anchored averaging",
+            limits=NON_NEGATIVE,
+            kind=Count,
+            short=f"{what} of anchored averaging (computed)",
+        )
+        for what in ("rounds", "bytes")
+    )
 )
 def _averaging(
     played: Played, *, gap: float | None = None, error: float | None = None, floors: float | None = None
 ) -> Sequence[Any]:
-    """Computes the rounds and bytes that noiseless parameter averaging would need to reach a target error or Nash gap.
+    """Computes the rounds and bytes that noiseless anchored averaging would need to reach a target error or Nash gap.
+
+    Nothing is played, and this algorithm is none of the methods of `play.exchange`. It converges to the equilibrium of
+    the game, and not to a consensus as D-PSGD and FedAvg do.
 
     Each player sends its d mean parameters as float64 to each receiver, and updates μ ← D μ̂ + W μ. Here μ̂ holds the
     mean parameters of the private data, D the self-weights, and W the weights between players. This update is

@@ -5,7 +5,7 @@ from typing import Any
 
 from ...engines.clocks import MOVES, Clock
 from ...evaluation.reference.long_run import reference_name
-from .clock_columns import IN_PROGRESS, IN_SIMULATED_TIME, RATES
+from .clock_columns import IN_PROGRESS, RATES
 from .declarations import declaration_of
 from .key_labels import key_label
 
@@ -32,7 +32,7 @@ def column_title(name: str, clocks: Collection[Clock] = (), reference: str = "eq
     title = name if "." in name else (metric and metric.short) or name.replace("_", " ")
     title = title.replace("to the equilibrium", f"to the {reference}")
     units = {clock.simulated_time_unit for clock in clocks} - {None}
-    if name in IN_SIMULATED_TIME and units:
+    if metric is not None and metric.clock == "duration" and units:
         return f"{title} ({units.pop() if len(units) == 1 else 'units differ'})"
     if name in RATES and len(steps := {clock.step for clock in clocks}) > 1:
         return f"{title} (per {' or '.join(sorted(steps))})"

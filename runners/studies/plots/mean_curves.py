@@ -24,7 +24,7 @@ class Curve(NamedTuple):
 def trial_curves(table: pa.Table, x: str, columns: Sequence[str], *, log_x: bool, log_y: bool) -> dict[int, Curve]:
     """Returns the curve of each trial, keyed by trial number.
 
-    A point is dropped if the axes cannot show it, and a trial is left out if fewer than two points remain.
+    A point is dropped if the axes cannot show it, and a trial is left out if no point remains.
 
     With `log_y`, a point is kept only if its value in the first column is positive. The values are not transformed.
     """
@@ -35,17 +35,20 @@ def trial_curves(table: pa.Table, x: str, columns: Sequence[str], *, log_x: bool
         return {}
     numbers, starts = np.unique(trials[shown], return_index=True)  # the rows are ordered by trial
     parts = zip(numbers.tolist(), np.split(points[:, shown], starts[1:], axis=1), strict=True)
-    return {trial: Curve(part[0], part[1:]) for trial, part in parts if part.shape[1] > 1}
+    return {trial: Curve(part[0], part[1:]) for trial, part in parts}
 
 
 def common_grid(curves: Sequence[Curve], *, log: bool) -> NDArray[np.float64]:
     """Returns the x positions at which several curves are averaged.
 
     If all curves have the same positions, these are returned. Otherwise the result is a grid over the range that every
-    curve covers.
+    curve covers. Curves that have one position each are averaged at their mean position.
     """
     if all(np.array_equal(curve.x, curves[0].x) for curve in curves):
         return curves[0].x
+    if all(np.ptp(curve.x) == 0 for curve in curves):
+        places = np.array([curve.x[0] for curve in curves])
+        return np.array([np.exp(np.log(places).mean()) if log else places.mean()])
     start, end = max(curve.x.min() for curve in curves), min(curve.x.max() for curve in curves)
     grid: NDArray[np.float64] = (np.geomspace if log else np.linspace)(start, max(end, start), _GRID)
     return grid
@@ -56,7 +59,9 @@ def on_grid(curves: Sequence[Curve], grid: NDArray[np.float64], *, log: bool) ->
 
     With `log`, the logarithm of the column is interpolated and returned.
     """
-    return np.stack([np.interp(grid, x, np.log(values[0]) if log else values[0]) for x, values in curves])
+    lines = [(x, np.log(values[0]) if log else values[0]) for x, values in curves]
+    # Positions can repeat, as bytes do while nothing is sent, and interpolation would keep only the last value.
+    return np.stack([y if np.array_equal(x, grid) else np.interp(grid, x, y) for x, y in lines])
 
 
 def mean_band(curves: Sequence[Curve], grid: NDArray[np.float64], *, log: bool) -> list[NDArray[np.float64]]:

@@ -1,0 +1,142 @@
+"""Budgets of bytes and simulated seconds, and the results that trials reach within them."""
+
+import math
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from ...topology._support.units import Dimension, quantity, time_text
+from .curves import TRAINING_TIME, measured_columns
+from .objective import Objective, setting_text
+
+WITHIN = "_within_"
+"""The text between the name of a metric and the name of a budget in a column, as in `accuracy_within_small`."""
+
+_LIMITS: dict[str, Dimension] = {"bytes": "size", "seconds": "time"}
+
+_ENOUGH = 0.8
+"""A study warns if a trial's result was measured before this fraction of a budget was used."""
+
+_MOST_NAMED = 4
+
+_Curve = Mapping[str, Sequence[Any]]
+
+
+@dataclass(frozen=True)
+class Budget:
+    """A limit on the delivered bytes of all players, on the simulated seconds, or on both. No limit is infinite."""
+
+    name: str
+    bytes: float = math.inf
+    seconds: float = math.inf
+
+    def __str__(self) -> str:
+        limits = [f"{self.bytes / 1e6:g} MB"] if self.bytes < math.inf else []
+        return " and ".join([*limits, *([time_text(self.seconds)] if self.seconds < math.inf else [])])
+
+    def column(self, metric: str) -> str:
+        """Returns the name of the column that holds a curve's value within this budget."""
+        return f"{metric}{WITHIN}{self.name}"
+
+    def share(self, curve: _Curve, k: int) -> float:
+        """Returns the fraction of the tighter limit that a trial had used at point `k` of its curve."""
+        seconds = _elapsed(curve, k) if self.seconds < math.inf else 0.0
+        return max(curve["bytes"][k] / self.bytes, math.inf if seconds is None else seconds / self.seconds)
+
+    def last_within(self, curve: _Curve) -> int | None:
+        """Returns the index of the last measurement of a curve that fits the budget, or None if none does."""
+        return next((k for k in reversed(_measurements(curve)) if self.share(curve, k) <= 1 + 1e-12), None)
+
+
+def budgets_of(section: Mapping[str, Any] | None) -> list[Budget]:
+    """Parses the key `budget` of a study, which holds the limits of one budget, or several budgets by name.
+
+    Raises:
+        ValueError: a budget has no limit, or a limit is unknown, not positive, or in a wrong unit.
+
+    >>> [(one.name, str(one)) for one in budgets_of({"bytes": "100 MB", "seconds": "2 min"})]
+    [('budget', '100 MB and 2 min')]
+    """
+    if section is None:
+        return []
+    named = bool(section) and all(isinstance(limits, Mapping) for limits in section.values())
+    budgets = []
+    for name, limits in (section if named else {"budget": section}).items():
+        if not limits or not limits.keys() <= _LIMITS.keys():
+            raise ValueError(
+                f"{dict(limits)!r:.60} is no budget, expected bytes, seconds or both, such as {{bytes: 100 MB}}, or "
+                "several such budgets by name"
+            )
+        numbers = {key: quantity(value, _LIMITS[key], key) for key, value in limits.items()}
+        for key, number in numbers.items():
+            if isinstance(number, bool) or not isinstance(number, int | float) or not 0 < number < math.inf:
+                raise ValueError(f"{key} is {limits[key]!r:.60}, expected a finite number above 0")
+        budgets.append(Budget(name, **numbers))
+    return budgets
+
+
+def budget_columns(budgets: Sequence[Budget], curve: _Curve | None) -> dict[str, Any]:
+    """Returns a trial's metrics at the last measurement within each budget, and the bytes and time used until then."""
+    if not curve:
+        return {}
+    columns: dict[str, Any] = {}
+    for budget in budgets:
+        k = budget.last_within(curve)
+        columns |= {budget.column(name): None if k is None else curve[name][k] for name in measured_columns(curve)}
+        columns[budget.column("bytes")] = None if k is None else curve["bytes"][k]
+        columns[budget.column("time")] = None if k is None else _elapsed(curve, k)
+    return columns
+
+
+def budgeted(objective: Objective, budgets: Sequence[Budget]) -> Objective:
+    """Returns the objective that ranks by the same metric within the first budget, unless it names a budget itself.
+
+    >>> str(budgeted(Objective.parse("max:accuracy_mean"), [Budget("small", bytes=1e6)]))
+    'max:accuracy_within_small'
+    """
+    if not budgets or WITHIN in objective.column:
+        return objective
+    column = objective.column
+    metric = column.removeprefix("mean_") if column.startswith("mean_") else column.removesuffix("_mean")
+    return Objective(budgets[0].column(metric), objective.maximise)
+
+
+def budget_notes(budgets: Sequence[Budget], results: Sequence[Mapping[str, Any]], varied: Sequence[str]) -> list[str]:
+    """Returns warnings about the settings whose trials a budget does not compare on equal terms."""
+    notes = []
+    for budget in budgets:
+        settings: dict[str, dict[str, None]] = {}
+        for result in sorted(results, key=lambda result: result["row"]["trial"]):
+            for problem in _problems(budget, result["row"], result["curve"]) if result["curve"] else ():
+                settings.setdefault(problem, {})[setting_text(varied, result["row"]) or "the study"] = None
+        for problem, texts in settings.items():
+            more = f" and {len(texts) - _MOST_NAMED} more settings" if len(texts) > _MOST_NAMED else ""
+            notes.append(f"budget of {budget}: trials of {'; '.join([*texts][:_MOST_NAMED])}{more} {problem}")
+    return notes
+
+
+def _problems(budget: Budget, row: Mapping[str, Any], curve: _Curve) -> list[str]:
+    problems, measurements, k = [], _measurements(curve), budget.last_within(curve)
+    if budget.seconds < math.inf and row.get("personal_models") and curve.get(TRAINING_TIME, [None])[-1] is None:
+        problems.append("train personal models in no time; set network.example_time, which applies to torch networks")
+    remedy = "raise play.measurements" + (", and set model.personal.curve=true" if row.get("personal_models") else "")
+    accuracies = curve.get("accuracy") or [None] * len(curve["time"])
+    if k is None or (accuracies[k] is None and accuracies[measurements[-1]] is not None):
+        problems.append(f"have no score within it; raise the budget, or {remedy}")
+    elif budget.share(curve, k) < _ENOUGH and k == measurements[-1]:
+        problems.append(f"ended before they had used {100 * _ENOUGH:.0f} % of it; raise play.moves if they can improve")
+    elif budget.share(curve, k) < _ENOUGH:
+        problems.append(f"were last measured before they had used {100 * _ENOUGH:.0f} % of it; {remedy}")
+    return problems
+
+
+def _measurements(curve: _Curve) -> list[int]:
+    """Returns the indices of the points of a curve at which any metric was measured."""
+    columns = [curve[name] for name in measured_columns(curve)]
+    return [k for k, values in enumerate(zip(*columns, strict=True)) if any(value is not None for value in values)]
+
+
+def _elapsed(curve: _Curve, k: int) -> float | None:
+    """Returns the simulated time at which the models of a measurement are ready, or None without a simulated clock."""
+    time = curve["simulated_time"][k] if "simulated_time" in curve else None
+    return None if time is None else float(time + ((curve[TRAINING_TIME][k] or 0) if TRAINING_TIME in curve else 0))

@@ -1,0 +1,165 @@
+"""Chooses the settings of each method among equally many candidates, by trials on validation rows."""
+
+import itertools
+from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from ..experiments.experiment import Experiment
+from ..experiments.files.loading import experiment_of
+from .budgets import WITHIN, budgets_of
+from .overwrites import replaces_key
+from .results import FAILED, Result, Study, objective_of, rows_by, tabulate
+from .study import StudyError, StudyFile, TuneSection
+from .trials import Point, Trial, plan_trials
+from .tuned import Candidate, Tuning
+
+CANDIDATE = "candidate"
+"""The column of a tuning trial that holds the number of its candidate, from 1."""
+
+_SELECTORS = ("file", "root")
+"""The options of a data set that select other rows, even if the test rows are drawn at random from them."""
+
+
+def plan_tuning(
+    study: StudyFile, base: Mapping[str, Any], on_point: Callable[[Experiment], None] = lambda plan: None
+) -> list[Trial]:
+    """Returns a trial for each seed of `tune`, each candidate and each combination of the keys in `tune.for`.
+
+    The other varied keys have their first value. `tune.set` is applied last.
+
+    Raises:
+        StudyError: the section `tune` does not fit the varied keys, or leaves the test rows unchanged.
+        ExperimentError: a key or value of a candidate is invalid.
+    """
+    tune = _checked(study, base)
+    first = {key: next(iter(values)) for key, values in study.vary.items()}
+    points, shown = list[Point](), list[dict[str, Any]]()
+    for group in _groups(study, tune):
+        for number, settings in enumerate(_candidates(tune, group), 1):
+            points.append(Point(first | group, settings))
+            shown.append(group | {CANDIDATE: number})
+    tested = plan_trials(study.model_copy(update={"seeds": 1}), base, points=points)
+    points = [Point(point.values, {**point.settings, **tune.settings}) for point in points]
+    trials = plan_trials(study.model_copy(update={"seeds": tune.seeds}), base, on_point, points=points)
+    for test, trial in zip(tested, trials[:: len(tune.seeds)], strict=True):
+        if _scores_same_rows(*(experiment_of(dict(base), settings=one.settings) for one in (test, trial))):
+            raise StudyError(
+                "tune.set leaves the test rows among the scored rows, expected validation rows; make it choose another "
+                "part or file in data.test, or, with data.test_share, another data.file"
+            )
+    return [Trial(t.number, t.point, t.replicate, t.seed, shown[t.point], t.settings) for t in trials]
+
+
+def tuning_file(study: StudyFile) -> StudyFile:
+    """Returns a definition that describes the tables of the tuning trials. It cannot be played."""
+    assert study.tune is not None
+    numbers = list(range(1, len(next(iter(study.tune.candidates.values()))) + 1))
+    vary = {key: study.vary[key] for key in study.tune.keys} | {CANDIDATE: numbers}
+    return study.model_copy(update={"vary": vary, "seeds": study.tune.seeds, "tune": None, "figures": {}})
+
+
+def choose(study: StudyFile, results: Sequence[Result], earlier: Tuning | None = None) -> Tuning:
+    """Ranks the candidates by the study's objective, and chooses the best in each combination of `tune.for`.
+
+    A candidate loses if one of its trials failed or has no value. Of equally good candidates, the first wins.
+
+    Arguments:
+        results: the results of all trials of `plan_tuning`.
+        earlier: a tuning whose choices are kept, because trials have been played with them.
+
+    Raises:
+        StudyError: the study has no objective, and the trials measured no accuracy.
+    """
+    assert study.tune is not None
+    file, budgets = tuning_file(study), budgets_of(study.budget)
+    found = Study(Path(), file, file.planned, *tabulate(results, budgets))
+    objective = objective_of(found)
+    if objective is None and not budgets and found.failed < len(results):
+        raise StudyError("tune needs an objective, because no accuracy was measured; name one with --objective")
+    means = {point["point"]: point for point in found.points.to_pylist()}
+    rows, candidates = rows_by(found.table.to_pylist(), "point"), list[Candidate]()
+    for group in _groups(study, study.tune):
+        options, start = _candidates(study.tune, group), len(candidates)
+        if earlier is not None and earlier.chosen(group) is not None:
+            candidates += [one for one in earlier.candidates if one.group == group]
+            continue
+        own = [means[p] for p in range(start, start + len(options)) if p in means]
+        ranked = [point for point in objective.ranked(own) if objective.is_known(point)] if objective else []
+        known = {point["point"]: point for point in ranked}
+        for p, settings in enumerate(options, start):
+            if objective is not None and p in known:
+                value, error = known[p][objective.column], known[p][f"{objective.column}_error"]
+                candidates.append(Candidate(group, settings, value, error, chosen=p == ranked[0]["point"]))
+            else:
+                errors = (row["error"] for row in rows[p,] if row["outcome"] == FAILED)
+                candidates.append(Candidate(group, settings, failure=next(errors, "a trial has no value")))
+    criterion = str(objective or "max:accuracy_mean")
+    limits = next((f" ({one})" for one in budgets if criterion.endswith(WITHIN + one.name)), "")
+    return Tuning(criterion + limits, len(study.tune.seeds), tuple(candidates))
+
+
+def tuned_settings(study: StudyFile, tuning: Tuning | None) -> Callable[[Mapping[str, Any]], Mapping[str, Any]]:
+    """Returns a function from the varied values of a point to its tuned settings.
+
+    Where nothing has been chosen, it returns the first candidate, so that the point can be checked.
+    """
+
+    def settings(values: Mapping[str, Any]) -> Mapping[str, Any]:
+        if study.tune is None:
+            return {}
+        chosen = None if tuning is None else tuning.chosen(values)
+        return _candidates(study.tune, values)[0] if chosen is None else chosen.settings
+
+    return settings
+
+
+def _checked(study: StudyFile, base: Mapping[str, Any]) -> TuneSection:
+    tune = study.tune
+    assert tune is not None
+    if study.mode != "grid":
+        raise StudyError("tune needs mode: grid, because it chooses settings for listed values")
+    for key in tune.keys:
+        if key == CANDIDATE or not isinstance(study.vary.get(key), list):
+            raise StudyError(f"tune.for has {key!r}, expected varied keys: {', '.join(study.vary) or 'there are none'}")
+    for name in (_name(value) for value in study.vary[tune.keys[0]]):
+        if name not in tune.candidates:
+            raise StudyError(f"tune.candidates has no entry for {tune.keys[0]}={name}, expected one for each value")
+    variants = base.get("variants") or {}
+    own = dict.fromkeys(key for options in tune.candidates.values() for settings in options for key in settings)
+    for key, other in (
+        *itertools.product(own, [*study.vary, *tune.settings]),
+        *itertools.product(tune.settings, tune.keys),
+    ):
+        if replaces_key(key, other, variants):
+            raise StudyError(f"tune sets {key}, which conflicts with {other}; leave one of them out")
+    return tune
+
+
+def _groups(study: StudyFile, tune: TuneSection) -> list[dict[str, Any]]:
+    """Returns the combinations of values for which a separate choice is made."""
+    combinations = itertools.product(*(study.vary[key] for key in tune.keys))
+    return [dict(zip(tune.keys, values, strict=True)) for values in combinations]
+
+
+def _candidates(tune: TuneSection, values: Mapping[str, Any]) -> list[dict[str, Any]]:
+    return tune.candidates[_name(values[tune.keys[0]])]
+
+
+def _name(value: Any) -> str:
+    """Returns the key of a varied value in `tune.candidates`. A mapping such as `{kind: fedavg}` goes by its kind."""
+    return str(value.get("kind", value) if isinstance(value, Mapping) else value)
+
+
+def _scores_same_rows(test: Experiment, validation: Experiment) -> bool:
+    """Returns whether two experiments can score their models on the same rows.
+
+    Without `data.test`, the scored rows are drawn at random, so another seed or share does not keep them apart.
+    """
+    sections = (test.data, validation.data)
+    options = [{"file": one.file, **one.options, **(one.test or {})} for one in sections]
+    selectors = set(_SELECTORS)
+    if all(one.test is not None for one in sections):  # Any option of a user's loader may select rows.
+        selectors |= {"part", "seed", *(test.data.test or () if ":" in test.data.source else ())}
+    same = all(str(options[0].get(key)) == str(options[1].get(key)) for key in selectors)
+    return same and test.data.source == validation.data.source

@@ -119,9 +119,13 @@ def _problems(budget: Budget, row: Mapping[str, Any], curve: _Curve) -> list[str
     problems, measurements, k = [], _measurements(curve), budget.last_within(curve)
     if budget.seconds < math.inf and row.get("personal_models") and curve.get(TRAINING_TIME, [None])[-1] is None:
         problems.append("train personal models in no time; set network.example_time, which applies to torch networks")
-    remedy = "raise play.measurements" + (", and set model.personal.curve=true" if row.get("personal_models") else "")
+    remedy = "raise play.measurements" + (
+        " (the game also needs model.personal.curve=true)" if row.get("personal_models") else ""
+    )
     accuracies = curve.get("accuracy") or [None] * len(curve["time"])
-    if k is None or (accuracies[k] is None and accuracies[measurements[-1]] is not None):
+    if row.get("personal_models") == 0 and (k is None or accuracies[k] is None):
+        problems.append("have no score within it, because no personal model was scored; training may have diverged")
+    elif k is None or (accuracies[k] is None and accuracies[measurements[-1]] is not None):
         problems.append(f"have no score within it; raise the budget, or {remedy}")
     elif budget.share(curve, k) < _ENOUGH and k == measurements[-1]:
         problems.append(f"ended before they had used {100 * _ENOUGH:.0f} % of it; raise play.moves if they can improve")

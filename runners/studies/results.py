@@ -42,6 +42,9 @@ REORDERED = "reordered"
 METRIC_CODE = "metric_code"
 """The optional key under which a trial's result holds the `code_digest` of each of the user's metrics."""
 
+UNSCORED = "unscored"
+"""The optional key under which a trial's result says why one of its personal models has no score."""
+
 _WARNINGS = "warnings.json"
 
 _TUNING = "tuning.json"
@@ -424,7 +427,9 @@ def leading_columns(study: Study) -> list[str]:
     metric = "held_out" if objective is None else objective.column.partition(WITHIN)[0]
     names += [budget.column(name) for budget in budgets for name in (metric, "bytes", "time")]
     for section in study.figures.values():
-        if section.kind == "curves":
+        if section.kind == "curves" and budgets:  # The final value of a curve may exceed the budgets.
+            names += [budget.column(y) for y in section.y for budget in budgets]
+        elif section.kind == "curves":
             names += [n for y in section.y for n in (_FINAL_VALUES.get(y, y), f"{y}_mean", f"mean_{y}")]
         else:
             names += [*section.y, section.x, *section.best.values()]

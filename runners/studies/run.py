@@ -22,6 +22,7 @@ from ...games.model_traits import building_on_cpu
 from ...topology._support.ignored import IgnoredSettingWarning, warn_ignored
 from ...topology._support.plugins import Reference
 from ..engines.published import PublishedBatches
+from ..evaluation.columns import examined_players
 from ..evaluation.trace import aggregates_of
 from ..experiments.conditions import Review, review_for_game, review_settings, warnings_of
 from ..experiments.engine_settings import engine_uses
@@ -46,6 +47,7 @@ from .results import (
     FAILED,
     METRIC_CODE,
     REORDERED,
+    UNSCORED,
     Result,
     Study,
     as_begun,
@@ -424,6 +426,7 @@ def play_trial(
     """
     begun, row, curve = time.perf_counter(), trial.row(), None
     review: Review = {}
+    unscored: dict[str, str] = {}
     try:
         here = contextlib.chdir(folder) if os.path.isdir(folder) else contextlib.nullcontext()
         quiet = warnings.catch_warnings(action="ignore", category=IgnoredSettingWarning)  # the study warns, once
@@ -440,6 +443,7 @@ def play_trial(
             if metrics.get(key, value) != value
         }
         curve = _curve(played) if curves else None
+        unscored = _unscored(played)
         del played
     except StudyMetricError as error:
         return {_STOP: error}
@@ -448,7 +452,7 @@ def play_trial(
     row["seconds"] = round(time.perf_counter() - begun, 4)
     if row["seconds"] > _LARGE:
         gc.collect()
-    result: Result = without_credentials(finite({"row": row, "curve": curve}))
+    result: Result = without_credentials(finite({"row": row, "curve": curve, **unscored}))
     return result | ({_REVIEW: review} if review else {})
 
 
@@ -476,6 +480,14 @@ def _play(base: Mapping[str, Any], trial: Trial, *, keep_messages: bool = False)
                     late.popleft()
     messages = () if published is None else published.batches
     return Played(plan, ready.game, steps.outcome(), np.stack(late) if late else None, messages, used)
+
+
+def _unscored(played: Played) -> dict[str, str]:
+    """Returns the entry `UNSCORED` of a trial's result, or nothing if all its personal models were scored."""
+    for one in examined_players(played.outcome):
+        if one.personal and one.scores is None and one.gains and one.gains.note and not one.gains.measured:
+            return {UNSCORED: f"player {one.player}: {one.gains.note}"}
+    return {}
 
 
 def _curve(played: Played) -> dict[str, list[Any]]:

@@ -1,6 +1,6 @@
 """The simulated time for which the game trains personal networks at a measurement, which no engine's clock includes."""
 
-from collections.abc import Callable, Hashable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from functools import cache
 from typing import Any
 
@@ -13,8 +13,7 @@ from ..experiments.sections.player_names import by_player
 
 def plays_game(plan: Experiment) -> bool:
     """Returns whether the players of an experiment exchange synthetic data, and not parameters."""
-    exchange: Any = plan.play.exchange
-    return bool((exchange.get("kind") if isinstance(exchange, Mapping) else exchange) == "data")
+    return plan.play.exchange == "data"
 
 
 def training_times(

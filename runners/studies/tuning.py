@@ -9,7 +9,7 @@ from ..experiments.experiment import Experiment
 from ..experiments.files.loading import experiment_of
 from .budgets import WITHIN, budgets_of
 from .overwrites import replaces_key
-from .results import FAILED, Result, Study, objective_of, rows_by, tabulate
+from .results import FAILED, UNSCORED, Result, Study, objective_of, tabulate
 from .study import StudyError, StudyFile, TuneSection
 from .trials import Point, Trial, plan_trials
 from .tuned import Candidate, Tuning
@@ -56,13 +56,19 @@ def tuning_file(study: StudyFile) -> StudyFile:
     assert study.tune is not None
     numbers = list(range(1, len(next(iter(study.tune.candidates.values()))) + 1))
     vary = {key: study.vary[key] for key in study.tune.keys} | {CANDIDATE: numbers}
-    return study.model_copy(update={"vary": vary, "seeds": study.tune.seeds, "tune": None, "figures": {}})
+    budget = study.budget
+    if budget is not None and len(budgets_of(budget)) > 1:  # Only one budget decides.
+        name = (study.objective or "").partition(WITHIN)[2] or next(iter(budget))
+        budget = {name: budget[name]}
+    changes = {"vary": vary, "seeds": study.tune.seeds, "budget": budget, "tune": None, "figures": {}}
+    return study.model_copy(update=changes)
 
 
 def choose(study: StudyFile, results: Sequence[Result], earlier: Tuning | None = None) -> Tuning:
     """Ranks the candidates by the study's objective, and chooses the best in each combination of `tune.for`.
 
-    A candidate loses if one of its trials failed or has no value. Of equally good candidates, the first wins.
+    A candidate loses if one of its trials failed, has no value, or lacks the score of a personal model. Of equally good
+    candidates, the first wins.
 
     Arguments:
         results: the results of all trials of `plan_tuning`.
@@ -78,13 +84,15 @@ def choose(study: StudyFile, results: Sequence[Result], earlier: Tuning | None =
     if objective is None and not budgets and found.failed < len(results):
         raise StudyError("tune needs an objective, because no accuracy was measured; name one with --objective")
     means = {point["point"]: point for point in found.points.to_pylist()}
-    rows, candidates = rows_by(found.table.to_pylist(), "point"), list[Candidate]()
+    failures = {one["row"]["point"]: one[UNSCORED] for one in results if UNSCORED in one}
+    failures |= {one["row"]["point"]: one["row"]["error"] for one in results if one["row"]["outcome"] == FAILED}
+    candidates = list[Candidate]()
     for group in _groups(study, study.tune):
         options, start = _candidates(study.tune, group), len(candidates)
         if earlier is not None and earlier.chosen(group) is not None:
             candidates += [one for one in earlier.candidates if one.group == group]
             continue
-        own = [means[p] for p in range(start, start + len(options)) if p in means]
+        own = [means[p] for p in range(start, start + len(options)) if p in means and p not in failures]
         ranked = [point for point in objective.ranked(own) if objective.is_known(point)] if objective else []
         known = {point["point"]: point for point in ranked}
         for p, settings in enumerate(options, start):
@@ -92,8 +100,7 @@ def choose(study: StudyFile, results: Sequence[Result], earlier: Tuning | None =
                 value, error = known[p][objective.column], known[p][f"{objective.column}_error"]
                 candidates.append(Candidate(group, settings, value, error, chosen=p == ranked[0]["point"]))
             else:
-                errors = (row["error"] for row in rows[p,] if row["outcome"] == FAILED)
-                candidates.append(Candidate(group, settings, failure=next(errors, "a trial has no value")))
+                candidates.append(Candidate(group, settings, failure=failures.get(p, "a trial has no value")))
     criterion = str(objective or "max:accuracy_mean")
     limits = next((f" ({one})" for one in budgets if criterion.endswith(WITHIN + one.name)), "")
     return Tuning(criterion + limits, len(study.tune.seeds), tuple(candidates))

@@ -121,6 +121,35 @@ def test_the_time_of_a_personal_network_includes_its_training(digits, tmp_path):
     assert all(line.get_marker() != "none" for line in lines)
 
 
+@pytest.mark.slow
+def test_parameter_methods_train_on_the_clock_and_a_diverged_candidate_loses(digits, tmp_path):
+    pytest.importorskip("torch")
+    settings = {
+        "play.runner": "virtual",
+        "play.mode": "synchronous",
+        "network.example_time": "1 ms",
+        "model.personal": {"kind": "cnn", "options": {"steps": 5}},
+    }
+    candidates = {
+        "data": [{"model.personal.options.rate": rate} for rate in (1e30, 0.01)],
+        "fedavg": [{"play.exchange.options.rate": rate} for rate in (1e30, 0.01)],
+    }
+    content = {
+        "experiment": digits[0],
+        "set": settings,
+        "vary": {"play.exchange": ["data", {"kind": "fedavg", "options": {"steps": 5}}]},
+        "seeds": [1],
+        "budget": {"seconds": "1 min"},
+        "tune": {"for": "play.exchange", "set": digits[1], "candidates": candidates},
+    }
+    found = study(content, out=tmp_path / "study", jobs=1)
+    assert [one.chosen for one in found.tuning.candidates] == [False, True, False, True]
+    assert "diverged" in found.tuning.candidates[0].failure
+    game, fedavg = found.table.to_pylist()
+    assert game["time_within_budget"] == pytest.approx(game["simulated_time"] + 5 * 64 * 0.001)
+    assert fedavg["time_within_budget"] == fedavg["simulated_time"] > 0
+
+
 def test_single_measurements_at_different_times_are_one_marker(tmp_path):
     settings = RING["set"] | {"play.measurements": 2, "network.compute": {"kind": "exponential", "mean": "1 s"}}
     figure = {"kind": "curves", "x": "simulated_time", "y": "held_out"}

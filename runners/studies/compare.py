@@ -165,7 +165,7 @@ def _result_of(run: Run, trial: Trial) -> Result:
             times, values = np.array([(one["time"], one[key]) for one in together], float).T
             records[name] = np.interp(run.times, times, values, right=np.nan).tolist()
     try:
-        times = training_times(run.experiment, run.measurements, partial(load_personal, run))
+        times = training_times(run.experiment, run.measurements, partial(load_personal, run.path))
     except ValueError as error:
         logging.getLogger(__name__).warning("the time of %s lacks the training of personal models: %s", run.path, error)
         times = {}

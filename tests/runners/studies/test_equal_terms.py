@@ -2,6 +2,7 @@
 
 import numpy as np
 import pytest
+import yaml
 from typer.testing import CliRunner
 
 from nashgossip.games import load_dataset
@@ -270,3 +271,20 @@ def test_other_methods_are_ranked_and_plotted_by_quality(experiment, column, fig
     assert not {"error_rms", "nash_gap", "total_variation"} & found.figures.keys()
     assert draw_figure(found, figure) is not None
     assert study(found.path).table.equals(found.table)
+
+
+@pytest.mark.slow
+def test_compared_runs_include_the_training_of_personal_networks(digits, tmp_path):
+    pytest.importorskip("torch")
+    content = digits[0] | {
+        "model": {"kind": "low-rank-mixture", "personal": {"kind": "cnn", "options": {"steps": 5}}},
+        "network": {"example_time": "1 ms"},
+    }
+    (tmp_path / "digits.yaml").write_text(yaml.safe_dump(content))
+    for method in ("data", "d-psgd"):
+        options = ["--runner", "virtual", "--set", f"play.exchange={method}", "--out", str(tmp_path / method)]
+        done = CliRunner().invoke(app, ["run", str(tmp_path / "digits.yaml"), *options])
+        assert done.exit_code == 0, done.output
+    found = compare([tmp_path / "data", tmp_path / "d-psgd"], out=tmp_path / "both")
+    added = [measurements(found, trial, "accuracy")[-1]["personal_training_time"] for trial in (0, 1)]
+    assert added == [pytest.approx(5 * 64 * 0.001), 0]

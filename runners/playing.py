@@ -7,7 +7,7 @@ from itertools import islice
 from typing import Any, final
 
 from ..games import Batch, FleetGame, Game, Prediction, Space, Variable
-from ..games.game import sampling_warning, with_exchange
+from ..games.game import sampling_warning
 from ..games.phases import Change
 from ..games.rounding_warning import warn_of_rounding
 from ..topology._support.ignored import warn_ignored
@@ -15,7 +15,7 @@ from .engines.base import BaseEngine
 from .engines.clocks import Clock
 from .engines.compatibility import already_warned
 from .engines.observation import Measurements, Observation
-from .engines.registry import engine_of
+from .engines.registry import engine_and_game
 from .evaluation.columns import metric_names
 from .evaluation.conclusion import conclude
 from .evaluation.outcome import Outcome
@@ -145,10 +145,7 @@ class Playthrough:
     ) -> None:
         if moves < 1:
             raise ValueError(f"moves is {moves}, expected at least 1")
-        if isinstance(game, Game) and "exchange" in options and runner in ("virtual", "ray"):
-            game = with_exchange(game, options.pop("exchange"))
-        engine = engine_of(runner, options)
-        game = engine.played(game)
+        engine, game = engine_and_game(runner, options, game)
         self._warned = engine.require(game, measurements)
         metric_names(game)
         if isinstance(game, Game) and (warning := sampling_warning(game)):

@@ -12,7 +12,6 @@ from ...games.model_traits import building_on_cpu
 from ...games.personal import Personal
 from ...games.privacy import PrivacyError
 from ..models.protocol import HasParameters
-from ..personal.building import build_personal, personal_variables
 
 
 class SharedNetwork(NamedTuple):
@@ -25,10 +24,16 @@ class SharedNetwork(NamedTuple):
     @staticmethod
     def of(spec: PlayerSpec) -> "SharedNetwork | None":
         """Returns the personal model of a player, or None if it has none."""
-        return None if spec.personal is None else SharedNetwork(spec.personal, *personal_variables(spec))
+        if spec.personal is None:
+            return None
+        from ..personal.building import personal_variables  # It imports SciPy, which other players do not need.
+
+        return SharedNetwork(spec.personal, *personal_variables(spec))
 
     def build(self, seed: int) -> Any:
         """Returns the untrained model."""
+        from ..personal.building import build_personal
+
         return build_personal(self.personal, self.space, self.label, seed)
 
 

@@ -112,10 +112,6 @@ class BaseEngine(ABC):
         """
         return False
 
-    def played(self, game: Game | FleetGame) -> Game | FleetGame:
-        """Returns the game as this engine plays it, which differs only if an option overrides the players' settings."""
-        return game
-
     @abstractmethod
     def played_schedule(self, game: Game) -> Schedule:
         """Returns the `Schedule` that theoretical predictions assume when this engine plays the game.

@@ -47,6 +47,12 @@ class Setup:
         }
         return [name for name, used in implied.items() if used]
 
+    @property
+    def lacks_rounds(self) -> bool:
+        """Whether the exchange has a server, and the engine plays without the rounds that a server needs."""
+        served = self.exchange == "fedavg" or (self.has_server and self.exchange != "data")
+        return served and self.mode == "asynchronous" and self.runner in ("virtual", "ray")
+
     def obstacle(self, feature: str) -> Support | None:
         """Returns the first of the graph, the exchange and the engine that does not support a feature, or None."""
         for part in (GRAPH_SUPPORT[self.graph], exchange_support(self.exchange, has_server=self.has_server)):
@@ -123,6 +129,7 @@ def _alternatives(setup: Setup, possible: Collection[str]) -> list[Setup]:
         for runner, mode, exchange in product(ENGINE_SUPPORT, modes, dict.fromkeys([setup.exchange, "data"]))
     )
     safe = (other for other in others if other.runner == setup.runner or not any(map(other.obstacle, possible)))
+    safe = (other for other in safe if not other.lacks_rounds)
     return sorted([setup, *safe], key=lambda other: (len(changes(setup, other)), other.exchange != setup.exchange))
 
 
@@ -149,7 +156,7 @@ def require_support(
     warnings = []
     if isinstance(game, Game) and (exchange := game.exchange) is not None:
         setup = replace(setup, exchange=exchange.name, has_server=exchange.has_server)
-        if setup.has_server and setup.mode == "asynchronous":
+        if setup.lacks_rounds:
             raise ExchangeError(
                 f"the exchange {exchange.name!r} has a server, which needs rounds, but the runner {setup.runner!r} is "
                 "asynchronous; set the mode to synchronous, or use the exchange 'gossip-learning'"

@@ -5,6 +5,8 @@ from dataclasses import fields
 from difflib import get_close_matches
 from typing import Any
 
+from ...games import FleetGame, Game
+from ...games.game import with_exchange
 from ...topology import named
 from .base import BaseEngine, BuiltInEngine
 from .cluster.engine import Cluster
@@ -46,6 +48,17 @@ def engine_of(runner: str | BaseEngine, options: Mapping[str, Any] | None = None
     if runner not in _CLASSES:
         return UserEngine(runner, named("runner", runner, ENGINES), dict(options))
     return cluster(**options) if runner == "ray" else _build(runner, options)
+
+
+def engine_and_game(
+    runner: str | BaseEngine, options: Mapping[str, Any], game: Game | FleetGame
+) -> tuple[BaseEngine, Game | FleetGame]:
+    """Returns the engine as `engine_of` does, and the game with the option `exchange` applied to its players."""
+    options = dict(options)
+    if isinstance(game, Game) and runner in ("virtual", "ray"):
+        game = with_exchange(game, options.pop("exchange", None))
+    engine = engine_of(runner, options)
+    return engine, engine._played(game) if isinstance(engine, Rounds) else game
 
 
 def cluster(**options: Any) -> BaseEngine:

@@ -69,7 +69,7 @@ EXAMPLES = {
     "play.mode": ["play.mode=synchronous"],
     "play.mode=neighbours": ["play.mode=neighbours"],
     "play.deadline": ["play.deadline=2"],
-    "play.exchange": ["play.exchange=fedavg"],
+    "play.exchange": ["play.exchange=d-psgd"],
     "network.latency": ["network.latency=0.5"],
     "network.latency.kind": ["network.latency={kind: exponential, mean: 0.5}"],
     "network.loss": ["network.loss=0.2"],
@@ -253,10 +253,12 @@ def test_no_feature_of_a_player_is_ignored_in_silence(setup):
     engine = ENGINES[setup]
     plain = result_of(engine, game_with())
     for name in FEATURES:
+        if setup.exchange != "data" and name == "model.personal":
+            continue  # Its example is no network; see tests/runners/engines/exchange.
         game = game_with(name)
         result, error, warned = attempt(lambda game=game: result_of(engine, game))
         assert (error is not None) == bool(setup.having("refused", features_of(game))), (name, error)
-        assert error or warned or result != plain or name in ("play.metrics", "model.personal"), name
+        assert error or warned or result != plain or name in ("play.metrics", "model.personal", "play.exchange"), name
         for key, value in re.findall(r"use the (runner|exchange) '(\w+)'", " ".join([error or "", *warned])):
             advised = ENGINES[Setup(value) if key == "runner" else replace(setup, exchange=value)]
             assert attempt(lambda game=game, advised=advised: result_of(advised, game))[1:] == (None, [])
@@ -267,8 +269,8 @@ def test_no_feature_of_a_player_is_ignored_in_silence(setup):
     [
         (
             Rounds(exchange="fedavg"),
-            "conduct",
-            "an attack (player 1) has no effect: the exchange 'fedavg' does not use it; use the exchange 'data', or "
+            "defence",
+            "a defence (player 0) has no effect: the exchange 'fedavg' does not use it; use the exchange 'data', or "
             "leave it out",
         ),
         (
@@ -305,7 +307,7 @@ def test_an_experiment_warns_once_and_checks_a_game_that_replaces_its_own():
     plan = plan_of(["play.exchange=fedavg", *EXAMPLES["data.stream"]])
     assert len(attempt(lambda: [*prepare(plan).playthrough()])[2]) == 1
     plan = plan_of(["play.exchange=fedavg"])
-    assert len(attempt(lambda: [*prepare(plan, game=game_with("conduct")).playthrough()])[2]) == 1
+    assert len(attempt(lambda: [*prepare(plan, game=game_with("defence")).playthrough()])[2]) == 1
 
 
 @pytest.mark.parametrize("engine", [*ENGINES.values(), Cluster()], ids=repr)

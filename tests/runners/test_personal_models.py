@@ -317,7 +317,7 @@ def test_sample_follows_the_seed_and_leaves_out_attackers(table):
         ("model.players={0: {personal: {sample: 1}}}", "key of model.players.0.personal"),
         ("model.players={0: {personal: {own_rows: x}}}", "model.players.0.personal.own_rows is 'x'"),
         ("model={kind: naive-bayes, players: {0: {personal: {curve: true}}}}", "personal has no kind"),
-        ("play.exchange=fedavg", "which the exchange 'fedavg' does not support"),
+        ("play.exchange=fedavg", "is LogisticRegression, expected a torch network"),
     ],
 )
 def test_invalid_keys_are_refused(table, setting, message):

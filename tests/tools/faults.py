@@ -75,7 +75,7 @@ FAULTS = {
     ],
     ("runners/engines/local/waiting.py", "runners/engines/test_waiting.py"): [
         ("all(round_ > last for", "all(round_ >= last for"),
-        ("self._pending += round_ == self.round", "self._pending += 0"),
+        ("self._pending += round_ == self.awaited", "self._pending += 0"),
     ],
     ("runners/engines/local/shared_links.py", "runners/engines/test_shared_links.py"): [
         ("0.0) * len(active) / self.rate", "0.0) / self.rate"),

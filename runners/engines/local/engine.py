@@ -55,9 +55,9 @@ class Rounds(BuiltInEngine):
 
     def require(self, game: Game | FleetGame, measurements: Measurements | None = None) -> bool:
         """Checks that this engine supports the features of a game, and returns whether any has no effect."""
-        return require_support(Setup("rounds", "synchronous"), self.played(game))
+        return require_support(Setup("rounds", "synchronous"), self._played(game))
 
-    def played(self, game: Game | FleetGame) -> Game | FleetGame:
+    def _played(self, game: Game | FleetGame) -> Game | FleetGame:
         """Returns the game with the option `exchange` applied to its players."""
         return rounds_game(game, self.exchange) if isinstance(game, Game) else game
 

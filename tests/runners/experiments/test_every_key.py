@@ -171,6 +171,11 @@ PROBES = {
     "network.bandwidth": ("100",),
     "network.uplink": ("100",),
     "network.downlink": ("100",),
+    "network.example_time": (
+        "0.01",
+        "model={family: class-conditional-gaussian, smoothing: 1, personal: {kind: mlp}}",
+        "play.exchange={kind: d-psgd, options: {steps: 1}}",
+    ),
     "network.message_size": ("5000", "network.bandwidth=2000"),
     "network.read_at": ("start", "network.latency.mean=0.5"),
     "network.loss": ("0.5",),

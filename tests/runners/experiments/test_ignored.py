@@ -218,11 +218,13 @@ def test_another_runner_does_not_drop_the_exchange_of_a_file_in_silence():
         "model": {"family": "gaussian"},
         "play.exchange": "fedavg",
     }
-    with pytest.warns(IgnoredSettingWarning, match="play.exchange has no effect: the runner 'virtual' exchanges data"):
-        experiment_of(content, settings=["play.runner=virtual"])
+    with pytest.warns(IgnoredSettingWarning, match="play.exchange has no effect: the runner 'fleet' exchanges data"):
+        experiment_of(content, settings=["play.runner=fleet"])
+    play = experiment_of(content, settings=["play.runner=virtual"]).play
+    assert (play.exchange, play.mode) == ("fedavg", "synchronous")
 
 
 def test_a_misspelt_exchange_warns():
     game = build_game(load_experiment("ring"))
-    with pytest.warns(IgnoredSettingWarning, match="exchange is 'fedavgg', expected one of: data, parameters, fedavg"):
+    with pytest.warns(IgnoredSettingWarning, match="exchange is 'fedavgg', expected one of: data, d-psgd, fedavg"):
         next(rounds(game, seed=0, moves=1, exchange="fedavgg"))

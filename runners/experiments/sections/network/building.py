@@ -26,7 +26,9 @@ def build_network(experiment: Experiment, players: Sequence[Hashable], timeline:
     """Builds the network of an experiment, and resolves the names of its players."""
     section, timeline = experiment.network, timeline or read_timeline(experiment)
     sites = _routes(section.sites, players, file_roles(experiment, section.sites.columns, "network.sites.columns"))
-    speed, players = by_player(section.speed, players, "network.speed"), _with_server(players)
+    speed = by_player(section.speed, players, "network.speed")
+    if experiment.play.exchange != "data" or repr(SERVER) in repr(section):
+        players = _with_server(players)
     link_keys = [one.name for one in fields(Link)]
     link = Link(**{name: getattr(section, name) for name in link_keys})
     links = {}

@@ -183,6 +183,11 @@ class NetworkSection(Section):
     example_time: float | None = key(
         None,
         "The time to train a personal network on one example, so that [compute time reflects work](baselines.md).",
+        NoEffect(
+            lambda s, e: e.model.personal.kind is None and not e.model.players,
+            "no player has a personal network",
+            "set model.personal.kind=mlp",
+        ),
         label="training time per example ({time})",
         gt=0,
         allow_inf_nan=False,

@@ -19,6 +19,7 @@ _SCHEDULING = (
     Feature("play.mode", "a choice of play.mode"),
     Feature("play.mode=neighbours", "a barrier among neighbours"),
     Feature("play.deadline", "a deadline"),
+    Feature("play.time_limit", "a limit of the simulated time"),
     Feature("network.latency", "a constant latency"),
     Feature("network.latency.kind", "a random latency"),
     Feature("network.loss", "message loss"),
@@ -92,7 +93,14 @@ def _names(*groups: Iterable[Feature]) -> frozenset[str]:
 EXECUTION = _names(_EXECUTION)
 """The features that control only how a run is executed. An engine that does not use one of them warns."""
 
-ENGINE_KEYS = ("network", "play.mode", "play.deadline", "play.exchange", *(one.name for one in _EXECUTION))
+ENGINE_KEYS = (
+    "network",
+    "play.mode",
+    "play.deadline",
+    "play.time_limit",
+    "play.exchange",
+    *(one.name for one in _EXECUTION),
+)
 """The sections and keys of an experiment that configure its engine."""
 
 # --- engines ---------------------------------------------------------------------------------------------------------
@@ -119,7 +127,7 @@ def _in_mode(mode: str, support: Support) -> Support:
 _BUILT_IN = _PLAYER | {"model.personal", "play.exchange", "play.mode", "audit.batches", "play.checkpoint_seconds"}
 _NETWORK = {feature.name for feature in _SCHEDULING if feature.name.startswith("network")} - {"network.read_at"}
 _CHANGES = {"changes.kind=membership", "changes.kind=recurring"}
-_VIRTUAL = _BUILT_IN | _NETWORK
+_VIRTUAL = _BUILT_IN | _NETWORK | {"play.time_limit"}
 _RAY = _BUILT_IN | _CHANGES | {"data.where", "cluster", "play.patience", "play.workers"}
 _FLEET = {*AS_ARRAYS.features, "arrays", "play.mode", "play.workers", "play.precision"}
 _FLEET |= {"network.compute", "network.in_seconds"}

@@ -226,7 +226,9 @@ def build_engine(plan: Experiment, game: Game | FleetGame, timeline: Timeline | 
         network.require_players(game.players, edges_of(game, changes))
         for role, duration in network.durations():
             duration.load(role)
-        return Virtual(network, changes, settings.every or 1.0, settings.mode, settings.deadline)
+        return Virtual(
+            network, changes, settings.every or 1.0, settings.mode, settings.deadline, time_limit=settings.time_limit
+        )
     if settings.runner == "ray":
         assert settings.mode != "neighbours"  # `require_play` has refused it.
         deployment = deployment_of(plan)

@@ -69,6 +69,7 @@ EXAMPLES = {
     "play.mode": ["play.mode=synchronous"],
     "play.mode=neighbours": ["play.mode=neighbours"],
     "play.deadline": ["play.deadline=2"],
+    "play.time_limit": ["play.time_limit=3"],
     "play.exchange": ["play.exchange=d-psgd"],
     "network.latency": ["network.latency=0.5"],
     "network.latency.kind": ["network.latency={kind: exponential, mean: 0.5}"],

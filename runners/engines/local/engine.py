@@ -103,6 +103,8 @@ class Virtual(BuiltInEngine):
         deadline: the time after the start of a round at which players stop waiting. It is a number in the network's
             unit of time, or a text such as `2 s`. A player that misses the deadline still finishes its move. A late
             message is used by the next move that its receiver begins.
+        time_limit: a simulated time, given like `deadline`. The run ends at the first observation from that time on, if
+            it has not made all of its moves by then. Measurements are spaced over whichever limit is nearer.
         resume: a `Simulation.state()` to continue from, or a function that returns such a state.
         on_observation: a callback that gets the `Simulation` after each observation. At that point the simulation can
             be saved.
@@ -122,12 +124,14 @@ class Virtual(BuiltInEngine):
     mode: Mode = "asynchronous"
     deadline: float | str | None = None
     _: KW_ONLY
+    time_limit: float | str | None = field(default=None, repr=False)
     resume: Resume | None = field(default=None, repr=False)
     on_observation: Callable[[Simulation], None] | None = field(default=None, repr=False)
     on_delivery: Callable[[Hashable, Hashable, Message], None] | None = field(default=None, repr=False)
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "deadline", quantity(self.deadline, "time", "deadline"))
+        object.__setattr__(self, "time_limit", quantity(self.time_limit, "time", "time_limit"))
         require_mode(self.mode, cast("float | None", self.deadline), changing=self.graphs is not None)
 
     @property

@@ -128,6 +128,7 @@ class Simulation:
         resume: Resume | None,
         keep_states: bool,
         overrides: Mapping[str, Any],
+        time_limit: float | None = None,
     ) -> Iterator[Observation]:
         """Runs the simulation by calling `advance` with each observation time, and yields the observations.
 
@@ -139,11 +140,18 @@ class Simulation:
             yield self.observe(self.began, measurements, first=True)
         else:
             self.load({**(resume() if callable(resume) else resume), **overrides})
-        while self.time < moves:
-            before = self.observations * self.every
+
+        def on_the_clock() -> float:
+            """Returns the share of the time limit that has passed, times `moves`."""
+            return 0.0 if time_limit is None else moves * self._world.time * (self._unit or 1.0) / time_limit
+
+        last = self.time >= moves
+        while not last:
+            before = max(self.observations * self.every, on_the_clock())
             advance(min(self.next_observation, float(moves)))
-            due = measurements if measurements.due(before, self.time, moves) else None
-            last = self.time >= moves
+            now = max(self.time, on_the_clock())
+            due = measurements if measurements.due(before, now, moves) else None
+            last = now >= moves
             yield self.observe(self.began, due, last=last, keep_states=keep_states)
 
     def _play(self, events: Iterable[Event]) -> None:
@@ -384,6 +392,7 @@ def virtual(
     graphs: GraphSequence | None = None,
     mode: Mode = "asynchronous",
     deadline: float | None = None,
+    time_limit: float | None = None,
     resume: Resume | None = None,
     on_observation: Callable[[Simulation], None] | None = None,
     on_delivery: Callable[[Hashable, Hashable, Message], None] | None = None,
@@ -406,6 +415,7 @@ def virtual(
             publishes. A player that returns continues from its previous state. A message that was sent along an earlier
             graph is still used once; see `games.former_edges`.
         mode, deadline: the rule by which players wait for each other, and the longest wait in a round; see `Virtual`.
+        time_limit: the simulated time after which the run ends early; see `Virtual`.
         resume: a `Simulation.state()` to continue from, or a function that returns such a state. Earlier observations
             are not repeated.
         on_observation: a callback that gets the simulation after the caller has processed an observation and asks for
@@ -422,14 +432,18 @@ def virtual(
     require_whole(moves=moves)
     if not (np.isfinite(every) and every > 0):
         raise ValueError(f"every is {every}, expected a finite number of units of time above 0")
+    if time_limit is not None and not 0 < time_limit < math.inf:
+        raise ValueError(f"time_limit is {time_limit}, expected a finite time above 0")
     if mode != "asynchronous":
         require_whole(every=every)
     require_virtual(game, network, mode, deadline)
     simulation = Simulation(game, seed, network or Network(), graphs, timed=True, mode=mode, deadline=deadline)
     simulation.on_delivery = on_delivery
-    for observation in simulation._run(simulation.advance, moves, every, measurements, resume, keep_states, {}):
+    run = simulation._run(simulation.advance, moves, every, measurements, resume, keep_states, {}, time_limit)
+    for observation in run:
         yield observation
-        if on_observation is not None:
+        at_limit = time_limit is not None and (observation.simulated_time or 0.0) >= time_limit
+        if on_observation is not None and not at_limit:  # A finished run has nothing to resume.
             on_observation(simulation)
 
 

@@ -14,7 +14,8 @@ _KEYS: dict[Dimension, tuple[str, ...]] = {
         *(f"network.{key}.{part}" for key in ("churn", "link_churn") for part in ("up", "down")),
         *("network.events.*.0", "network.partitions.*.start", "network.partitions.*.end"),
         *("network.sites.within", "network.sites.per_km", "network.sites.regions.*.*"),
-        *("changes.every", "changes.files.*.0", "changes.events.*.0", "play.deadline", "network.example_time"),
+        *("changes.every", "changes.files.*.0", "changes.events.*.0", "play.deadline", "play.time_limit"),
+        "network.example_time",
     ),
     "bandwidth": (
         *("network.bandwidth", "network.edges.*.bandwidth", "network.sites.capacity"),

@@ -8,8 +8,13 @@ from ....games.exchange.settings import Exchange
 from ....games.player_spec import MAX_ROWS
 from ....topology._support.plugins import check_reference
 from ...engines.capabilities import runner_uses
+from ...engines.compatibility import Setup
 from ...engines.local.waiting import Mode
-from .section import NoEffect, Section, key
+from .section import Conflict, NoEffect, Section, key
+
+
+def _is_fedavg(value: Any) -> bool:
+    return (exchange := Exchange.of(value)) is not None and exchange.name == "fedavg"
 
 
 class PlaySection(Section):
@@ -31,10 +36,22 @@ class PlaySection(Section):
         gt=0,
         allow_inf_nan=False,
     )
+    time_limit: float | None = key(
+        None,
+        "On `virtual`, the simulated time after which the run ends, even if it has not made `play.moves` moves.",
+        label="time limit ({time})",
+        gt=0,
+        allow_inf_nan=False,
+    )
     exchange: str | dict[str, Any] = key(
         "data",
         "Players exchange `data`, or parameters by a [baseline](baselines.md): `d-psgd`, `gossip-learning`, "
         "`push-sum`, `fedavg`, `parameters` or your own. Options go in `{kind: fedavg, options: {…}}`.",
+        Conflict(
+            lambda s, e: _is_fedavg(s.exchange) and Setup(s.runner, s.mode, "fedavg").lacks_rounds,
+            "play.exchange is fedavg, whose server needs rounds; set play.mode=synchronous",
+            stage="play",
+        ),
         label="content of messages",
     )
     rate: float | None = key(

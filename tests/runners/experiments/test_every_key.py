@@ -253,6 +253,7 @@ PROBES = {
     "play.samples": ("20",),
     "play.mode": ("synchronous", "play.mode=asynchronous"),
     "play.deadline": ("1.5", "play.mode=synchronous", "network.latency.mean=2"),
+    "play.time_limit": ("2",),
     "play.exchange": ("fedavg",),
     "play.rate": ("5",),
     "play.every": ("2",),

@@ -5,7 +5,7 @@ import pytest
 
 from nashgossip.games import Exchange, Gossip
 from nashgossip.games.exchange.settings import ExchangeError
-from nashgossip.runners import Churn, Link, Network, Routes, play, rounds, virtual
+from nashgossip.runners import Churn, Link, Measurements, Network, Routes, play, rounds, virtual
 from nashgossip.runners.network.durations import Duration
 from nashgossip.runners.storage import CheckpointStore
 
@@ -105,3 +105,12 @@ def test_a_server_needs_rounds_and_settings_of_rows_have_no_effect():
     with pytest.warns(UserWarning, match="gossip.echo .* has no effect: the exchange 'd-psgd' does not use it"):
         *_, last = rounds(gaussians("d-psgd", gossip=Gossip(echo=0.5)), seed=0, moves=3)
     assert last.means.tobytes() == list(rounds(gaussians("d-psgd"), seed=0, moves=3))[-1].means.tobytes()
+
+
+@pytest.mark.parametrize(("compute", "ends", "measured"), [(1.0, 8.0, [0, 4, 8]), (3.0, 9.0, [0, 6, 9])])
+def test_a_time_limit_ends_methods_of_any_speed_and_spaces_their_measurements(compute, ends, measured):
+    options = {"time_limit": 8.0, "measurements": Measurements(count=3)}
+    observed = synchronous(gaussians("d-psgd"), 100, Network(compute), **options)
+    assert observed[-1].simulated_time == ends
+    assert [one.simulated_time for one in observed if one.close] == measured
+    assert observed[-1].figures

@@ -102,6 +102,8 @@ class PlayerSpec:
             scores and gains then refer to it. Give a `Personal`, or just its `kind`, such as a `torch.nn.Module`.
         exchange: None in the game. For a baseline that exchanges parameters, give an `Exchange` or just its method,
             such as `d-psgd`. All players need the same value.
+        encoders: a short text that identifies the encoder of each variable that holds features, by variable name.
+            Players that share a variable need the same encoder for it.
     """
 
     family: ExponentialFamily | None = None
@@ -130,9 +132,10 @@ class PlayerSpec:
     metrics: Mapping[str, Callable[..., float | None] | Reference] = field(default_factory=dict)
     personal: Personal | Any = None
     exchange: Exchange | Any = None
+    encoders: Mapping[str, str] = field(default_factory=dict)
 
     def __setstate__(self, state: dict[str, Any]) -> None:
-        vars(self).update({"metrics": {}, **state})  # pickles of released versions lack this field
+        vars(self).update({"metrics": {}, "encoders": {}, **state})  # pickles of released versions lack these fields
 
     def __repr__(self) -> str:
         # Only cached traits are read, so that no model is built.

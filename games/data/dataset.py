@@ -5,7 +5,7 @@ import re
 import warnings
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from html import escape
 from pathlib import Path
 from tempfile import TemporaryFile
@@ -56,6 +56,7 @@ class Dataset:
         columns: the metadata of a user's table, with one entry per column in the table's order. The metadata is used to
             convert values back to cells.
         held_out: a mask of the rows that a published split holds out, `[n]`; None if held-out rows are drawn at random.
+        encoders: a short text that identifies the encoder of each variable that holds features, by variable name.
 
     Raises:
         DatasetOptionError: `label` is not a scalar categorical variable of the batch.
@@ -69,6 +70,10 @@ class Dataset:
     notes: tuple[str, ...] = ()
     columns: tuple[Column, ...] = ()
     held_out: NDArray[np.bool_] | None = None
+    encoders: Mapping[str, str] = field(default_factory=dict)
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        vars(self).update({"encoders": {}, **state})  # pickles of released versions lack this field
 
     def __post_init__(self) -> None:
         if self.label is None:

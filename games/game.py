@@ -13,6 +13,7 @@ import numpy as np
 from .. import topology
 from .adversaries import Defence, FreeRider, Poisoner, SignFlipper, clipped
 from .balancing import require_balanced_edge, require_balanced_sender
+from .data.media.encoders import require_same_encoders
 from .errors import GameError
 from .exchange.settings import Exchange
 from .families.base import Array, BoundaryError, ExponentialFamily
@@ -71,6 +72,8 @@ class Game:
                 f"players {next(iter(self.specs))} and {others[0]} have different exchanges, expected the same for all"
             )
         _require_private(self.specs)
+        encoded = {f"player {p}": (list(spec.encoders), spec.encoders) for p, spec in self.specs.items()}
+        require_same_encoders(encoded)
         alone = [player for player, spec in self.specs.items() if spec.gossip.echo == 1]
         if self.anchored and alone:
             raise GameError(

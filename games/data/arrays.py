@@ -70,6 +70,8 @@ def dataset_of_arrays(
         if missing.size and missing.all():
             what = "number but NaN" if words[name] is None else "text"
             raise DatasetCorrupt(f"{path}: array {name!r} holds no {what}; leave it out")
+        if name == label and missing.any() and values.dtype.kind == "f" and (values == values.astype(np.int32)).all():
+            values = values.astype(np.int32)  # only floats can mark a missing label
         variable = _variable_of(path, name, values, name == label or words[name] is not None)
         if name == label and classes is not None:
             if classes < (variable.categories or 0):

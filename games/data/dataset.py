@@ -317,6 +317,13 @@ def batch_with_gaps(parts: Sequence[Values]) -> tuple[Batch, NDArray[np.bool_] |
     return batch, gaps if gaps.any() else None
 
 
+def values_of(dataset: Dataset) -> list[Values]:
+    """Returns the data of each variable of a data set. It is the inverse of `batch_with_gaps`."""
+    space = dataset.batch.space
+    gaps = np.zeros((len(dataset), len(space.names)), bool) if dataset.gaps is None else dataset.gaps
+    return [Values(v, dataset.batch[v.name], gaps[:, k]) for k, v in enumerate(space)]
+
+
 def label_column(words: Sequence[str], called: str) -> Column:
     """Returns the metadata of a categorical column named `label`, whose classes have the names `words`.
 

@@ -59,7 +59,7 @@ def load_images(
     for number, folder in enumerate(classes):
         inside = _visible(folder)
         check_media(inside, "images")
-        labels |= {path: number for path in inside if _is_picture(path)}
+        labels |= {path: number for path in inside if is_picture(path)}
         rest = [path for path in inside if path not in labels]
         if rest == inside:
             names = f", only {name_files(rest, folder)}" if rest else ""
@@ -85,7 +85,7 @@ def _visible(folder: Path) -> list[Path]:
     return sorted(path for path in folder.iterdir() if not path.name.startswith("."))
 
 
-def _is_picture(path: Path) -> bool:
+def is_picture(path: Path) -> bool:
     """Returns whether a file is an image by its suffix or its content. A damaged file with an image suffix counts."""
     from PIL import Image, UnidentifiedImageError
 
@@ -260,10 +260,10 @@ def media_type(file: Path) -> str:
 
 
 def check_media(files: Sequence[Path], expected: str) -> None:
-    """Raises `DatasetCorrupt` for audio and video files, which no model supports."""
+    """Raises `DatasetCorrupt` for audio and video files among images or texts."""
     for file in files:
         if (kind := media_type(file)) in ("audio", "video"):
-            raise DatasetCorrupt(f"{file} is {kind}, which no model supports; keep only {expected} in this folder")
+            raise DatasetCorrupt(f"{file} is {kind}, expected only {expected} in this folder; move it elsewhere")
 
 
 def name_files(files: Sequence[Path], folder: Path) -> str:

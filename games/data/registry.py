@@ -12,8 +12,10 @@ from .items import dataset_of_items
 from .sets.adult import load_adult
 from .sets.bundled import load_breast_cancer, load_digits, load_random_tables, load_zipf
 from .sets.census import load_census
+from .sets.fsdd import load_fsdd
 from .sets.heart_disease import load_heart_disease
 from .sets.mnist import load_built_polymnist, load_medmnist, load_mnist_format, load_published_polymnist
+from .sets.sib200 import load_sib200
 from .sets.words import load_words
 from .texts import load_python_texts
 
@@ -65,6 +67,7 @@ DATA_SETS: Mapping[str, Callable[..., Dataset]] = {
     "census": load_census,
     "digits": load_digits,
     "fashion-mnist": partial(load_mnist_format, "fashion-mnist"),
+    "fsdd": load_fsdd,
     "heart-disease": load_heart_disease,
     "medmnist": load_medmnist,
     "mnist": partial(load_mnist_format, "mnist"),
@@ -72,6 +75,7 @@ DATA_SETS: Mapping[str, Callable[..., Dataset]] = {
     "polymnist-built": load_built_polymnist,
     "python-texts": load_python_texts,
     "random-tables": load_random_tables,
+    "sib200": load_sib200,
     "words": load_words,
     "zipf": load_zipf,
 }

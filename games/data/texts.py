@@ -75,6 +75,7 @@ def load_texts(
     long: str = "split",
     encoding: str | None = None,
     rules_version: int = 3,
+    no_class: str | None = None,
 ) -> Dataset:
     """Loads texts and splits them into rows of the variable `text`. `Dataset.notes` lists what was skipped or guessed.
 
@@ -95,6 +96,7 @@ def load_texts(
             `cut` truncates it.
         encoding: the encoding of the files, such as `cp1252`; None to detect it.
         rules_version: the version of the rules that detect the encoding and read tables; see `dataset_of`.
+        no_class: the class that texts without a label get; None to skip them.
 
     Raises:
         DatasetNotFound: the file is missing or unreadable, or `datasets` is not installed.
@@ -117,6 +119,9 @@ def load_texts(
     if label is None and "folder" in frame and frame["folder"].nunique() > 1:
         label = "folder"
     words = [None if c is None else words_of(frame[table.find(c)]) for c in (label, player)]
+    if no_class is not None and (classes := words[0]) is not None:
+        rows = np.where(classes.rows < 0, len(classes.words), classes.rows)
+        words[0] = replace(classes, rows=rows, words=(*classes.words, no_class))
     whole = np.logical_and.reduce([frame[column].notna(), *(w.rows >= 0 for w in words if w is not None)])
     kinds, owners = (None if w is None else np.array([*w.words, ""])[w.rows[whole]].tolist() for w in words)
     notes = table.notes

@@ -35,7 +35,7 @@ def require_game(experiment: Experiment, *, warn: bool = True) -> None:
     If `warn` is true, an `IgnoredSettingWarning` is issued for each valid setting that has no effect.
     """
     if ":" not in experiment.data.source:  # first, or a misspelt source would be reported as a conflict
-        require_name("data source", experiment.data.source, ["synthetic", *OWN_FILES, *DATA_SETS])
+        require_name("data source", experiment.data.source, ["synthetic", "mixed", *OWN_FILES, *DATA_SETS])
     _refuse(experiment, "game")
     require_buildable(experiment)
     if warn:

@@ -22,7 +22,8 @@ from ...games.game import privacy_caveats, title_of
 from .conditions import require_game
 from .experiment import Experiment, ExperimentError, inputs_of
 from .files.loading import experiment_of
-from .sections.data.loading import LOADERS, Part, groups_of, load_data, parts_of
+from .sections.data.keys import OWN_FILES
+from .sections.data.loading import Part, groups_of, load_data, parts_of
 from .sections.data.private_rows import synthetic_shards
 from .sections.topology.graph import topology_graph
 
@@ -138,12 +139,12 @@ def data_notes(experiment: Experiment, players: Sequence[Hashable], parts: Mappi
         parts: the loaded part of every player by position, as `parts_of` and `game_and_parts` return them.
     """
     notes = list(dict.fromkeys(note for part in parts.values() for note in part.notes))
-    if experiment.data.source not in LOADERS:
+    if experiment.data.sources.isdisjoint(OWN_FILES):
         return tuple(notes)
     for _, members in groups_of(experiment, players):
         dataset = parts[members[0]].dataset
         notes += [*dataset.notes, *owner_notes(dataset, [str(players[k]) for k in members])]
-        if dataset.label is not None and any(_has_unlabelled_rows(parts[k]) for k in members):
+        if dataset.classed.any() and any(_has_unlabelled_rows(parts[k]) for k in members):
             count = int((~dataset.classed).sum())
             notes.append(
                 f"{count:,} rows have no {dataset.label}: players learn from them, but they count towards no class"
@@ -234,7 +235,8 @@ def _rules(dataset: Dataset) -> list[str]:
 def _source_of(path: Path) -> str:
     """Returns the `data.source` that reads a file or a folder."""
     if path.is_dir():
-        return "images" if any(media_type(inner) == "image" for inner in path.rglob("*")) else "text"
+        types = {media_type(inner) for inner in path.rglob("*")}
+        return "images" if "image" in types else "audio" if "audio" in types and "text" not in types else "text"
     name = path.name.lower().removesuffix(".gz")
     if name.endswith(TABLE_SUFFIXES):
         return "images" if name.endswith(".parquet") and has_images(path) else "table"

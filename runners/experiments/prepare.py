@@ -39,7 +39,7 @@ from .capabilities import require_capabilities
 from .conditions import require_game, require_play, review_for_game, review_settings, warnings_of
 from .data_view import data_notes
 from .experiment import Experiment, ExperimentError, inputs_of
-from .remote_rows import SpecReader, build_lean_game, forget_specs, spec_sources, summaries, summary_here
+from .remote_rows import SpecReader, forget_specs, lean_plan_and_game, spec_sources, summaries, summary_here
 from .sections.changes.building import build_changes as build_changes
 from .sections.changes.graph_files import contact_notes
 from .sections.changes.recurring import on_mean_graph
@@ -142,7 +142,7 @@ def _prepare(plan: Experiment, read: SpecReader | None, game: Game | FleetGame |
                 "data.where is 'players', but no process was given to read the players' data; call build_lean_game "
                 "with a `SpecReader`, or set data.where=driver"
             )
-        game = build_lean_game(plan, read)
+        plan, game = lean_plan_and_game(plan, read)
     notes: tuple[str, ...] = ()
     if game is None:
         game, parts = game_and_parts(plan)
@@ -273,12 +273,12 @@ def build_measurements(experiment: Experiment, players: Sequence[Hashable]) -> M
     datasets = load_tests(experiment, players)
     if datasets is None:
         return Measurements(play.measure, play.measurements, play.regret_steps, baseline=baseline)
-    distinct = {id(dataset): dataset for dataset in datasets}
+    distinct = {id(dataset): dataset for dataset in datasets if dataset is not None}
     rows = {key: _test_rows(experiment, dataset) for key, dataset in distinct.items()}
-    labels = {dataset.label or "" for dataset in datasets}
+    labels = {dataset.label or "" for dataset in distinct.values()}
     if len(labels) > 1:
         raise ExperimentError(f"players are tested on labels {', '.join(sorted(labels))}, expected one name for all")
-    tests = {player: rows[id(dataset)] for player, dataset in zip(players, datasets, strict=True)}
+    tests = {player: rows[id(own)] for player, own in zip(players, datasets, strict=True) if own is not None}
     return Measurements(play.measure, play.measurements, play.regret_steps, tests, labels.pop(), baseline)
 
 

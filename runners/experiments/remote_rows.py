@@ -17,7 +17,8 @@ from .experiment import Experiment, ExperimentError
 from .files.loading import parse_experiment, reloadable_content
 from .files.plain_yaml import dump_yaml
 from .players import player_specs
-from .sections.data.loading import groups_of
+from .sections.data.agreement import agreed_classes, require_summaries_agree
+from .sections.data.loading import groups_of, reads_separately
 from .sections.player_names import players_named
 from .sections.topology.graph import topology_graph
 
@@ -45,10 +46,27 @@ def build_lean_game(experiment: Experiment, read: SpecReader) -> Game:
         ExperimentError: the experiment cannot be played unless the driver has the rows.
         ValueError: reading the data failed, or `games.Game` rejects the game.
     """
+    return lean_plan_and_game(experiment, read)[1]
+
+
+def lean_plan_and_game(experiment: Experiment, read: SpecReader) -> tuple[Experiment, Game]:
+    """Builds a game as `build_lean_game` does, and also returns the experiment with which players read their rows.
+
+    If the players' files have different classes, or some have no labels, that experiment lists all classes in
+    `data.classes`. The driver learns only the names of the classes.
+    """
     require_game(experiment)
     players = list(topology_graph(experiment))
-    several = len(groups_of(experiment, players)) > 1
-    return lean_game(experiment, read(dump_yaml(reloadable_content(experiment)), players if several else None))
+    several = players if len(groups_of(experiment, players)) > 1 else None
+    specs = read(dump_yaml(reloadable_content(experiment)), several)
+    classes, again = agreed_classes(experiment, dict(zip(players, specs, strict=False)))
+    if classes is not None:
+        experiment = experiment.model_copy(update={"data": experiment.data.model_copy(update={"classes": classes})})
+    if again:
+        specs = read(dump_yaml(reloadable_content(experiment)), several)
+    if reads_separately(experiment):
+        require_summaries_agree(experiment, dict(zip(players, specs, strict=False)))
+    return experiment, lean_game(experiment, specs)
 
 
 def lean_game(experiment: Experiment, specs: Sequence[PlayerSpec]) -> Game:

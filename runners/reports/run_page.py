@@ -248,7 +248,7 @@ def _privacy_caveats(view: Run, privacy: Mapping[str, Any]) -> Sequence[str]:
     user's own files, the result is a standard sentence. It says that ε does not cover the column properties that were
     taken from the private rows.
     """
-    if "not_covered" in privacy or view.experiment.data.source not in OWN_FILES:
+    if "not_covered" in privacy or view.experiment.data.sources.isdisjoint(OWN_FILES):
         return list(privacy.get("not_covered", ()))
     return ["ε does not cover the kinds, categories and scales of the data, which were taken from the private rows."]
 

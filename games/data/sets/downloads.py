@@ -10,7 +10,7 @@ from ..errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError
 
 def locate(
     name: str,
-    checksums: Mapping[str, str],
+    checksums: Mapping[str, str | None],
     base_url: str,
     *,
     root: str | Path | None = None,
@@ -26,7 +26,7 @@ def locate(
 
     Arguments:
         name: the name of the data set and of its folder.
-        checksums: the checksum of each file by its name, such as `md5:…` or `sha256:…`.
+        checksums: the checksum of each file by its name, such as `md5:…` or `sha256:…`; None if the caller verifies it.
         base_url: the address of the folder from which the files are downloaded.
         root: a local folder. If it is given, only this folder and its subfolder `name` are searched, and nothing is
             downloaded.
@@ -56,7 +56,9 @@ def locate(
     return _download(name, checksums, base_url, tried, remedy)
 
 
-def _download(name: str, checksums: Mapping[str, str], base_url: str, tried: list[str], remedy: str) -> list[Path]:
+def _download(
+    name: str, checksums: Mapping[str, str | None], base_url: str, tried: list[str], remedy: str
+) -> list[Path]:
     """Returns the paths of the files in the user's cache, after downloading any file that is missing or damaged."""
     import pooch
 

@@ -71,7 +71,7 @@ def load_table(
         DatasetOptionError, UnknownNameError: see `dataset_of`.
     """
     wide = options.get("columns") is not None or bool(options.get("drop"))
-    cells = read_cells(file, header=header, encoding=encoding, sheet=sheet, wide=wide, **_reading(options))
+    cells = read_cells(file, header=header, encoding=encoding, sheet=sheet, wide=wide, **reading_options(options))
     return dataset_of(cells, label, **options)
 
 
@@ -101,7 +101,7 @@ def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
     for one in files:
         how = {key: one[key] for key in _OF_FILES if key in one}
         wide = bool(options[0].keys() - {"model_gaps", "rules_version", "simple_kinds"})
-        table = read_cells(**how, wide=wide, **_reading(one))
+        table = read_cells(**how, wide=wide, **reading_options(one))
         as_in_first = {key_of(column): column for column in (tables[0].frame.columns if tables else ())}
         names = {column: as_in_first.get(key_of(column), column) for column in table.frame.columns}
         for role in ("label", "player"):
@@ -133,7 +133,7 @@ def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
     return [replace(dataset.select(rows), name=table.name) for table, rows in zip(tables, parts, strict=True)]
 
 
-def _reading(options: Mapping[str, Any]) -> dict[str, Any]:
+def reading_options(options: Mapping[str, Any]) -> dict[str, Any]:
     """Returns the options of `read_cells` that follow from the options of `dataset_of`."""
     version, schema = options.get("rules_version"), options.get("schema")
     return {

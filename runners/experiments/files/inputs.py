@@ -25,7 +25,7 @@ A `model` path may also be the name of a model on a model hub. An `unchecked` in
 experiment, or is the folder of a public data set. A resumed run therefore does not verify its checksum.
 """
 
-_DATA_OPTIONS = ("data.options", "data.players.*", "data.test")
+_DATA_OPTIONS = ("data.options", "data.players.*", "data.test", "data.players.*.options", "data.players.*.test")
 _MODEL_OPTIONS = [
     f"{section}.options{inner}"
     for section in ("model", "model.players.*", "model.personal", "model.players.*.personal")
@@ -38,7 +38,10 @@ _KEYS: dict[Role, tuple[str, ...]] = {
         *("topology.file", "changes.graphs.*.file", "changes.files.*.1", "changes.events_file"),
         *("network.sites", "network.sites.file", "network.events_file"),
     ),
-    "model": tuple(f"{section}.{name}" for section in _MODEL_OPTIONS for name in ("model", "tokenizer")),
+    "model": (
+        *(f"{section}.{name}" for section in _MODEL_OPTIONS for name in ("model", "tokenizer")),
+        *("data.encoders.*.options.name", "data.players.*.encoders.*.options.name"),
+    ),
     "unchecked": (
         *("data.schema", *(f"{section}.root" for section in _DATA_OPTIONS)),
         *("network.compute.file", "network.latency.file", "network.edges.*.latency.file"),

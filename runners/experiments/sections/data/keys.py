@@ -2,6 +2,7 @@
 
 import warnings
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 from typing import Annotated, Any, Literal
 
@@ -14,8 +15,11 @@ from .....topology._support.plugins import split_reference
 from ...files.plain_yaml import read_yaml
 from ..section import Conflict, Key, NoEffect, NoEffectInGame, Section, key, means_nothing
 
-OWN_FILES = ("images", "npz", "table", "text")
+OWN_FILES = ("audio", "images", "npz", "table", "text")
 """The values of `data.source` that read a user's files."""
+
+PLAYER_KEYS = ("source", "variable", "encoders", "unlabelled", "test")
+"""The keys of an entry in `data.players` that are not options of its loader."""
 
 NO_DATA_SET = "data.source is 'synthetic', which makes rows only for an exponential family; name a data set or a file"
 """The error message for features that need a data set: black-box models, evaluation classifiers and test rows."""
@@ -36,6 +40,9 @@ _NOT_WITH_CENSUS = Conflict(
 )
 _NOT_WITH_DATA_SET = Conflict(
     lambda s, e: s.source not in ("synthetic", *OWN_FILES), means_nothing("data.source {s.source}")
+)
+_NOT_WITH_MIXED = Conflict(
+    lambda s, e: s.source == "mixed", "{key} needs data.source; set that, or move it to the entries of data.players"
 )
 _NOT_WITH_DISTIL = Conflict(lambda s, e: s.distil, means_nothing("data.distil"))
 _NEEDS_TABLE = NoEffect(lambda s, e: s.source == "synthetic", "data.source is 'synthetic'", "set data.source=table")
@@ -135,13 +142,15 @@ class DataSection(_WithSchema):
 
     source: str = key(
         "synthetic",
-        "`synthetic`, a built-in data set, or your own `table`, `npz`, `images` or `text`.",
+        "`synthetic`, a built-in data set, or your own `table`, `npz`, `images`, `audio` or `text`. It is `mixed` if "
+        "only `data.players` names sources.",
         label="data set",
     )
     options: dict[str, Any] = key(
         {},
         "The source's options. `classes` sets the number of classes if a file lacks the highest labels.",
         _NOT_WITH_SYNTHETIC,
+        _NOT_WITH_MIXED,
     )
     file: Path | None = key(
         None, "Your file.", _NOT_WITH_SYNTHETIC, _NOT_WITH_CENSUS, _NOT_WITH_DATA_SET, _replaced_by_option("file")
@@ -150,9 +159,19 @@ class DataSection(_WithSchema):
         None,
         "The file's class variable.",
         _NOT_WITH_SYNTHETIC,
-        _NOT_WITH_CENSUS,
-        _NOT_WITH_DATA_SET,
+        replace(_NOT_WITH_CENSUS, when=lambda s, e: not s.separate and _NOT_WITH_CENSUS.when(s, e)),
+        replace(_NOT_WITH_DATA_SET, when=lambda s, e: not s.separate and _NOT_WITH_DATA_SET.when(s, e)),
         _replaced_by_option("label"),
+    )
+    classes: list[str] | Annotated[int, Field(ge=0, le=100_000)] | None = key(
+        None,
+        "The names of the classes, or their number (found in the players' files). With 0, no player has labels.",
+        _NOT_WITH_SYNTHETIC,
+    )
+    encoders: dict[str, str | dict[str, Any] | None] = key(
+        {},
+        "The [encoder](data.md#encoders) of each variable: `log-mel`, `image`, `sentence` or your own function.",
+        _NOT_WITH_SYNTHETIC,
     )
     player: str | None = key(
         None,
@@ -231,8 +250,10 @@ class DataSection(_WithSchema):
     test: dict[str, Any] | None = key(
         None,
         "For black boxes: the options that load a test set, such as `part: test` or `file: test.npz`.",
-        _NEEDS_DRIVER,
-        Conflict(lambda s, e: s.source in ("table", "text"), means_nothing("data.source {s.source}")),
+        replace(_NEEDS_DRIVER, when=lambda s, e: s.where == "players" and not s.separate),
+        Conflict(
+            lambda s, e: s.source in ("table", "text") and not s.separate, means_nothing("data.source {s.source}")
+        ),
     )
     test_share: float = key(
         0.0,
@@ -253,7 +274,7 @@ class DataSection(_WithSchema):
         "For black boxes: a categorical variable by which test accuracy is broken down.",
         _NEEDS_DRIVER,
         NoEffect(
-            lambda s, e: s.test is None and not s.test_share,
+            lambda s, e: not s.tested,
             "there are no test rows",
             "set data.test or data.test_share",
         ),
@@ -277,7 +298,8 @@ class DataSection(_WithSchema):
     )
     players: dict[str, dict[str, Any]] = key(
         {},
-        "Data set options by player or `default`. Players with equal options receive parts of the same data set.",
+        "Data set options by player or `default`, also with an [own `source`](data.md#a-source-for-each-player). "
+        "Players with equal options receive parts of the same data set.",
         _NOT_WITH_SYNTHETIC,
         _NOT_WITH_DISTIL,
         Conflict(lambda s, e: s.judge, means_nothing("data.judge"), "play"),
@@ -313,6 +335,51 @@ class DataSection(_WithSchema):
         parts={"rows": Key(label="new real data (rows per move)")},
     )
 
+    @property
+    def sources(self) -> set[str]:
+        """The sources that the section names, for all players or for some."""
+        return {self.source, *(str(own["source"]) for own in self.players.values() if "source" in own)} - {"mixed"}
+
+    @property
+    def separate(self) -> bool:
+        """Whether the section uses keys with which each player's data is read on its own, and matched afterwards."""
+        entries = any(own.keys() & PLAYER_KEYS for own in self.players.values())
+        return entries or bool(self.encoders) or self.classes is not None or self.source in ("audio", "mixed")
+
+    @property
+    def tested(self) -> bool:
+        """Whether any player has test rows."""
+        own = any(entry.get("test") is not None for entry in self.players.values())
+        return own or self.test is not None or self.test_share > 0
+
+    @model_validator(mode="before")
+    @classmethod
+    def _sources_of_players(cls, value: Any) -> Any:
+        """Merges the `options` of each player into its entry, and makes the source `mixed` if only players name one."""
+        if not (isinstance(value, dict) and isinstance(value.get("players"), dict)):
+            return value
+        players = {}
+        for name, own in value["players"].items():
+            if isinstance(own, dict) and isinstance(own.get("source"), dict):
+                source, options = split_reference("data source", own["source"])
+                own = {**options, **own, "source": source}
+            if isinstance(own, dict) and isinstance(own.get("options"), dict):
+                own = {**own["options"], **{key: one for key, one in own.items() if key != "options"}}
+            players[name] = own
+        mixed = "source" not in value and any(isinstance(own, dict) and "source" in own for own in players.values())
+        return {**value, "players": players, **({"source": "mixed"} if mixed else {})}
+
+    @field_validator("classes", mode="before")
+    @classmethod
+    def _classes_as_names(cls, value: Any) -> Any:
+        if not isinstance(value, list | tuple):
+            return value
+        if any(isinstance(one, bool) or not isinstance(one, str | int) for one in value):
+            raise ValueError("expected names or whole numbers; write a name such as 'yes' in quotes")
+        if len(set(map(str, value))) < max(len(value), 2):
+            raise ValueError("expected at least two names, each of them once")
+        return [str(one) for one in value]
+
     @model_validator(mode="before")
     @classmethod
     def _source_by_reference(cls, value: Any) -> Any:
@@ -337,6 +404,6 @@ class DataSection(_WithSchema):
 
     @model_validator(mode="after")
     def _schema_of_table(self) -> "DataSection":
-        if self.schema is not None and self.source != "table":
+        if self.schema is not None and "table" not in self.sources:
             raise ValueError(f"source is {self.source!r}, but a schema declares a table; leave it out")
         return self

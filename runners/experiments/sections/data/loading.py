@@ -5,7 +5,7 @@ the players whose rows are needed, in ascending order; the data sets of other pl
 """
 
 import hashlib
-from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from enum import IntEnum, unique
@@ -16,45 +16,22 @@ import numpy as np
 
 from .....games import Dataset, Space, load_dataset, split_dataset
 from .....games.data.dataset import coded_like, with_same_kinds, with_same_words
-from .....games.data.images import load_images
-from .....games.data.npz import load_npz
-from .....games.data.parquet_images import load_parquet_images
 from .....games.data.sets.words import Lexicon
 from .....games.data.splits import Shard, holdout, limit_training_rows, split_by_owner, unowned_notes
-from .....games.data.tables.table import TABLE_SUFFIXES, load_table, load_tables
-from .....games.data.texts import load_texts
+from .....games.data.tables.table import load_tables
 from .....games.space import is_text
-from .....topology import require_name
+from .....topology import UnknownNameError
 from ...experiment import Experiment, ExperimentError, inputs_of
 from ..player_names import by_player
 from ..section import given, require_unused
-from .keys import NO_DATA_SET, SizeRange
+from .agreement import in_agreement, require_encoded, tests_like
+from .keys import NO_DATA_SET, OWN_FILES, SizeRange
+from .sources import LOADERS, file_options, is_flat_folder, is_table, options_of, read_source, source_of
 
 T = TypeVar("T")
 
-LOADERS: Mapping[str, tuple[Callable[..., Dataset], str]] = {
-    "npz": (load_npz, "file label player classes binarize part channels_first rules_version"),
-    "table": (
-        load_table,
-        "file label player kinds columns drop decimal day_first header encoding sheet schema rules_version",
-    ),
-    "images": (load_images, "file size binarize colour"),
-    "images in Parquet": (load_parquet_images, "file label player column classes size binarize colour"),
-    "text": (load_texts, "file label player hub column by length long encoding"),
-}
-"""Maps each `data.source` that reads a user's file to its loader and the names of the loader's options.
-
-The source `images` has a second entry for Parquet files.
-"""
-
 _ARRAYS = ("npz", "images")
 """The sources whose files are read one by one, so that their classes are aligned afterwards."""
-
-_OF_NUMBERS = ("conditional-gaussian", "flow", "gaussian-mixture", "kernel-density")
-"""The model kinds that reject categorical variables.
-
-For these kinds and for exponential families, a table column of numeric codes is read as numbers, not as categories.
-"""
 
 _OVERLAPPING_PARTS = [
     pair for piece in ("fit", "validation") for pair in (("train", piece), (piece, "train"), (piece, "all"))
@@ -137,15 +114,13 @@ def parts_of(experiment: Experiment, players: Sequence[Hashable], wanted: Sequen
     """
     section = experiment.data
     groups = groups_of(experiment, players)
-    if len(groups) > 1 and is_table(experiment, groups[0][0]) and section.where == "players":
-        raise ExperimentError(
-            "the tables of several players are read together, so that they have the same categories and scales, but "
-            "with data.where=players no process reads them all; set data.where=driver, or give each player an .npz "
-            "file"
-        )
     needed = {number: options for number, (options, members) in enumerate(groups) if set(members).intersection(wanted)}
     parts: dict[int, Part] = {}
-    for number, dataset in zip(needed, load_groups(experiment, list(needed.values())), strict=True):
+    datasets = load_groups(experiment, list(needed.values()))
+    if len(needed) == len(groups):
+        names = [name for dataset in datasets for name in dataset.batch.space.names]
+        require_encoded(experiment, [dataset.encoders for dataset in datasets], names)
+    for number, dataset in zip(needed, datasets, strict=True):
         _, members = groups[number]
         private, _ = _split_off_tests(experiment, dataset)
         rng = spawned_rng(experiment, Purpose.SPLIT, number) if number else spawned_rng(experiment, Purpose.SPLIT)
@@ -165,6 +140,8 @@ def parts_of(experiment: Experiment, players: Sequence[Hashable], wanted: Sequen
             shards = split_by_owner(private, [str(players[k]) for k in members], rng, **held)
         else:
             kind, more = section.split.kind, section.split.options
+            if len(members) == 1 and private.label is not None and not private.classed.any():
+                kind, more = "iid", {}  # a split by class would leave the player without rows
             if kind == "indices":
                 more = {"names": [str(players[k]) for k in members], **more}
             with naming_options("data.split.options"):
@@ -227,6 +204,37 @@ def entries_of(key: str, section: Mapping[str, T], players: Sequence[Hashable]) 
 
 def load_groups(experiment: Experiment, groups: Sequence[dict[str, Any]]) -> list[Dataset]:
     """Loads the data set of each group of players. All of the data sets get the same category names."""
+    section = experiment.data
+    if reads_separately(experiment) or (section.players and any(is_flat_folder(experiment, own) for own in groups)):
+        return in_agreement(experiment, [_read(experiment, own) for own in groups])
+    try:
+        return _load_alike(experiment, groups)
+    except UnknownNameError:
+        if not section.players or section.source not in OWN_FILES or section.label is None:
+            raise
+    # A file may lack the label. Any other unknown name is reported again.
+    return in_agreement(experiment, [_read(experiment, own) for own in groups])
+
+
+def reads_separately(experiment: Experiment) -> bool:
+    """Returns whether each group's data is read on its own by `read_source`, whatever the files contain."""
+    section = experiment.data
+    tables = [own for own in section.players.values() if is_table(experiment, own)]
+    return section.separate or (section.where == "players" and bool(tables))
+
+
+def _read(experiment: Experiment, own: dict[str, Any]) -> Dataset:
+    with naming_options("data.players" if own else "data.options"):
+        try:
+            return _noisy(experiment, read_source(experiment, own), own)
+        except OSError as error:
+            raise ExperimentError(
+                f"{error.filename or 'the data'} cannot be read: {error.strerror or error}"
+            ) from error
+
+
+def _load_alike(experiment: Experiment, groups: Sequence[dict[str, Any]]) -> list[Dataset]:
+    """Loads data sets of one source. Tables are read as one, so that they share their categories and scales."""
     if len(groups) < 2 or not all(is_table(experiment, options) for options in groups):
         datasets = [load_data(experiment, **options) for options in groups]
         source = experiment.data.source
@@ -235,7 +243,7 @@ def load_groups(experiment: Experiment, groups: Sequence[dict[str, Any]]) -> lis
             datasets = with_same_words(datasets)
         return with_same_kinds(datasets) if source in _ARRAYS and experiment.data.rules_version > 2 else datasets
     with naming_options("data.players"):
-        datasets = load_tables([_file_options(experiment, options)[1] for options in groups])
+        datasets = load_tables([file_options(experiment, options)[1] for options in groups])
     return [_noisy(experiment, dataset, options) for dataset, options in zip(datasets, groups, strict=True)]
 
 
@@ -247,9 +255,11 @@ def load_data(experiment: Experiment, **options: Any) -> Dataset:
     section = experiment.data
     if section.source == "synthetic":
         raise ExperimentError(NO_DATA_SET)
+    if reads_separately(experiment):
+        return load_groups(experiment, [options])[0]
     with naming_options("data.options"):
         if section.source in LOADERS:
-            source, arguments = _file_options(experiment, options)
+            source, arguments = file_options(experiment, options)
             return _noisy(experiment, LOADERS[source][0](**arguments), options)
         try:
             dataset = load_dataset(section.source, **{**section.options, **options})
@@ -259,13 +269,6 @@ def load_data(experiment: Experiment, **options: Any) -> Dataset:
                 "`file` and `root` in data.options"
             ) from error
     return _noisy(experiment, dataset, options)
-
-
-def is_table(experiment: Experiment, options: Mapping[str, Any]) -> bool:
-    """Returns whether the data file is a table, after a group's `options` have overridden `data.options`."""
-    section = experiment.data
-    file = str({"file": section.file, **section.options, **options}["file"]).lower().removesuffix(".gz")
-    return section.source == "table" or (section.source == "npz" and file.endswith(TABLE_SUFFIXES))
 
 
 def _has_schema(experiment: Experiment) -> bool:
@@ -279,30 +282,6 @@ def _unstratified(experiment: Experiment, dataset: Dataset) -> Dataset:
     The class of one row then cannot affect which other rows are held out.
     """
     return replace(dataset, label=None) if _has_schema(experiment) else dataset
-
-
-def _file_options(experiment: Experiment, options: Mapping[str, Any]) -> tuple[str, dict[str, Any]]:
-    """Returns the name of the source that reads a user's file, and the arguments of its loader."""
-    section = experiment.data
-    source = "table" if is_table(experiment, options) else section.source
-    keys = {key: getattr(section, key) for key in ("file", "label", "player", "columns", "drop", "schema")}
-    arguments = {**{key: value for key, value in keys.items() if value}, **section.options, **options}
-    if source == "images" and str(arguments.get("file")).lower().endswith(".parquet"):
-        source = "images in Parquet"
-    for option in arguments:
-        require_name(f"option of data.source {source},", option, LOADERS[source][1].split())
-    if "file" not in arguments and "hub" not in arguments:
-        raise ExperimentError(f"data.source is {source}: give data.file, the path of the file")
-    kinds = [experiment.model.kind, *(own.get("kind") for own in experiment.model.players.values())]
-    if source == "table" and "trees" in kinds:
-        arguments["model_gaps"] = True
-    if source == "table" and (experiment.model.family is not None or any(kind in _OF_NUMBERS for kind in kinds)):
-        arguments["simple_kinds"] = "rules_version" not in arguments
-    if source in ("table", "text", "npz"):
-        arguments.setdefault("rules_version", section.rules_version)
-    if source == "npz":
-        arguments.setdefault("channels_first", arguments["rules_version"] == 3)
-    return source, arguments
 
 
 def _noisy(experiment: Experiment, dataset: Dataset, options: dict[str, Any]) -> Dataset:
@@ -345,19 +324,25 @@ def rows_to_deal(experiment: Experiment) -> Dataset:
     return _split_off_tests(experiment, load_data(experiment))[0]
 
 
-def load_tests(experiment: Experiment, players: Sequence[Hashable]) -> list[Dataset] | None:
+def load_tests(experiment: Experiment, players: Sequence[Hashable]) -> Sequence[Dataset | None] | None:
     """Returns the test set of each player, or None if the experiment has no test rows.
+
+    The entry of a player is None if only other players have test rows.
 
     If players use the same data set, they share one test set object. The test rows depend only on the data settings and
     the seed, so all methods are evaluated on the same rows.
     """
     section = experiment.data
-    if section.test is None and section.test_share == 0:
+    if not section.tested:
         return None
     groups = groups_of(experiment, players)
+    if reads_separately(experiment) or (section.test is not None and _some_lack_labels(experiment, groups)):
+        found = _separate_tests(experiment, [own for own, _ in groups])
+        by_position = {k: tests for tests, (_, members) in zip(found, groups, strict=True) for k in members}
+        return [by_position[k] for k in range(len(players))]
     for own, _ in groups:
-        _require_other_rows(experiment, own)
-    test_sets: dict[int, Dataset] = {}
+        _require_other_rows(experiment, own, section.test)
+    test_sets: dict[int, Dataset | None] = {}
     if section.source in _ARRAYS and section.test is not None:
         loaded = _tests_in_files(experiment, [own for own, _ in groups], section.test)
     else:
@@ -366,11 +351,64 @@ def load_tests(experiment: Experiment, players: Sequence[Hashable]) -> list[Data
         if dataset.label is None and not any(map(is_text, dataset.batch.space)):
             key = "data.test" if section.test is not None else "data.test_share"
             raise ExperimentError(f"{key} needs labels, but data set {dataset.name!r} has none")
+        if len(groups) > 1 and dataset.label is not None and not dataset.classed.any():
+            test_sets |= dict.fromkeys(members)
+            continue
         tests = dataset if section.test is not None else _split_off_tests(experiment, dataset)[1]
         if tests.gaps is not None:
             tests = tests.select(np.flatnonzero(tests.classed))
         test_sets |= dict.fromkeys(members, tests)
     return [test_sets[k] for k in range(len(players))]
+
+
+def _some_lack_labels(experiment: Experiment, groups: Sequence[tuple[dict[str, Any], list[int]]]) -> bool:
+    """Returns whether the file of some group has no labels, although the game has a label."""
+    if len(groups) < 2 or experiment.data.source not in _ARRAYS:
+        return False
+    datasets = load_groups(experiment, [own for own, _ in groups])
+    return any(dataset.label is not None and not dataset.classed.any() for dataset in datasets)
+
+
+def _separate_tests(experiment: Experiment, groups: Sequence[dict[str, Any]]) -> list[Dataset | None]:
+    """Returns the labelled test rows of each group whose data is read on its own, or None if it has none."""
+    section = experiment.data
+    private = load_groups(experiment, groups) if section.where == "driver" else [None] * len(groups)
+    found: list[Dataset | None] = []
+    for own, like in zip(groups, private, strict=True):
+        if (test := own.get("test", section.test)) is not None:
+            tests = _read(experiment, _test_options(experiment, own, test))
+            tests = tests_like(experiment, tests, None if like is None else like.select(np.arange(0)))
+        elif like is not None and section.test_share and like.classed.any():
+            tests = _split_off_tests(experiment, like)[1]
+        else:
+            found.append(None)
+            continue
+        found.append(tests.select(np.flatnonzero(tests.classed)))
+    if section.test_share and all(tests is None for tests in found):
+        raise ExperimentError("data.test_share needs labels, but no player's rows have any")
+    return found
+
+
+def _test_options(experiment: Experiment, own: dict[str, Any], test: Any) -> dict[str, Any]:
+    """Returns the entry that loads a group's test rows, after checking that they are not its private rows."""
+    if not isinstance(test, dict):
+        raise ExperimentError(f"`test` in data.players is {test!r}, expected options such as {{file: test.npz}}")
+    source = source_of(experiment, own)
+    if test.get("source", source) != source:
+        kept = ("encoders", "variable") if test["source"] not in ("table", "npz") else ("encoders",)
+        pixels = ("size", "binarize", "colour") if {source, test["source"]} == {"images", "table"} else ()
+        return {**{key: own[key] for key in (*kept, *pixels) if key in own}, **test}
+    private = {"file": experiment.data.file, **options_of(experiment, own)}
+    other_file = "file" in test and Path(str(test["file"])).resolve() != Path(str(private["file"])).resolve()
+    if source in OWN_FILES and not other_file and experiment.data.where == "players":
+        raise ExperimentError(
+            "the driver reads the test rows, so with data.where=players they need a `file` of their own"
+        )
+    if not other_file:
+        _require_other_rows(experiment, own, test)
+    options = {key: value for key, value in own.items() if key != "test" and (key != "label" or value is not None)}
+    has_owners = other_file and (experiment.data.player or private.get("player")) and source not in ("audio", "images")
+    return {**options, **({"player": None} if has_owners else {}), **test}
 
 
 def _tests_in_files(experiment: Experiment, groups: Sequence[dict[str, Any]], test: dict[str, Any]) -> list[Dataset]:
@@ -395,36 +433,36 @@ def _split_off_tests(experiment: Experiment, dataset: Dataset) -> tuple[Dataset,
     The test rows are the fraction `data.test_share` of each class.
     """
     share = experiment.data.test_share
-    if share == 0:
+    if share == 0 or (dataset.label is not None and not dataset.classed.any()):
         return dataset, dataset
     strata = _unstratified(experiment, dataset).strata
     kept, tests = holdout(np.arange(len(dataset)), share, spawned_rng(experiment, Purpose.TESTS), strata)
     return dataset.select(kept), dataset.select(tests)
 
 
-def _require_other_rows(experiment: Experiment, own: dict[str, Any]) -> None:
-    """Raises `ExperimentError` if `data.test` selects rows that also belong to the players with the options `own`."""
-    section, test = experiment.data, experiment.data.test
+def _require_other_rows(experiment: Experiment, own: dict[str, Any], test: dict[str, Any] | None) -> None:
+    """Raises `ExperimentError` if `test` selects rows that also belong to the players with the options `own`."""
+    section, source = experiment.data, own.get("source", experiment.data.source)
     if test is None:
         return
-    private, overlapping = {**section.options, **own}, _OVERLAPPING_PARTS
-    if section.source in _ARRAYS:
-        if is_table(experiment, own):
+    private, overlapping = options_of(experiment, own), _OVERLAPPING_PARTS
+    if source in OWN_FILES:
+        if is_table(experiment, own) and not reads_separately(experiment):
             raise ExperimentError("data.test means nothing with a table; use data.test_share")
         private, overlapping = {"file": section.file, "part": "train", **private}, []
         if "file" in test and Path(str(test["file"])).resolve() != Path(str(private["file"])).resolve():
             return
         test = {key: value for key, value in test.items() if key != "file"}
-    elif ":" in section.source:
+    elif ":" in source or source == "sib200":  # their validation rows are not among the training rows
         overlapping = []
-    part = private.get("part", "all")
+    part = private.get("part", "train" if source in ("fsdd", "sib200") else "all")
     if "part" in test and (part in ("all", test["part"]) or (part, test["part"]) in overlapping):
         raise ExperimentError(
             f"data.test is part {test['part']!r}, which is among the private rows (part {part!r}); "
             "set data.options.part"
         )
     selectors = ("part", "file", "root", "seed")
-    compared = test if ":" in section.source else selectors  # any option of a user's loader may select rows
+    compared = test if ":" in source else selectors  # any option of a user's loader may select rows
     if all(test.get(key, private.get(key)) == private.get(key) for key in compared):
         raise ExperimentError(
             f"data.test chooses the same rows as data.options; change one of {', '.join(selectors)}, or use test_share"

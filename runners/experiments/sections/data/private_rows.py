@@ -115,6 +115,8 @@ def private_rows(
         key, observed = all_observed[k]
         _require_modelled(key, observed or (), players[k], space)
         visible = available if observed is None else observed
+        if part.dataset.label is not None and not part.dataset.classed.any():
+            visible = [name for name in visible if name != part.dataset.label]
         held = tuple(v for v in space if v.name in available and (v.gap_of or v.name) in visible)
         if not held:
             raise ExperimentError(
@@ -127,7 +129,7 @@ def private_rows(
         if held_gaps is not None:
             holdout = holdout.select(np.flatnonzero(~held_gaps.any(axis=1)))
         key, missing = all_missing[k]
-        if missing or gaps is not None:
+        if missing or (gaps is not None and (gaps.any() or part.dataset.classed.any())):
             _require_modelled(key, missing or (), players[k], over)
             groups = _with_missing(train, missing or {}, key, spawned_rng(experiment, Purpose.MISSING, k), gaps)
             if not groups:

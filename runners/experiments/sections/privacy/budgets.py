@@ -59,7 +59,7 @@ def private_learning(
     graph = graph_with_alpha(topology_graph(experiment), experiment.alpha, sizes)
     weights = dict(zip(graph, self_weights(graph), strict=True))
     first = [(1.0, 1)] if experiment.model.start != "reference" else []
-    public_gaps = experiment.data.source in DATA_SETS  # the gaps of built-in data sets are not private
+    public_gaps = experiment.data.sources <= DATA_SETS.keys()  # the gaps of built-in data sets are not private
     arguments = {}
     for k in learners:
         weight = float(weights[players[k]]) if experiment.play.exchange == "data" else 1.0

@@ -6,7 +6,9 @@ from .....games.data.tables.columns import key_of
 from .....games.data.tables.schema import Schema
 from .....games.privacy import inferred_columns
 from ...experiment import Experiment
-from ..data.loading import BLIND_SPLITS, LOADERS, is_table
+from ..data.keys import OWN_FILES
+from ..data.loading import BLIND_SPLITS
+from ..data.sources import is_table
 
 _GUESSABLE = 2**32
 """The value below which the seed of the privacy noise counts as guessable by exhaustive search."""
@@ -18,10 +20,12 @@ def exclusions(experiment: Experiment, spec: PlayerSpec) -> tuple[str, ...]:
     The result is empty for synthetic and built-in data, because such data is public.
     """
     data = experiment.data
-    if data.source not in LOADERS:
+    if data.sources.isdisjoint(OWN_FILES):
         return ()
     table = any(is_table(experiment, options) for options in ({}, *data.players.values()))
-    sentences = list(inferred_columns(spec.columns) if table else _inferred_variables(experiment, spec))
+    sentences = list(inferred_columns(spec.columns) if table else ())
+    if not table or len(data.sources) > 1:
+        sentences += _inferred_variables(experiment, spec)
     if spec.owner is None and data.split.kind not in BLIND_SPLITS:
         sentences.append(
             f"ε does not cover the split {data.split.kind!r}, in which one row can affect several players; set "
@@ -60,7 +64,7 @@ def _inferred_variables(experiment: Experiment, spec: PlayerSpec) -> tuple[str, 
     Such data has no schema. This function is the counterpart of `inferred_columns`, which handles tables.
     """
     data = experiment.data
-    if data.source == "npz" or (data.source == "images" and not spec.columns):
+    if "npz" in data.sources or ("images" in data.sources and not spec.columns):
         # The values of an array decide whether it is binary or a count, and how many categories it has.
         groups = [{"label": data.label, **data.options, **own} for own in data.players.values() or [{}]]
         declared = {own["label"] for own in groups} if all(own.get("classes") for own in groups) else set()
@@ -74,6 +78,6 @@ def _inferred_variables(experiment: Experiment, spec: PlayerSpec) -> tuple[str, 
             f"ε does not cover the kinds and categories of {abridged(names, 8)}, which were taken from the private "
             "rows; use only categories that are public, or give the data as a table and declare them in data.schema."
         )
-    if data.source == "text":
+    if "text" in data.sources:
         sentences.append("ε does not cover a whole text that was split into several rows; it holds for each row.")
     return tuple(sentences)

@@ -1,0 +1,88 @@
+"""Features of sentences and images from pretrained Hugging Face networks."""
+
+from collections.abc import Sequence
+from typing import Any, final
+
+import numpy as np
+import torch
+from numpy.typing import NDArray
+
+from .pretrained import loading, without_progress
+
+
+@final
+class SentenceNetwork:
+    """Encodes each text as the mean of a network's token embeddings, scaled to a root mean square of 1.
+
+    Arguments:
+        name: a name on the Hugging Face Hub, or a folder written by `save_pretrained`.
+        revision: the commit or tag on the Hub; None for the newest.
+        tokens: the number of tokens after which a text is cut.
+
+    Raises:
+        PretrainedError: the network cannot be loaded.
+
+    Source: Reimers & Gurevych, *Sentence-BERT: Sentence Embeddings using Siamese BERT-Networks*, 2019.
+    """
+
+    def __init__(self, name: str, revision: str | None, tokens: int) -> None:
+        with loading("the sentence encoder", name, "language-models"), without_progress():
+            import transformers
+
+            library: Any = transformers
+            self._tokenizer = library.AutoTokenizer.from_pretrained(name, revision=revision)
+            self._network = library.AutoModel.from_pretrained(name, revision=revision).float().eval()
+        self._tokens = min(tokens, self._tokenizer.model_max_length)
+
+    def __call__(self, texts: Sequence[str]) -> NDArray[np.float32]:
+        """Returns the features of texts, `[n, d]`."""
+        batch = self._tokenizer(
+            list(texts), padding=True, truncation=True, max_length=self._tokens, return_tensors="pt"
+        )
+        with torch.inference_mode():
+            tokens = self._network(**batch).last_hidden_state
+            return _of_order_one((tokens * batch["attention_mask"][..., None]).sum(1))
+
+
+@final
+class ImageNetwork:
+    """Encodes each image with a network and its own preprocessing, scaled to a root mean square of 1.
+
+    The features are the class token of a transformer, or the mean of the last feature map of a convolutional network.
+
+    Arguments:
+        name, revision: see `SentenceNetwork`.
+
+    Raises:
+        PretrainedError: the network cannot be loaded.
+    """
+
+    def __init__(self, name: str, revision: str | None) -> None:
+        with loading("the image encoder", name, "language-models"), without_progress():
+            from transformers import AutoModel
+            from transformers.models.auto import image_processing_auto
+
+            processors: Any = image_processing_auto.AutoImageProcessor
+            self._processor = processors.from_pretrained(name, revision=revision, backend="pil")
+            network: Any = AutoModel.from_pretrained(name, revision=revision)
+        self._network = getattr(network, "vision_model", network).float().eval()
+
+    def __call__(self, images: Sequence[NDArray[Any]]) -> NDArray[np.float32]:
+        """Returns the features of images, `[n, d]`. Each is `[rows, columns]` or `[3, rows, columns]`, in [0, 1]."""
+        from PIL import Image
+
+        pictures = []
+        for image in images:
+            if not 0 <= image.min() <= image.max() <= 1:
+                raise ValueError(f"pixels are from {image.min():.3g} to {image.max():.3g}, expected 0 to 1")
+            levels = np.round(255.0 * image).astype(np.uint8)
+            pictures.append(Image.fromarray(np.moveaxis(levels, 0, 2) if image.ndim == 3 else levels).convert("RGB"))
+        pixels = self._processor(images=pictures, return_tensors="pt")["pixel_values"]
+        with torch.inference_mode():
+            last = self._network(pixel_values=pixels).last_hidden_state
+            return _of_order_one(last[:, 0] if last.dim() == 3 else last.mean((2, 3)))
+
+
+def _of_order_one(features: torch.Tensor) -> NDArray[np.float32]:
+    """Scales each row on its own, so that no scale is fitted on private rows."""
+    return np.asarray((torch.nn.functional.normalize(features) * features.shape[1] ** 0.5).numpy(), np.float32)

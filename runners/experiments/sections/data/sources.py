@@ -1,0 +1,193 @@
+"""Reads the data of one group of players from its source.
+
+In this module, `own` is the group's entry in `data.players`.
+"""
+
+import inspect
+from collections.abc import Callable, Mapping
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from .....games import Dataset, load_dataset
+from .....games.data.classes import renamed, without_class, without_label
+from .....games.data.images import load_images
+from .....games.data.media.encoders import Encoder
+from .....games.data.media.folders import load_folder
+from .....games.data.media.paired import load_paired_table
+from .....games.data.media.variables import with_encoders
+from .....games.data.npz import load_npz
+from .....games.data.parquet_images import load_parquet_images
+from .....games.data.registry import DATA_SETS
+from .....games.data.tables.table import TABLE_SUFFIXES, load_table
+from .....games.data.texts import load_texts
+from .....topology import UnknownNameError, require_name
+from ...experiment import Experiment, ExperimentError
+from .encoders import encoders_of
+from .keys import OWN_FILES, PLAYER_KEYS
+
+_TABLE = "file label player kinds columns drop decimal day_first header encoding sheet schema rules_version"
+
+LOADERS: Mapping[str, tuple[Callable[..., Dataset], str]] = {
+    "npz": (load_npz, "file label player classes binarize part channels_first rules_version"),
+    "table": (load_table, _TABLE),
+    "images": (load_images, "file size binarize colour"),
+    "images in Parquet": (load_parquet_images, "file label player column classes size binarize colour"),
+    "text": (load_texts, "file label player hub column by length long encoding"),
+}
+"""Maps each `data.source` that reads a user's file to its loader and the names of the loader's options.
+
+The source `images` has a second entry for Parquet files.
+"""
+
+_WITH_MEDIA: Mapping[str, tuple[Callable[..., Dataset], str]] = {
+    "audio": (partial(load_folder, "audio"), "file label"),
+    "images": (partial(load_folder, "image"), "file label size binarize colour"),
+    "table": (load_paired_table, f"{_TABLE} size binarize colour length"),
+}
+"""The loaders that `read_source` uses in place of those in `LOADERS`. They also take `encoders`."""
+
+_OF_NUMBERS = ("conditional-gaussian", "flow", "gaussian-mixture", "kernel-density")
+"""The model kinds that reject categorical variables.
+
+For these kinds and for exponential families, a table column of numeric codes is read as numbers, not as categories.
+"""
+
+_NO_CLASS = "\x01"
+"""The class that texts without a label have while they are read."""
+
+ENCODED_TEXT = {"length": 2000, "long": "cut"}
+"""The default options of texts that pass through an encoder, which keep a paragraph in one row."""
+
+
+def read_source(experiment: Experiment, own: Mapping[str, Any]) -> Dataset:
+    """Reads and encodes a group's data without regard to other groups.
+
+    The label gets the name `label_name`. If the file lacks the label that all players share, the result has none.
+    """
+    encoders = encoders_of(experiment, own)
+    source, options = source_of(experiment, own), options_of(experiment, own)
+    variable, hidden = own.get("variable"), "label" in own and own["label"] is None
+    if variable is not None and not (isinstance(variable, str) and variable):
+        raise ExperimentError(f"`variable` in data.players is {variable!r}, expected a name such as speech")
+    if hidden:
+        del options["label"]
+    if source in OWN_FILES:
+        dataset = _read_file(experiment, own, options, encoders)
+    else:
+        require_name("data source", source, [*OWN_FILES, *DATA_SETS, *([source] if ":" in source else [])])
+        if source in DATA_SETS and "encoders" in inspect.signature(DATA_SETS[source]).parameters:
+            options |= {"encoders": encoders, **({"variable": variable} if variable else {})}
+        dataset = load_dataset(source, **options)
+    if hidden:
+        dataset = without_label(dataset)
+    if own.get("unlabelled") is not None:
+        dataset = without_class(dataset, str(own["unlabelled"]))
+    if variable is not None and variable not in dataset.batch.space:
+        others = [name for name in dataset.batch.space.names if name != dataset.label]
+        if len(others) != 1:
+            raise ExperimentError(
+                f"`variable` is {variable!r}, but {dataset.name} has the variables {', '.join(others)}, expected one "
+                "beside the label; leave it out"
+            )
+        dataset = renamed(dataset, others[0], variable)
+    if dataset.label is not None:
+        dataset = renamed(dataset, dataset.label, label_name(experiment))
+    return with_encoders(dataset, encoders)
+
+
+def label_name(experiment: Experiment) -> str:
+    """Returns the name of the label that all players share: `data.label`, the one name in their entries, or `label`."""
+    section = experiment.data
+    own = {str(entry["label"]) for entry in section.players.values() if entry.get("label")}
+    return str(section.options.get("label") or section.label or (own.pop() if len(own) == 1 else "label"))
+
+
+def source_of(experiment: Experiment, own: Mapping[str, Any]) -> str:
+    """Returns the source of a group."""
+    source = own.get("source", experiment.data.source)
+    if source in ("mixed", "synthetic") or not isinstance(source, str):
+        raise ExperimentError(
+            f"the source of a player is {source!r}, expected {', '.join(OWN_FILES)} or a data set; give each player "
+            "an entry with a `source` in data.players, or add the entry `default`"
+        )
+    return source
+
+
+def options_of(experiment: Experiment, own: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns the options of a group's loader. `data.options` applies only to groups with the source `data.source`."""
+    section = experiment.data
+    common = section.options if own.get("source", section.source) == section.source else {}
+    return {**common, **{key: value for key, value in own.items() if key not in PLAYER_KEYS}}
+
+
+def is_table(experiment: Experiment, own: Mapping[str, Any]) -> bool:
+    """Returns whether a group's data file is a table."""
+    source = own.get("source", experiment.data.source)
+    file = str({"file": experiment.data.file, **options_of(experiment, own)}["file"]).lower().removesuffix(".gz")
+    return bool(source == "table" or (source == "npz" and file.endswith(TABLE_SUFFIXES)))
+
+
+def file_options(
+    experiment: Experiment,
+    own: Mapping[str, Any],
+    loaders: Mapping[str, tuple[Callable[..., Dataset], str]] = LOADERS,
+) -> tuple[str, dict[str, Any]]:
+    """Returns the key in `loaders` that reads a group's file, and the arguments of that loader."""
+    section = experiment.data
+    source = "table" if is_table(experiment, own) else source_of(experiment, own)
+    inherited = ["file", "label", "player", "columns", "drop", "schema"]
+    if source_of(experiment, own) != section.source:
+        inherited = ["label", "schema"] if source == "table" else ["label"]
+    keys = {key: getattr(section, key) for key in inherited}
+    arguments = {**{key: value for key, value in keys.items() if value}, **options_of(experiment, own)}
+    if source == "images" and str(arguments.get("file")).lower().endswith(".parquet"):
+        source = "images in Parquet"
+    for option in arguments:
+        require_name(f"option of data.source {source},", option, loaders[source][1].split())
+    if "file" not in arguments and "hub" not in arguments:
+        key = "its player a `file` in data.players" if "source" in own else "data.file"
+        raise ExperimentError(f"data.source is {source}: give {key}, the path of the file")
+    kinds = [experiment.model.kind, *(entry.get("kind") for entry in experiment.model.players.values())]
+    if source == "table" and "trees" in kinds:
+        arguments["model_gaps"] = True
+    if source == "table" and (experiment.model.family is not None or any(kind in _OF_NUMBERS for kind in kinds)):
+        arguments["simple_kinds"] = "rules_version" not in arguments
+    if source in ("table", "text", "npz"):
+        arguments.setdefault("rules_version", section.rules_version)
+    if source == "npz":
+        arguments.setdefault("channels_first", arguments["rules_version"] == 3)
+    return source, arguments
+
+
+def is_flat_folder(experiment: Experiment, own: Mapping[str, Any]) -> bool:
+    """Returns whether a group's images are in a folder without subfolders, and so have no labels."""
+    folder = Path(str({"file": experiment.data.file, **options_of(experiment, own)}["file"]))
+    if own.get("source", experiment.data.source) != "images" or not folder.is_dir():
+        return False
+    return not any(path.is_dir() and not path.name.startswith(".") for path in folder.iterdir())
+
+
+def _read_file(
+    experiment: Experiment, own: Mapping[str, Any], options: Mapping[str, Any], encoders: Mapping[str, Encoder | None]
+) -> Dataset:
+    loaders = {**LOADERS, **_WITH_MEDIA}
+    source, arguments = file_options(experiment, {"source": source_of(experiment, own), **options}, loaders)
+    load = loaders[source][0]
+    if source in ("audio", "images"):
+        arguments.pop("label", None)
+        return load(**arguments, variable=own.get("variable") or "x", encoders=encoders)
+    if source == "table":
+        arguments["encoders"] = encoders
+    if source == "text":
+        encoded = encoders.get(own.get("variable") or "text") is not None and arguments.get("by") != "length"
+        arguments = {**(ENCODED_TEXT if encoded else {}), **arguments, "no_class": _NO_CLASS}
+    label = arguments.pop("label", None) or label_name(experiment)
+    try:
+        dataset = load(**arguments, label=label)
+    except UnknownNameError:
+        if own.get("label"):
+            raise
+        # Any other unknown name is reported again by this call.
+        dataset = load(**{key: value for key, value in arguments.items() if key != "classes"})
+    return without_class(dataset, _NO_CLASS)

@@ -25,20 +25,25 @@ _LARGEST = 1e6
 
 @dataclass(frozen=True, eq=False)
 class Scale:
-    """The standardisation of one variable. All its values share it, so that nearly constant pixels stay small.
+    """The standardisation of one variable.
 
     Arguments:
-        centre, spread: a standardised value is (value − centre) / spread.
+        centre, spread: a standardised value is (value − centre) / spread. They are numbers if all values share them, so
+            that nearly constant pixels stay small, and otherwise arrays `[size]`.
         levels: the sorted values of a discrete variable, such as the 256 grey levels; empty for a continuous one.
     """
 
-    centre: float
-    spread: float
+    centre: float | Array
+    spread: float | Array
     levels: Array
 
     @staticmethod
-    def of(variable: Variable, batches: Sequence[Batch]) -> "Scale":
-        """Estimates the scale from the batches that have the variable. Without any, the variable is constant."""
+    def of(variable: Variable, batches: Sequence[Batch], *, by_value: bool = False) -> "Scale":
+        """Estimates the scale from the batches that have the variable. Without any, the variable is constant.
+
+        With `by_value`, each value of a continuous variable has its own scale, as measurements in different units need.
+        Arrays with several axes and many equal values are taken for images, and still have one scale.
+        """
         arrays = [b[variable.name].reshape(len(b), -1) for b in batches if variable.name in b.space]
         if not arrays:
             value = float(np.clip(0, *variable.bounds))
@@ -47,6 +52,9 @@ class Scale:
         sample = np.concatenate([a[::stride] for a in arrays], dtype=np.float64).clip(-1e100, 1e100)
         levels = np.array([0.0, 1.0]) if variable.kind == "binary" else np.unique(sample)
         discrete = variable.kind == "binary" or len(levels) <= min(CODES, max(1, sample.size // 4))
+        if by_value and not discrete and (len(variable.shape) < 2 or len(levels) > 0.9 * sample.size):
+            centres, spreads = sample.mean(axis=0), sample.std(axis=0)
+            return Scale(centres, np.where(spreads <= 1e-12 * np.abs(centres), 1.0, spreads), np.empty(0))
         spread = float(np.sqrt(sample.var(axis=0).mean()))
         constant = spread <= 1e-12 * np.abs(levels).max()
         return Scale(float(sample.mean()), 1.0 if constant else spread, levels if discrete else np.empty(0))

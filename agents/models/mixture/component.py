@@ -96,6 +96,29 @@ class Component:
             label, float(weights.sum()), rows, mean, residual, directions, lengths, gains, coupling, codes, low, step
         )
 
+    @staticmethod
+    def of_gaussian(
+        label: int, weight: float, rows: float, mean: Array, factors: Array, residual: Array, columns: Columns
+    ) -> "Component":
+        """Returns the component N(mean, WᵀW + diag(residual)), where W is `factors`, `[rank, d]`, strongest first.
+
+        The values of a discrete variable are censored at its extreme levels, and keep their mean and variance.
+        """
+        centre, loadings, noise = (a.astype(np.float32) for a in (mean, factors, residual))
+        lengths = np.linalg.norm(loadings, axis=0)
+        variance = lengths**2 + noise
+        directions = np.rint(127 * loadings / np.abs(loadings).max(axis=0, initial=1e-20)).astype(np.int8)
+        quantiles = centre[:, None] + np.sqrt(variance)[:, None] * _KNOTS.astype(np.float32)
+        codes = np.tile(np.rint(np.linspace(0, CODES - 1, len(_KNOTS))).astype(np.uint8), (len(centre), 1))
+        low, step = quantiles[:, 0].copy(), (quantiles[:, -1] - quantiles[:, 0]) / (CODES - 1)
+        for _, scale, at in columns:
+            if len(scale.levels):
+                quantiles[at] = _censored_quantiles(centre[at], variance[at], *scale.standardised_levels[[0, -1]])
+                codes[at] = scale.nearest_level(quantiles[at])
+        gains, coupling = _copula(loadings, variance, quantiles)
+        coupling *= directions[gains > 0].any(axis=0)
+        return Component(label, weight, rows, centre, noise, directions, lengths, gains, coupling, codes, low, step)
+
     @property
     def rank(self) -> int:
         """The number of factors."""
@@ -215,6 +238,20 @@ def _continuous_quantiles(ordered: Matrix, mean: Matrix, variance: Matrix) -> Ma
     stretch = np.sqrt(variance / (deviations**2 @ _MASSES).clip(min=1e-20))
     bounded = (ordered[:, 0] == ordered[:, 1]) | (ordered[:, -1] == ordered[:, -2])
     return np.where(bounded[:, None], quantiles, mean[:, None] + stretch[:, None] * deviations)
+
+
+def _censored_quantiles(mean: Matrix, variance: Matrix, low: float, high: float) -> Matrix:
+    """Returns the quantiles `[d, knots]` of Gaussians that have about these moments once clipped to [low, high]."""
+    knots, target = _KNOTS.astype(np.float32), np.sqrt(variance)
+    centre, spread = mean.copy(), target.copy()
+    for _ in range(12):
+        quantiles = (centre[:, None] + spread[:, None] * knots).clip(low, high)
+        reached = quantiles @ _MASSES
+        deviation = np.sqrt((quantiles - reached[:, None]) ** 2 @ _MASSES)
+        inside = ((quantiles > low) & (quantiles < high)) @ _MASSES
+        centre += (mean - reached) / inside.clip(min=0.2)
+        spread *= (target / deviation.clip(min=1e-12)).clip(0.8, 1.25)
+    return np.asarray(quantiles, np.float32)
 
 
 def _interpolate(ordered: Matrix, positions: Array) -> Matrix:

@@ -14,6 +14,7 @@ from .clustering import effective_rows, partition
 from .columns import Columns, Indices
 from .component import Component
 from .copies import Fingerprints, fingerprints, identifying
+from .pooling import pooled_components
 
 ANY_CLASS = -1
 """The label of rows whose class is not given, and of components that were fitted to such rows."""
@@ -26,6 +27,11 @@ _MOST_CLUSTERS = 64
 
 _FEWEST_VARYING = 8
 """The number of values of an image that must vary within a component. With fewer, its samples would be copies."""
+
+_TOO_FEW_ROWS = (
+    "no class has two rows that differ (for images, in at least 8 values), expected at least one such class: the model "
+    "would publish its training rows; give the player more rows"
+)
 
 _REDRAWS = 100
 _BLOCK = 256
@@ -91,12 +97,25 @@ class Mixture:
                 if varies.sum() >= _FEWEST_VARYING if large else (x[inside] != x[inside[0]]).any() or len(inside) > 2:
                     components.append(component)
         if not components:
-            raise ValueError(
-                "no class has two rows that differ (for images, in at least 8 values), expected at least one such "
-                "class: the model would publish its training rows; give the player more rows"
-            )
+            raise ValueError(_TOO_FEW_ROWS)
         known = {name: np.unique(np.concatenate(parts)) for name, parts in prints.items()}
         return Mixture(columns, tuple(components), known)
+
+    @staticmethod
+    def fit_pooled(
+        columns: Columns, sources: Sequence[Source], labels: Sequence[Indices], rng: np.random.Generator
+    ) -> "Mixture":
+        """Fits one component to each class, from sources that may lack variables and labels; see `pooled_components`.
+
+        Raises:
+            ValueError: all rows are equal.
+        """
+        rows = {v.name: [s.batch[v.name] for s in sources if v.name in s.batch.space] for v in columns.variables}
+        varying = [v for v in columns.variables if any((x != rows[v.name][0][0]).any() for x in rows[v.name])]
+        if not varying:
+            raise ValueError(_TOO_FEW_ROWS)
+        known = {v.name: np.unique(np.concatenate([*map(fingerprints, rows[v.name])])) for v in identifying(varying)}
+        return Mixture(columns, tuple(pooled_components(columns, sources, labels, rng)), known)
 
     @property
     def labels(self) -> Indices:

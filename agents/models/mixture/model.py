@@ -2,7 +2,7 @@
 
 import copy
 from collections.abc import Sequence
-from typing import Any, final
+from typing import Any, Literal, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -10,7 +10,7 @@ from scipy.special import logsumexp, softmax
 
 from ....games import Batch, Space, SpaceError, Variable
 from ....games.space import require_count
-from ..protocol import Array, Source, State, not_learned, require_at_least
+from ..protocol import Array, Source, State, not_learned, require_at_least, require_choice
 from .columns import Columns, Indices, Scale
 from .component import Component
 from .mixture import ANY_CLASS, Mixture
@@ -62,7 +62,15 @@ class LowRankMixtureModel:
     (2, 4)
     """
 
-    def __init__(self, space: Space, *, rows_per_cluster: int = 300, rank: int = 20) -> None:
+    def __init__(
+        self,
+        space: Space,
+        *,
+        rows_per_cluster: int = 300,
+        rank: int = 20,
+        covariance: Literal["auto", "pooled", "separate"] = "auto",
+    ) -> None:
+        require_choice("covariance", covariance, ("auto", "pooled", "separate"))
         require_count("rows_per_cluster is", rows_per_cluster)
         require_count("rank is", rank)
         require_at_least(10, rows_per_cluster=rows_per_cluster)
@@ -74,6 +82,7 @@ class LowRankMixtureModel:
         self.space, self._options = space, {"rows_per_cluster": rows_per_cluster, "rank": rank}
         self._values = tuple(v for v in space if v.kind != "categorical")
         self._label = next((v for v in space if v.kind == "categorical"), None)
+        self._covariance = covariance
         self._mixture: Mixture | None = None
 
     @staticmethod
@@ -94,23 +103,20 @@ class LowRankMixtureModel:
         sources = [s for s in sources if len(s.batch) and s.weight > 0 and self.space.intersection(s.batch.space)]
         if not sources:
             return
-        columns = Columns(self._values, tuple(Scale.of(v, [s.batch for s in sources]) for v in self._values))
         labels = [self._labels(s.batch) for s in sources]
-        labelled = [s for s, y in zip(sources, labels, strict=True) if y[0] != ANY_CLASS]
-        if len({frozenset(self.space.names) & frozenset(s.batch.space.names) for s in sources}) == 1:
+        alike = len({frozenset(self.space.names) & frozenset(s.batch.space.names) for s in sources}) == 1
+        images = alike and len(self._values) == 1 and len(self._values[0].shape) > 1
+        batches = [s.batch for s in sources]
+        columns = Columns(self._values, tuple(Scale.of(v, batches, by_value=not images) for v in self._values))
+        pooled = (
+            not images and self._has_few_rows(sources) if self._covariance == "auto" else self._covariance == "pooled"
+        )
+        if alike and not pooled:
             self._mixture = Mixture.fit(columns, sources, labels, rng, **self._options)
             return
-        guessed = labels
-        if 0 < len(labelled) < len(sources):
-            first = self._fit_to_borrowed(columns, labelled, [self._labels(s.batch) for s in labelled], rng)
-            informative = {name for s in labelled for name in s.batch.space.names}
-            guessed = [
-                first.draw(_only(s.batch, informative), y, rng)[1] if y[0] == ANY_CLASS else y
-                for s, y in zip(sources, labels, strict=True)
-            ]
-        mixture = self._fit_to_borrowed(columns, sources, guessed, rng)
+        mixture = Mixture.fit_pooled(columns, sources, labels, rng)
         observed = [v for v in self._values if any(v.name in s.batch.space for s in sources)]
-        for _ in range(_IMPUTATIONS):
+        for _ in range(0 if pooled else _IMPUTATIONS):
             filled, guessed = [], []
             for source, y in zip(sources, labels, strict=True):
                 rows = np.flatnonzero(np.isin(y, [ANY_CLASS, *mixture.labels]))
@@ -167,7 +173,7 @@ class LowRankMixtureModel:
         x = mixture.columns.standardised(batch)
         x -= mixture.shares.astype(np.float32) @ np.stack([c.mean for c in mixture.components])
         background = guess - 0.5 * (np.einsum("nd,nd,d->n", x, x, seen) + seen.sum() * np.log(2 * np.pi))
-        jacobian = sum(v.size * np.log(scale.spread) for v, scale, _ in mixture.columns if v.name in batch.space)
+        jacobian = sum(v.size * np.log(scale.spread).mean() for v, scale, _ in mixture.columns if v.name in batch.space)
         return np.asarray(np.logaddexp(np.log1p(-_BACKGROUND) + density, np.log(_BACKGROUND) + background) - jacobian)
 
     def state(self) -> State:
@@ -216,36 +222,16 @@ class LowRankMixtureModel:
             array.flags.writeable = False  # spares the batch a copy
         return _joined(self.space.variables, {**given.arrays, **values})
 
-    def _fit_to_borrowed(
-        self, columns: Columns, sources: Sequence[Source], labels: Sequence[Indices], rng: np.random.Generator
-    ) -> Mixture:
-        """Fits a first mixture. Each missing variable is taken from a random row, if possible of the same class."""
-        observed = [v for v in self._values if any(v.name in s.batch.space for s in sources)]
-        arrays = [dict(s.batch.arrays) for s in sources]
-        for v in observed:
-            having = [k for k, s in enumerate(sources) if v.name in s.batch.space]
-            pool = np.concatenate([sources[k].batch[v.name] for k in having])
-            classes = np.concatenate([labels[k] for k in having])
-            for own, y in zip(arrays, labels, strict=True):
-                if v.name not in own:
-                    donors = rng.integers(len(pool), size=len(y))
-                    for c in np.intersect1d(y, classes):
-                        donors[y == c] = rng.choice(np.flatnonzero(classes == c), (y == c).sum())
-                    own[v.name] = pool[donors]
-        filled = [
-            s._replace(batch=_joined(observed, own) if observed else s.batch)
-            for s, own in zip(sources, arrays, strict=True)
-        ]
-        return Mixture.fit(columns, filled, labels, rng, **self._options)
+    def _has_few_rows(self, sources: Sequence[Source]) -> bool:
+        """Returns whether the private rows, or else the received rows, fill less than one cluster for each class."""
+        batches = [s.batch for s in sources if s.own] or [s.batch for s in sources]
+        labels = np.unique(np.concatenate([self._labels(batch) for batch in batches]))
+        classes = self._classes if ANY_CLASS in labels else len(labels)
+        return sum(map(len, batches)) < classes * self._options["rows_per_cluster"]
 
 
 def _joined(variables: Sequence[Variable], arrays: dict[str, NDArray[Any]]) -> Batch:
     return Space(tuple(variables)).batch({v.name: arrays[v.name] for v in variables})
-
-
-def _only(batch: Batch, names: set[str]) -> Batch:
-    kept = tuple(v for v in batch.space if v.name in names)
-    return batch.restrict(Space(kept)) if kept else _nothing(len(batch))
 
 
 def _nothing(n: int) -> Batch:

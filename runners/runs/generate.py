@@ -91,6 +91,7 @@ def keep_models(run: RunPath, game: Game | FleetGame, last: Observation) -> None
                 "space": spaces.setdefault(spec.variables, len(spaces)),
                 "label": getattr(spec.family, "label", spec.label),
                 "commons": spec.commons,
+                "encoders": dict(spec.encoders),
                 "state": state,
             }
         )
@@ -179,15 +180,20 @@ def generate(
                 f"{count:,} {what} are requested in all, expected at most {most:,}; ask for fewer rows or one player, "
                 "and use other seeds for more"
             )
+    encoders = {name: text for one in chosen for name, text in one.encoders.items() if name in spaces[one.title]}
+    label = next((one.label for one in chosen if one.label is not None), None)
+    notes += [f"{name} holds features of the encoder {text}, not its input" for name, text in encoders.items()]
+    if private := dict.fromkeys(v.name for one in chosen for v in one.space if not v.publish):
+        notes.append(f"left out where a player does not publish them: {', '.join(private)}")
     if values <= IN_MEMORY:
         batches = {title: one.generate(rows, seed) for title, one in by_title.items()}
-        return Synthetic(batches, columns, alphabets, (*notes, *_clipping_notes(columns, batches)))
+        return Synthetic(batches, columns, alphabets, (*notes, *_clipping_notes(columns, batches)), label, encoders)
     if any(column.least is not None for column in columns):
         sampled = [chosen[k] for k in evenly_spaced(len(chosen), _SAMPLED_PLAYERS)]
         sample = {one.title: one.generate(min(rows, _SAMPLED_ROWS), seed) for one in sampled}
         notes += [f"{note} (estimated from a sample)" for note in _clipping_notes(columns, sample)]
     deferred = DeferredBatches(spaces, rows, lambda title: by_title[title].chunks(rows, seed))
-    return Synthetic(deferred, columns, alphabets, tuple(notes))
+    return Synthetic(deferred, columns, alphabets, tuple(notes), label, encoders)
 
 
 def _conditioned(
@@ -244,6 +250,8 @@ class _Player:
     space: Space
     new_model: Callable[[], GenerativeModel]
     state: Mapping[str, Any] | None
+    label: str | None
+    encoders: Mapping[str, str]
     latents: frozenset[str] = frozenset()
     condition: Mapping[str, Any] | None = None
     filled: tuple[Column, ...] = ()
@@ -286,7 +294,16 @@ def _players_of(game: Game, states: Iterable[Any]) -> list[_Player]:
     """Returns the players of a game, given their states in the order of the graph."""
     specs = [game.specs[player] for player in game.players]
     return [
-        _Player(k, str(player), spec.owner, spec.variables, partial(model_of, spec), _model_state(state))
+        _Player(
+            k,
+            str(player),
+            spec.owner,
+            spec.variables,
+            partial(model_of, spec),
+            _model_state(state),
+            spec.label,
+            spec.encoders,
+        )
         for k, (player, spec, state) in enumerate(zip(game.players, specs, states, strict=True))
     ]
 
@@ -308,7 +325,8 @@ def _from_models(run: Run, plan: Experiment, tree: Mapping[str, Any]) -> tuple[l
         latents = _latents(plan, names, k)
         space = Space(tuple(v for v in spaces[entry["space"]] if v.name not in latents))  # the model adds these itself
         new_model = partial(_new_model, plan, names, k, space, entry)
-        players.append(_Player(k, entry["name"], entry["owner"], space, new_model, entry["state"], latents))
+        described = entry["state"], entry["label"], entry.get("encoders", {})  # released versions had no encoders
+        players.append(_Player(k, entry["name"], entry["owner"], space, new_model, *described, latents))
     file = run.folder / _COLUMNS
     try:
         return players, tuple(map(Column.from_json, load_json(file, list) if file.is_file() else []))

@@ -223,13 +223,15 @@ def plan_sheet(samples: Mapping[Hashable, Batch | None], examiner: Examiner | No
 
 
 def image_variable(batch: Batch | None) -> str | None:
-    """Returns the name of the last image variable of a batch, or None if the batch has no image variable.
-
-    An image variable is a binary or real-valued variable of shape (rows, columns) or (3, rows, columns).
-    """
-    numeric = [] if batch is None else [v for v in batch.space if v.kind in ("binary", "real")]
-    images = [v.name for v in numeric if len(v.shape) == 2 or (len(v.shape) == 3 and v.shape[0] == 3)]
+    """Returns the name of the last image variable of a batch, or None if the batch has no image variable."""
+    images = [] if batch is None else [v.name for v in batch.space if is_image(v)]
     return images[-1] if images else None
+
+
+def is_image(variable: Variable) -> bool:
+    """Returns whether a variable is binary or real-valued, and has the shape (rows, columns) or (3, rows, columns)."""
+    shape = variable.shape
+    return variable.kind in ("binary", "real") and (len(shape) == 2 or (len(shape) == 3 and shape[0] == 3))
 
 
 def _even_choice(batch: Batch, count: int, classes: NDArray[Any] | None) -> list[int]:

@@ -1,6 +1,7 @@
-"""Generated rows in the columns of a user's table, and their output as a table or a folder of files."""
+"""Generated rows in the columns of a user's table, and their output as a table, arrays or files."""
 
 import logging
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property, partial
@@ -8,6 +9,7 @@ from pathlib import Path
 from typing import Any, final
 
 import numpy as np
+from numpy.typing import NDArray
 
 from ...games import Batch, Space, Variable
 from ...games.data.sets.words import Alphabet
@@ -18,13 +20,20 @@ from ...games.space import is_text
 from ..storage.atomic import whole_folder
 from ..storage.export import TABLE_SUFFIXES, TableLimitError, require_fit, write_table
 from ..storage.file_names import readable
-from .samples import image_variable
+from .samples import is_image
+from .synthetic_arrays import NamedArray, arrays_of, write_arrays
 
 IN_MEMORY = 1_000_000
 """The maximum number of values (rows times values per row) in an in-memory table. Larger outputs are streamed."""
 
 _MOST_FILES = 10_000_000
 """The maximum number of images or texts in one output folder."""
+
+_OTHERS = "others.npz"
+"""The file in an output folder that holds the variables that are neither images nor texts."""
+
+_FAR_OUTSIDE = 0.05
+"""The user is warned if more than this fraction of the pixels lies more than 0.5 outside the range from 0 to 1."""
 
 _LOG = logging.getLogger(__name__)
 
@@ -47,12 +56,16 @@ class Synthetic:
         columns: the columns of the user's table. Variables without a column keep their own names.
         alphabets: the alphabet of each variable that holds words.
         notes: caveats about the rows, in sentences.
+        label: the class variable. By default it is the first categorical variable of each player.
+        encoders: the encoder of each variable that holds features. Features are never written as images.
     """
 
     batches: Mapping[str, Batch]
     columns: tuple[Column, ...] = ()
     alphabets: Mapping[str, Alphabet] = field(default_factory=dict)
     notes: tuple[str, ...] = ()
+    label: str | None = None
+    encoders: Mapping[str, str] = field(default_factory=dict)
 
     def table(self) -> Any:
         """Returns the rows as a pandas frame, with the columns, categories and units of the user's table.
@@ -67,12 +80,17 @@ class Synthetic:
         return self._joined([self._frame(player, batch) for player, batch in self.batches.items()])
 
     def write(self, out: str | Path) -> Path:
-        """Writes the rows to a table (`.csv`, `.tsv`, `.parquet`, `.xlsx`, `.jsonl`), or images and texts to a folder.
+        """Writes the rows to a table (`.csv`, `.tsv`, `.parquet`, `.xlsx`, `.jsonl`), to `.npz`, or to a folder.
 
         The output is written atomically. Rows that have not been sampled yet are streamed in constant memory.
 
-        A folder has one file per row, in one subfolder per class. With several players, each player has its own folder
-        of classes. `load_images` and `load_texts` read this layout.
+        Every format holds all variables. A `.npz` file has an array for each, which `load_npz` reads. Categories with
+        names are strings, and NaN or an empty string marks a value that a row lacks.
+
+        A folder is for images and texts. It has one file per row, in one subfolder per class. With several players,
+        each player has its own folder of classes. `load_images` and `load_texts` read this layout. With several image
+        or text variables, each has such a folder under its name, and the files of one row have the same number. Other
+        variables are written to `others.npz` in the folder, in the order of these numbers.
 
         In CSV and TSV files, an apostrophe is put before any text that a spreadsheet would interpret as a formula, as
         OWASP advises. `load_table` removes the apostrophe again. Numbers are not changed. A warning is logged if text
@@ -84,14 +102,18 @@ class Synthetic:
         """
         where = Path(out)
         suffix = where.suffix.lower()
-        if where.exists() and (suffix in TABLE_SUFFIXES or not where.is_dir() or any(where.iterdir())):
+        if where.exists() and (suffix in (*TABLE_SUFFIXES, ".npz") or not where.is_dir() or any(where.iterdir())):
             raise GenerationError(f"{where} exists already; choose another --out, or move it away")
         if suffix in TABLE_SUFFIXES:
             self._write_table(where)
+        elif suffix == ".npz":
+            arrays = self._arrays(self._spaces)
+            where.parent.mkdir(parents=True, exist_ok=True)
+            write_arrays(where, arrays, ((one, chunk) for one in self.batches for chunk in self._chunks(one)))
         elif suffix:
             raise GenerationError(
-                f"{where.name} ends in {suffix!r}, expected {', '.join(TABLE_SUFFIXES)} for a table, or a folder for "
-                "images and texts"
+                f"{where.name} ends in {suffix!r}, expected {', '.join(TABLE_SUFFIXES)} for a table, .npz for "
+                "arrays, or a folder for images and texts"
             )
         else:
             self._write_folder(where)
@@ -209,35 +231,85 @@ class Synthetic:
             _LOG.warning("the data have a column %r, so the added column of that name is called %r", name, free)
         return self._renamed.get(name, name)
 
+    # --- arrays -------------------------------------------------------------------------------------------------------
+
+    def _arrays(self, spaces: Sequence[Iterable[Variable]]) -> list[NamedArray]:
+        """Returns the arrays of a `.npz` file with these variables. With several players, one array names them."""
+        try:
+            arrays = arrays_of(spaces, self.columns, self.alphabets)
+        except ValueError as error:
+            raise GenerationError(str(error)) from None
+        if len(self.batches) == 1:
+            return arrays
+        name = next((column.name for column in self.columns if column.kind == "player"), "player")
+        while any(array.name == name for array in arrays):
+            name = f"generated_{name}"
+        dtype = np.array(list(self.batches)).dtype
+        return [NamedArray(name, dtype, (), lambda player, batch: np.full(len(batch), player)), *arrays]
+
     # --- folders ------------------------------------------------------------------------------------------------------
 
     def _write_folder(self, where: Path) -> None:
-        for space in self._spaces:
-            if image_variable(space.empty()) is None and not any(map(is_text, space)):
-                raise GenerationError(
-                    f"rows of {', '.join(space.names)} are neither images nor texts, expected a table: --out "
-                    f"{where}.csv"
-                )
-        if self._rows > _MOST_FILES:
+        media = list(dict.fromkeys(v.name for space in self._spaces for v in space if self._is_file(v)))
+        if not media:
+            names = ", ".join(dict.fromkeys(name for space in self._spaces for name in space.names))
             raise GenerationError(
-                f"{where} would hold {self._rows:,} files, expected at most {_MOST_FILES:,}; ask for fewer rows, or "
+                f"rows of {names} are neither images nor texts, expected a table: --out {where}.csv, or arrays: --out "
+                f"{where}.npz"
+            )
+        if (files := self._rows * max(sum(map(self._is_file, space)) for space in self._spaces)) > _MOST_FILES:
+            raise GenerationError(
+                f"{where} would hold {files:,} files, expected at most {_MOST_FILES:,}; ask for fewer rows, or "
                 f"write a table: --out {where}.parquet"
             )
-        players = _folder_names(self.batches) if len(self.batches) > 1 else dict.fromkeys(self.batches, "")
-        labels = {space[space.labels[0]] for space in self._spaces if space.labels}
-        classes = _folder_names(sorted({name for label in labels for name in self._class_names(label)}))
+        others = dict.fromkeys(
+            v.name
+            for space in self._spaces
+            for v in space
+            if not self._is_file(v) and (v != self._label_of(space) or not any(map(self._is_file, space)))
+        )
+        rests = [[v for v in space if not self._is_file(v)] for space in self._spaces]
+        arrays = self._arrays(rests) if others else []
         where.parent.mkdir(parents=True, exist_ok=True)
         with whole_folder(where) as draft:
-            for player, folder in players.items():
-                start = 0
-                for chunk in self._chunks(player):
-                    inner = [""] * len(chunk)
-                    if chunk.space.labels:
-                        label = chunk.space[chunk.space.labels[0]]
-                        names = self._class_names(label)
-                        inner = [classes[names[k]] for k in chunk[label.name].tolist()]
-                    _write_files(chunk, draft / folder, inner, start)
-                    start += len(chunk)
+            written = self._write_media(draft, media)
+            if others:
+                write_arrays(draft / _OTHERS, arrays, written)
+            else:
+                deque(written, maxlen=0)
+        if others:
+            _LOG.warning("%s holds what is neither an image nor a text: %s", where / _OTHERS, ", ".join(others))
+
+    def _write_media(self, root: Path, media: Sequence[str]) -> Iterator[tuple[str, Batch]]:
+        """Writes the variables `media` as files. Yields each batch with its player, so that it is sampled only once."""
+        folders = _folder_names(media) if len(media) > 1 else dict.fromkeys(media, "")
+        players = _folder_names(self.batches) if len(self.batches) > 1 else dict.fromkeys(self.batches, "")
+        labels = {label for space in self._spaces if (label := self._label_of(space))}
+        classes = _folder_names(sorted({name for label in labels for name in self._class_names(label)}))
+        clipped: dict[str, None] = {}
+        for player, folder in players.items():
+            start = 0
+            for chunk in self._chunks(player):
+                inner = [""] * len(chunk)
+                if label := self._label_of(chunk.space):
+                    names = self._class_names(label)
+                    inner = [classes[names[k]] for k in chunk[label.name].tolist()]
+                for variable in filter(self._is_file, chunk.space):
+                    values = chunk[variable.name]
+                    _write_files(variable, values, root / folders[variable.name] / folder, inner, start)
+                    if variable.kind == "real" and (np.abs(values - 0.5) > 1).mean() > _FAR_OUTSIDE:
+                        clipped[variable.name] = None
+                start += len(chunk)
+                yield player, chunk
+        if clipped:
+            _LOG.warning("images clip the values of %s to the range 0 to 1; a .npz file keeps them", ", ".join(clipped))
+
+    def _is_file(self, variable: Variable) -> bool:
+        return is_text(variable) or (is_image(variable) and variable.name not in self.encoders)
+
+    def _label_of(self, space: Space) -> Variable | None:
+        name = self.label if self.label in space.labels else next(iter(space.labels), None)
+        return None if name is None else space[name]
 
     def _class_names(self, label: Variable) -> list[str]:
         numbers = list(range(label.categories or 0))
@@ -305,21 +377,20 @@ def _folder_names(names: Iterable[str]) -> dict[str, str]:
     return folders
 
 
-def _write_files(batch: Batch, folder: Path, inner: Sequence[str], start: int) -> None:
-    """Writes each row of a batch as a PNG image or a text file.
+def _write_files(variable: Variable, rows: NDArray[Any], folder: Path, inner: Sequence[str], start: int) -> None:
+    """Writes each value of a variable as a PNG image or a text file.
 
     Row `k` becomes the file numbered `start + k` in the subfolder `inner[k]` of `folder`.
     """
     for name in set(inner):
         (folder / name).mkdir(parents=True, exist_ok=True)
     stems = (f"{folder}/{name}/{start + k:06d}" for k, name in enumerate(inner))
-    if (image := image_variable(batch)) is not None:
-        from PIL import Image
-
-        for stem, values in zip(stems, batch[image], strict=True):
-            pixels = (values.astype(np.float64).clip(0, 1) * 255).round().astype(np.uint8)
-            Image.fromarray(pixels.transpose(1, 2, 0) if pixels.ndim == 3 else pixels).save(f"{stem}.png")
-    else:
-        variable = next(filter(is_text, batch.space))
-        for stem, text in zip(stems, decode_texts(batch[variable.name]), strict=True):
+    if is_text(variable):
+        for stem, text in zip(stems, decode_texts(rows), strict=True):
             Path(f"{stem}.txt").write_bytes(text.encode())
+        return
+    from PIL import Image
+
+    for stem, values in zip(stems, rows, strict=True):
+        pixels = (values.astype(np.float64).clip(0, 1) * 255).round().astype(np.uint8)
+        Image.fromarray(pixels.transpose(1, 2, 0) if pixels.ndim == 3 else pixels).save(f"{stem}.png")

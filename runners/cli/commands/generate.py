@@ -13,7 +13,7 @@ def generate(
     directory: Directory,
     out: Annotated[
         Path,
-        typer.Option(help="File to write (.csv, .tsv, .xlsx, .parquet, .jsonl), or a folder for images and texts."),
+        typer.Option(help="Output file (.csv, .tsv, .xlsx, .parquet, .jsonl, .npz), or a folder for images or texts."),
     ],
     player: Annotated[
         str | None, typer.Option(help="Player whose model generates the rows. By default, all players.")

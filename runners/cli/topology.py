@@ -17,6 +17,7 @@ from ...games.theory.message_size import require_target_error
 from ...topology import is_graph_file, self_weights, trusted, validate, write_graph
 from ...topology.formats.assembly import keeps_order
 from ..evaluation.graph_summary import array_figures, graph_figures
+from ..evaluation.label_flow import label_flow
 from ..evaluation.reference.long_run import LONG_RUN_NOTES
 from ..evaluation.reference.prediction import predict_as_played
 from ..experiments.conditions import require_game
@@ -28,6 +29,7 @@ from ..experiments.sections.topology.graph import graph_notes, graph_with_alpha,
 from .message_advice import advice_parts, advise_message_size, require_players
 from .output.cells import one_line
 from .output.prediction import prediction_parts
+from .output.variables import variable_parts
 from .terminal import Terminal
 
 _NO_TRACKERS = "observe={}"
@@ -52,6 +54,7 @@ def describe_topology(
         target_error: the desired noise floor (RMS distance to the equilibrium). If it is given, the output includes the
             message size that achieves it.
     """
+    flow = None
     with term.request():
         if target_error is not None:
             require_target_error(target_error)
@@ -70,14 +73,25 @@ def describe_topology(
                 with inputs_of(plan).naming_places():
                     _read_with_notes(term, plan)
             with reading(plan) as reader:
-                figures, graph, membership = _predicted(
-                    prepare(plan, reader, examined=False), target_error, influenced=full
-                )
+                ready = prepare(plan, reader, examined=False)
+                figures, graph, membership = _predicted(ready, target_error, influenced=full)
+                flow = label_flow(ready.game) if isinstance(ready.game, Game) else None
     advice = ["", *advice_parts(figures["message_size"])] if "message_size" in figures else []
     parts = [*prediction_parts(figures, graph, membership), "", *_averaging_lines(figures), *advice]
     if "long_run" in figures:
         parts += ["", LONG_RUN_NOTES[figures["long_run"]["method"]], shown_graph(figures["players"])]
+    if plan.play.exchange != "data":
+        figures["note"] = (
+            "the sources, convergence rates and noise floors describe the game, in which players exchange generated "
+            "rows, and not the method in play.exchange"
+        )
+        parts += ["", f"note: {figures['note']}"]
+    if flow is not None:
+        figures["variables"] = flow.figures()
+        parts += variable_parts(flow)
     term.answer(figures, parts)
+    for warning in () if flow is None else flow.warnings():
+        term.say(f"warning: {warning}", "yellow")
 
 
 def _require_experiment(source: str, option: str) -> None:

@@ -69,11 +69,12 @@ def player_columns(players: Sequence["PlayerOutcome"]) -> list["Column[PlayerOut
 def outcome_rows(players: Sequence["PlayerOutcome"]) -> list[dict[str, Any]]:
     """Returns the rows of `players.json`, one for each player.
 
-    Some columns hold the names of owners, models or classes. Such a column is omitted if it is empty for every player.
+    Some columns hold the names of owners, models, classes or variables. Such a column is omitted if it is empty for every player.
     """
     columns = [column for column in player_columns(players) if column.written]
     rows = [{column.name: column.read(player) for column in columns} for player in players]
-    for name in ("owner", "personal_model", "own_class_names", "shares_by_class", "predicted_by_class"):
+    names = ("owner", "personal_model", "own_class_names", "shares_by_class", "predicted_by_class")
+    for name in (*names, "own_variables", "own_labels"):
         if all(row[name] is None for row in rows):
             for row in rows:
                 del row[name]
@@ -219,6 +220,8 @@ PLAYER_COLUMNS: tuple[Column["PlayerOutcome"], ...] = (
     *_gain("gain_test", "gain on test rows", "log_likelihood", "test", unit=_ROW_NATS),
     *_gain("gain_pooled", "gain on the held-out rows of all players", "log_likelihood", "pooled", unit=_ROW_NATS),
     Column("gains", "gains by kind of rows and metric", lambda p: gains_as_json(p.gains), kind=dict[str, Any] | None),
+    _attribute("own_variables", "variables in private data", kind=list[str] | None),
+    _attribute("own_labels", "labels in private data", kind=bool | None),
     _attribute("own_classes", "classes in private data", kind=list[int]),
     _attribute("own_class_names", "classes in private data", kind=list[str] | None),
     _attribute("generates", "generated classes", kind=list[int]),

@@ -12,6 +12,7 @@ from ...games.phases import Change, Phases
 from ..engines.observation import LazySequence, Observation
 from .diagnosis.comparison import Array, is_certain
 from .diagnosis.verdict import diagnose_run
+from .label_flow import own_variables
 from .monitor import WINDOW, Monitor
 from .outcome import Outcome, PlayerOutcome, class_names_of
 from .quality.copying import copying_of
@@ -139,6 +140,8 @@ def _with_measurements(
     if measurement is None or measurement.time != last.time:
         measurement = examine_present(examiner, last, phases)
     judge = examiner if phases is None else replace(examiner, game=phases.games[-1])
+    own = {name: own_variables(spec) for name, spec in game.specs.items()}
+    differ = len({frozenset(names) for names in own.values() if names}) > 1
     for i, (name, player) in enumerate(zip(game.players, players, strict=True)):
         spec, scores = game.specs[name], measurement.scores[i]
         if scores is not None and monitor.measurements and (initial := monitor.measurements[0].scores[i]) is not None:
@@ -157,6 +160,8 @@ def _with_measurements(
             variety=measurement.varieties[i] if measurement.varieties else None,
             owner=None if spec.owner == str(name) else spec.owner,
             class_names=class_names,
+            own_variables=[v for v in own[name] if v != (spec.label or examiner.label)] if differ else None,
+            own_labels=(spec.label or examiner.label) in own[name] if differ else None,
             personal=None if spec.personal is None else spec.personal.name,
             classes_present=examiner.classes_present(last.samples.get(name)),
             gains=measurement.gains.get(str(name), _SET_ASIDE if name in last.aside else None),

@@ -79,6 +79,9 @@ class PlayerOutcome:
         counts: its counters by name; see `agents.metrics.recorded`.
         personal: the name of its personal model, or None. If any player has one, `scores` and `gains` describe personal
             models only, and the other metrics describe the generator.
+        own_variables: the variables of its private rows, without the label. It classifies test rows from these. It is
+            None unless the players' private rows have different variables.
+        own_labels: whether any of its private rows has a label. It is None whenever `own_variables` is.
     """
 
     player: Hashable
@@ -107,6 +110,8 @@ class PlayerOutcome:
     staleness_since_sent: float | None = None
     counts: Mapping[str, int] = field(default_factory=dict)
     personal: str | None = None
+    own_variables: list[str] | None = None
+    own_labels: bool | None = None
 
     def __repr__(self) -> str:
         figures = {"error": self.error, "regret": self.regret, "accuracy": self.accuracy}

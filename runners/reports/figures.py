@@ -42,6 +42,7 @@ from ..runs.run import Run
 from ..runs.samples import plan_sheet, read_sheets, read_story
 from ..storage.atomic import write_whole
 from ..storage.paths import RunPath, run_path
+from .modality_figure import draw_modalities, has_modalities
 
 _FEWEST_MEASUREMENTS = 2
 """The number of measurements that every run has: one at the start and one at the end.
@@ -64,7 +65,7 @@ def draw_run(outcome: Outcome, directory: RunPath) -> list[RunPath]:
 
     Returns:
         The files that were written: `convergence.png` if the equilibrium is known, `measurements.png` if the players
-        were evaluated more than twice, and `samples.png` if they generate images.
+        were evaluated more than twice, and `samples.png` if they generate images or features.
     """
     return [
         *save_figure(draw_convergence(outcome), directory, "convergence", ["png"]),
@@ -207,15 +208,21 @@ def draw_samples(outcome: Outcome | Run) -> Picture | None:
 
     If the run was read from its directory, the stored sample sheets are drawn instead; see `draw_sheets`.
 
-    If the players generate different image variables, only one variable is shown, for the players that have it. A
-    variable of colour images is preferred. Otherwise the image variable of the first player is shown. If the rows have
-    a second categorical variable, such as a style, each of its values gets a line of images. The result is None if the
-    players generate no images.
+    With several modalities, each variable gets a block with the players that generate it. Images and log-mel
+    spectrograms are drawn as samples, and other features as class means. If the rows have a second categorical
+    variable, such as a style, each of its values gets a line of images. The result is None for a plain table, for
+    texts, and for exponential families over vectors.
     """
     if isinstance(outcome, Run):
         return draw_sheets(outcome)
     if not outcome.after:  # as for a game of arrays, whose millions of players must not be listed
         return None
+    sides = (
+        "at the start, before the first move",
+        f"at the end, after {_training(outcome.last.moves or outcome.last.time)}",
+    )
+    if has_modalities(outcome):
+        return draw_modalities(outcome, sides)
     plan = plan_sheet({p.player: outcome.after.get(p.player) for p in outcome.players}, outcome.examiner)
     if plan is None:
         return None
@@ -223,10 +230,7 @@ def draw_samples(outcome: Outcome | Run) -> Picture | None:
     names = [titles.get(str(player), str(player)) for player in plan.players]
     figure = Picture(figsize=(10.5, 0.55 + 0.52 * len(names) * plan.lines), layout="constrained")
     before, after = figure.subplots(1, 2)
-    for panel, title, batches in (
-        (before, "at the start, before the first move", outcome.before),
-        (after, f"at the end, after {_training(outcome.last.moves or outcome.last.time)}", outcome.after),
-    ):
+    for panel, title, batches in zip((before, after), sides, (outcome.before, outcome.after), strict=True):
         sheet = plan.pixels(batches, outcome.examiner)
         shown = np.where(np.isnan(sheet), 1.0, sheet.clip(0, 1)) if sheet.ndim == 3 else sheet
         show_image(panel, shown, names, title, cmap="gray_r", vmin=0, vmax=1)

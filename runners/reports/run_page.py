@@ -20,6 +20,7 @@ from ...topology._support.plugins import split_reference
 from ...topology.graph import names_of
 from ..engines.clocks import Axis
 from ..evaluation.columns import PLAYER_COLUMNS
+from ..evaluation.quality.accuracy_summary import ACCURACY_HEADS, ACCURACY_TITLE, accuracy_cells
 from ..evaluation.quality.gain_summary import GAIN_HEADS, gain_cells
 from ..evaluation.reference.costs import honesty_sentence, privacy_sentence, unpaid_sentence
 from ..evaluation.reference.long_run import LONG_RUN_NOTES, reference_name
@@ -113,6 +114,7 @@ def page_of(view: Run, drawing: Drawing | None, *, live: str | None = None, axis
         if drawing is None
         else drawing.note,
         players=players_table(view),
+        accuracies=_accuracy_table(view),
         gains=_gain_section(view),
         quality=view.table_quality,
         rules=_rules_table(view),
@@ -308,6 +310,12 @@ def _share_cells(player: Mapping[str, Any], classes: Sequence[str]) -> list[str]
     if classes and shares and errors:
         return [f"{shares[name]:.2f} ± {error:.2f}" for name, error in zip(classes, errors, strict=True)]
     return [_cell(shares.get(name)) for name in classes]
+
+
+def _accuracy_table(view: Run) -> PageTable | None:
+    cells = accuracy_cells(view.players or ())
+    shown = cells[:MOST_ROWS]
+    return PageTable(ACCURACY_TITLE, list(ACCURACY_HEADS), shown, len(cells) - len(shown)) if cells else None
 
 
 def _gain_section(view: Run) -> dict[str, Any] | None:

@@ -124,7 +124,9 @@ def _encode_sheet(
 _WIDTH = 720
 """The width in pixels up to which small image grids (sheets) are enlarged."""
 
-_MOST_PLAYERS = 20
+MOST_SHOWN = 20
+"""The largest number of players in a grid."""
+
 _PER_LINE = 10
 _FEW_LINES = 6
 """The target number of image rows in a sheet. With few players, each player gets several rows."""
@@ -196,11 +198,13 @@ class SheetPlan:
         return np.concatenate([np.concatenate(line, axis=1) for line in lines])
 
 
-def plan_sheet(samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> SheetPlan | None:
+def plan_sheet(
+    samples: Mapping[Hashable, Batch | None], examiner: Examiner | None, image: str | None = None
+) -> SheetPlan | None:
     """Returns the layout of an image grid for at most twenty players, or None if no player generates images.
 
-    If players have different image variables, the grid shows the first variable with colour images. If no variable has
-    colour, it shows the first image variable. A player is shown only if it has the chosen variable.
+    The grid shows the variable `image`. The default is the first variable with colour images, or else the first image
+    variable. A player is shown only if it has the chosen variable.
 
     If the rows have exactly one categorical variable besides the class, such as a style, each value of that variable
     gets a row of images.
@@ -208,12 +212,12 @@ def plan_sheet(samples: Mapping[Hashable, Batch | None], examiner: Examiner | No
     Players keep the order of `samples`. `examiner` assigns a class to each image.
     """
     batches = {player: batch for player, batch in samples.items() if batch is not None}
-    images = {player: name for player, batch in batches.items() if (name := image_variable(batch))}
+    images = {player: name for player, batch in batches.items() if (name := image or image_variable(batch))}
     if not images:
         return None
     coloured = [name for player, name in images.items() if batches[player][name].ndim > 3]
     image = (coloured or list(images.values()))[0]
-    players = tuple(player for player, name in images.items() if name == image)[:_MOST_PLAYERS]
+    players = tuple(player for player in images if image in batches[player].space)[:MOST_SHOWN]
     first, label = batches[players[0]], None if examiner is None else examiner.label
     others = [first.space[name] for name in first.space.labels if name != label]
     few = label is not None and len(others) == 1 and (others[0].categories or 0) <= _PER_LINE

@@ -15,6 +15,7 @@ from ..engines.clocks import Clock
 from ..engines.observation import Observation, total_moves
 from ..engines.published import NoBatchesError, PublishedBatches, read_published
 from ..evaluation.columns import metric_names
+from ..evaluation.label_flow import label_flow
 from ..evaluation.outcome import Outcome
 from ..evaluation.reference.choice import judged_without_equilibrium
 from ..evaluation.reference.costs import has_hostile, has_private
@@ -268,6 +269,9 @@ class Session:
             say(note, warning=True)
         for line in data_lines(game, self._ready.notes, f"nashgossip data {self._run.path}"):
             say(line)
+        if isinstance(game, Game) and (flow := label_flow(game)) is not None:
+            for warning in flow.warnings():
+                say(warning, warning=True)
 
     def _engine(
         self, writer: RecordWriter, published: PublishedBatches | None, stop_requested: Callable[[], bool]

@@ -10,12 +10,14 @@ from rich.text import Text
 from ....games.theory import NoClosedFormError, expected_regrets
 from ....topology.graph import names_of
 from ...engines.observation import LazySequence
+from ...evaluation.columns import examined_players, outcome_rows
 from ...evaluation.outcome import Outcome
+from ...evaluation.quality.accuracy_summary import ACCURACY_HEADS, ACCURACY_TITLE, accuracy_cells
 from ...evaluation.quality.gain_summary import GAIN_HEADS, gain_cells
 from ...evaluation.reference.costs import privacy_sentence, unpaid_sentence
 from ...evaluation.reference.long_run import reference_name
 from ...runs.progress import harmless
-from .cells import bare_table, counted, number, one_line, shrinkage
+from .cells import MOST_LISTED, bare_table, counted, number, one_line, shrinkage
 
 
 def run_summary(outcome: Outcome) -> Group:
@@ -57,7 +59,20 @@ def run_summary(outcome: Outcome) -> Group:
     if warnings := list(_warnings(outcome)):
         more = f" ({len(warnings) - 1} more: see `nashgossip report`)" if len(warnings) > 1 else ""
         lines.add_row("warning", f"{warnings[0]}{more}", style="yellow")
-    return Group(Text(harmless(outcome.headline), style="bold"), "", lines, *_gains(outcome), *_table_quality(outcome))
+    tables = (*_accuracies(outcome), *_gains(outcome), *_table_quality(outcome))
+    return Group(Text(harmless(outcome.headline), style="bold"), "", lines, *tables)
+
+
+def _accuracies(outcome: Outcome) -> Iterator[Table | Text]:
+    """Yields a table of each player's test accuracy, if the players' private rows have different variables."""
+    players = [player for player in examined_players(outcome) if player.own_variables is not None]
+    if lines := accuracy_cells(outcome_rows(players)):
+        table = bare_table(*ACCURACY_HEADS)
+        for cells in lines[:MOST_LISTED]:
+            table.add_row(*(Text(one_line(cell)) for cell in cells))
+        yield from (Text(), Text(ACCURACY_TITLE, style="bold"), table)
+        if len(lines) > MOST_LISTED:
+            yield Text(f"players.json has {len(lines) - MOST_LISTED:,} more players")
 
 
 def _gains(outcome: Outcome) -> Iterator[Table | Text]:

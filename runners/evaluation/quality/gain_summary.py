@@ -63,8 +63,8 @@ def summarise_gains(players: Sequence["PlayerOutcome"]) -> dict[str, Any]:
 def gain_headline(summary: Mapping[str, Any]) -> str:
     """Returns sentences that state which players gained or lost over training alone.
 
-    There is one sentence for each set of rows on which gains were measured, such as the test rows. The result is an
-    empty string if no gain was measured.
+    There is one sentence for each set of rows on which gains were measured, such as the test rows. Another follows if
+    accuracy and log-likelihood disagree on these rows. The result is an empty string if no gain was measured.
     """
     sentences = list[str]()
     for rows, description in ROWS.items():
@@ -77,6 +77,7 @@ def gain_headline(summary: Mapping[str, Any]) -> str:
             sentences.append(f"On {description}, {verdicts}{other}.")
         else:
             sentences.append(f"Compared with training alone, by {METRICS[metric]} on {description}, {verdicts}.")
+        sentences += _disagreements(summary[rows])
     return " ".join(sentences)
 
 
@@ -134,6 +135,19 @@ def _over_players(players: Mapping[str, Gains | None], metric: Metric, rows: Row
 
 def _deciding_metric(by_metric: Mapping[str, Mapping[str, Any]]) -> Metric:
     return max((metric for metric in METRICS if metric in by_metric), key=lambda metric: by_metric[metric]["players"])
+
+
+def _disagreements(by_metric: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
+    """Yields sentences on the players whose accuracy and log-likelihood changed significantly in opposite ways."""
+    if "accuracy" not in by_metric or "log_likelihood" not in by_metric:
+        return
+    for accuracy, likelihood, phrase in (
+        ("lost", "gained", "accuracy fell although log-likelihood rose"),
+        ("gained", "lost", "accuracy rose although log-likelihood fell"),
+    ):
+        opposite = set(by_metric["log_likelihood"][likelihood])
+        if names := [name for name in by_metric["accuracy"][accuracy] if name in opposite]:
+            yield f"For player{'s' * (len(names) > 1)} {first_names(names, _MOST_NAMED)}, {phrase}."
 
 
 def _note(players: Mapping[str, Gains | None]) -> str | None:

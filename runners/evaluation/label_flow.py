@@ -1,0 +1,145 @@
+"""Which variables travel on the edges of a game, and which players a label can reach."""
+
+from collections.abc import Hashable, Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from ...games import Game, PlayerSpec
+from ...games.player_spec import label_of, row_spaces
+from ...topology.graph import first_names
+
+_MOST_NAMED = 8
+
+_Groups = set[frozenset[str]]
+"""Disjoint groups of variables. A player can learn how the variables of one group depend on each other."""
+
+
+@dataclass(frozen=True)
+class LabelFlow:
+    """The flow of variables in a game whose players have different variables.
+
+    Arguments:
+        label: the class variable, or None if the players have no common one.
+        own: the variables of each player's private rows.
+        edges: the variables that each edge (sender, receiver) can carry.
+        unreached: the players that cannot learn how the label depends on their own variables.
+    """
+
+    label: str | None
+    own: Mapping[Hashable, tuple[str, ...]]
+    edges: Mapping[tuple[Hashable, Hashable], tuple[str, ...]]
+    unreached: tuple[Hashable, ...]
+
+    @property
+    def label_only(self) -> list[tuple[Hashable, Hashable]]:
+        """The edges that carry nothing but the label."""
+        return [edge for edge, names in self.edges.items() if names == (self.label,)]
+
+    def warnings(self) -> Iterator[str]:
+        """Yields a sentence on the players that no label reaches, and one on the edges that carry only the label."""
+        if self.unreached:
+            who = f"player{'s' * (len(self.unreached) > 1)} {first_names(list(map(str, self.unreached)), _MOST_NAMED)}"
+            yield (
+                f"no label can reach {who}, as no chain of edges links {self.label!r} to a variable of the player's "
+                "own rows; label some of these rows, or add a neighbour whose rows pair such a variable with a "
+                "labelled one"
+            )
+        if self.label_only:
+            yield (
+                f"only the label {self.label!r} travels on {first_names(edge_names(self.label_only), _MOST_NAMED)}, so "
+                "these neighbours learn nothing from each other but class shares; connect them through a player whose "
+                "rows hold variables of both"
+            )
+
+    def figures(self) -> dict[str, Any]:
+        """Returns the flow as plain values for JSON."""
+        return {
+            "label": self.label,
+            "own": {str(player): list(names) for player, names in self.own.items()},
+            "edges": [{"from": str(j), "to": str(i), "variables": list(names)} for (j, i), names in self.edges.items()],
+            "no_label_reaches": list(map(str, self.unreached)),
+            "label_only": [[str(j), str(i)] for j, i in self.label_only],
+            "warnings": list(self.warnings()),
+        }
+
+
+def label_flow(game: Game) -> LabelFlow | None:
+    """Analyses the flow of variables. Returns None if all rows and messages are alike, or if no rows are exchanged.
+
+    A player links the variables that occur together in one of its private rows, and those that a neighbour has linked
+    and sends together. A label reaches a player if it is linked to a variable of the player's own rows. This is
+    necessary for learning to classify, but not sufficient. Summaries of the rows are enough for the analysis.
+    """
+    if game.exchange is not None:
+        return None
+    patterns = {player: _patterns(game.specs[player]) for player in game.players}
+    spaces = {game.space(player) for player in game.players}
+    own = {player: own_variables(game.specs[player]) for player in game.players}
+    kinds = {frozenset(space.names) for space in spaces} | {frozenset(names) for names in own.values() if names}
+    if len(kinds) == 1 and all(variable.publish for space in spaces for variable in space):
+        return None
+    labels = {spec.label for spec in game.specs.values()} - {None} or set(map(label_of, spaces)) - {None}
+    label = labels.pop() if len(labels) == 1 else None
+    if not any(label in space for space in spaces):
+        label = None
+    edges = {(j, i): game.edge_space(j, i).names for j, i, alpha in game.graph.edges(data="alpha") if j != i and alpha}
+    linked = _linked(patterns, edges)
+
+    def reached(player: Hashable) -> bool:
+        inputs = set(own[player] or game.space(player).names) - {label}
+        return label in own[player] or any(label in group and group & inputs for group in linked[player])
+
+    return LabelFlow(label, own, edges, () if label is None else tuple(p for p in game.players if not reached(p)))
+
+
+def own_variables(spec: PlayerSpec) -> tuple[str, ...]:
+    """Returns the names of the variables that occur in a player's private rows."""
+    return tuple(dict.fromkeys(name for names in _patterns(spec) for name in names))
+
+
+def edge_names(edges: Iterable[tuple[Hashable, Hashable]]) -> list[str]:
+    """Names directed edges, and joins those that exist in both directions.
+
+    >>> edge_names([("a", "b"), ("b", "a"), ("b", "c")])
+    ['a ↔ b', 'b → c']
+    """
+    names: dict[tuple[Hashable, Hashable], str] = {}
+    for j, i in edges:
+        names |= {(i, j): f"{i} ↔ {j}"} if (i, j) in names else {(j, i): f"{j} → {i}"}
+    return list(names.values())
+
+
+def _patterns(spec: PlayerSpec) -> list[tuple[str, ...]]:
+    """Returns the sets of variables that occur together in a player's rows."""
+    return [space.names for space in (row_spaces(spec) if spec.summary else [rows.space for rows in spec.parts])]
+
+
+def _linked(
+    patterns: Mapping[Hashable, list[tuple[str, ...]]], edges: Mapping[tuple[Hashable, Hashable], tuple[str, ...]]
+) -> dict[Hashable, _Groups]:
+    """Returns the groups of variables that each player has linked once no message adds a link."""
+    linked: dict[Hashable, _Groups] = {player: set() for player in patterns}
+    receivers: dict[Hashable, list[Hashable]] = {player: [] for player in patterns}
+    for player, rows in patterns.items():
+        for names in rows:
+            _link(linked[player], frozenset(names))
+    for sender, receiver in edges:
+        receivers[sender].append(receiver)
+    changed = set(patterns)
+    while changed:
+        sender = changed.pop()
+        for receiver in receivers[sender]:
+            for group in linked[sender]:
+                if _link(linked[receiver], group.intersection(edges[sender, receiver])):
+                    changed.add(receiver)
+    return linked
+
+
+def _link(groups: _Groups, names: frozenset[str]) -> bool:
+    """Merges the groups that contain any of `names`, and returns whether this added a link."""
+    touched = {group for group in groups if group & names}
+    if len(names) < 2 or any(names <= group for group in touched):
+        return False
+    groups -= touched
+    groups.add(names.union(*touched))
+    return True

@@ -1,0 +1,36 @@
+"""The test accuracy of each player from its own variables, for games in which these differ."""
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+from ....topology.graph import first_names
+
+ACCURACY_TITLE: Final = "Accuracy on the test rows, from each player's own variables"
+
+ACCURACY_HEADS: Final = ("player", "own variables", "own labels", "alone", "played", "verdict")
+
+_MOST_NAMED = 4
+
+
+def accuracy_cells(players: Sequence[Mapping[str, Any]]) -> list[list[str]]:
+    """Returns a line under `ACCURACY_HEADS` for each row of `players.json`.
+
+    The result is empty if all players have the same variables, or if no player has classified test rows.
+    """
+    tested = any(p["log_class"] is not None or _gain(p) for p in players)
+    return [_line(p) for p in players if p.get("own_variables") is not None] if tested else []
+
+
+def _gain(player: Mapping[str, Any]) -> Mapping[str, Any] | None:
+    gain: Mapping[str, Any] | None = (player["gains"] or {}).get("test", {}).get("accuracy")
+    return gain
+
+
+def _line(player: Mapping[str, Any]) -> list[str]:
+    gain, accuracy = _gain(player), player["accuracy"]
+    if gain is not None:
+        results = [f"{gain['alone']:.3f}", f"{gain['played']:.3f}", gain["verdict"]]
+    else:
+        results = ["–", "–", "not tested"] if accuracy is None else ["–", f"{accuracy:.3f}", "no baseline"]
+    names = first_names(player["own_variables"], _MOST_NAMED) if player["own_variables"] else "none"
+    return [player["player"], names, "yes" if player["own_labels"] else "no", *results]

@@ -1,0 +1,169 @@
+"""The figure of generated samples for players with several variables, or with features."""
+
+import math
+import re
+import textwrap
+from collections.abc import Hashable, Iterator, Mapping
+from dataclasses import dataclass, replace
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ...games import Batch, Space, Variable
+from ...games.game import titles_of
+from ...topology.graph import first_names
+from ..evaluation.outcome import Outcome, class_names_of
+from ..evaluation.pictures import Picture, show_image
+from ..evaluation.quality.examiner import Examiner
+from ..runs.samples import MOST_SHOWN, is_image, plan_sheet
+
+_MOST_BLOCKS, _MOST_CLASSES = 12, 30
+
+_FEWEST_ROWS = 5
+"""The smallest number of generated rows whose mean is shown. Some models generate copies of private rows."""
+
+_LOG_MEL = re.compile(r"log-mel\(bands=(\d+), frames=(\d+)")
+
+
+@dataclass(frozen=True, eq=False)
+class _Block:
+    """One variable: a caption, a strip of equal height for each player, and the values before and after play."""
+
+    caption: str
+    players: tuple[Hashable, ...]
+    values: list[NDArray[np.float64]]
+    inches: float
+    style: Mapping[str, Any]
+
+
+def has_modalities(outcome: Outcome) -> bool:
+    """Returns whether one grid of images would leave out a modality of a run, or show features as pixels.
+
+    It is false for a plain table, for texts, and for exponential families over the same vectors.
+    """
+    spaces = {batch.space for batch in outcome.after.values() if batch}
+    arrays = {v for space in spaces for v in space if v.shape and v.kind != "categorical"}
+    if not arrays or outcome.examiner is None:
+        return False
+    specs = outcome.examiner.game.specs.values()
+    if any(spec.encoders for spec in specs) or len({frozenset(space.names) for space in spaces}) > 1:
+        return True
+    if any(map(is_image, arrays)):
+        return len(arrays) > 1 or any(not v.shape and v.kind != "categorical" for space in spaces for v in space)
+    return any(spec.family is None for spec in specs)
+
+
+def draw_modalities(outcome: Outcome, titles: tuple[str, str]) -> Picture | None:
+    """Draws a block for each variable, with the players that generate it, before and after play.
+
+    Images and log-mel spectrograms are drawn as grids of samples. Other numbers are drawn as a heat map of their class
+    means. A last line names whatever is not drawn. `titles` are the headings of the two sides.
+    """
+    assert outcome.examiner is not None  # `has_modalities` is true
+    omitted: list[str] = []
+    blocks = list(_blocks(outcome, outcome.examiner, omitted))
+    omitted += [block.caption.partition(":")[0] for block in blocks[_MOST_BLOCKS:]]
+    if not (blocks := blocks[:_MOST_BLOCKS]):
+        return None
+    names, heights = titles_of(outcome.graph), [block.inches + 0.65 for block in blocks]
+    figure = Picture(figsize=(10.5, sum(heights) + 0.3), layout="constrained")
+    for block, part in zip(
+        blocks, figure.subfigures(len(blocks), squeeze=False, height_ratios=heights)[:, 0], strict=True
+    ):
+        part.suptitle(textwrap.fill(block.caption, 130), fontsize=10, fontweight="bold")
+        players = [names.get(str(player), str(player)) for player in block.players]
+        panels = part.subplots(1, 2, squeeze=False)[0]
+        for panel, title, values in zip(panels, titles, block.values, strict=True):
+            show_image(panel, values, players, title, **block.style)
+        if "aspect" in block.style:
+            part.colorbar(panels[1].images[0], ax=list(panels), fraction=0.02, pad=0.01)
+    if omitted:
+        figure.supxlabel(textwrap.fill(f"Not drawn: {first_names(omitted, 12)}.", 150), fontsize=9)
+    return figure
+
+
+def _blocks(outcome: Outcome, examiner: Examiner, omitted: list[str]) -> Iterator[_Block]:
+    """Yields the block of each array variable, and of each set of scalar variables. Adds the rest to `omitted`."""
+    holders: dict[tuple[tuple[Variable, ...], str | None], list[Hashable]] = {}
+    others: dict[str, None] = {}
+    for player in examiner.game.players:
+        if not (batch := outcome.after.get(player)):
+            omitted.append(f"player {player} (no samples)")
+            continue
+        numbers = [replace(v, publish=True) for v in batch.space if v.kind != "categorical"]
+        others |= {v.name: None for v in batch.space if v.kind == "categorical" and v.name != examiner.label}
+        for variable in (v for v in numbers if v.shape):
+            holders.setdefault(((variable,), examiner.game.specs[player].encoders.get(variable.name)), []).append(
+                player
+            )
+        if scalars := tuple(v for v in numbers if not v.shape):
+            holders.setdefault((scalars, None), []).append(player)
+    omitted += [f"{name} (text or categories)" for name in others]
+    for (variables, encoder), players in holders.items():
+        first = variables[0]
+        if len(players) > MOST_SHOWN:
+            omitted.append(f"{first.name} of {len(players) - MOST_SHOWN:,} more players")
+        sides = [
+            {player: side.get(player) for player in players[:MOST_SHOWN]} for side in (outcome.before, outcome.after)
+        ]
+        mel = _LOG_MEL.match(encoder or "")
+        if mel and first.size == math.prod(shape := (int(mel[1]), int(mel[2]))):
+            caption = f"{first.name}: generated log-mel spectrograms (time runs right, pitch rises, dark is loud)"
+            yield _grid(caption, first.name, _as_spectrograms(sides, first.name, shape), examiner)
+        elif is_image(first) and encoder is None:
+            yield _grid(f"{first.name}: generated images", first.name, sides, examiner)
+        else:
+            yield _means([v.name for v in variables], encoder, sides, examiner)
+
+
+def _grid(caption: str, name: str, sides: list[dict[Hashable, Batch | None]], examiner: Examiner) -> _Block:
+    plan = plan_sheet(sides[1], examiner, name)
+    assert plan is not None  # every player has generated this image
+    plan = plan if plan.style is not None else replace(plan, lines=min(plan.lines, 2))
+    sheets = [plan.pixels(side, examiner) for side in sides]
+    sheets = [np.where(np.isnan(sheet), 1.0, sheet.clip(0, 1)) if sheet.ndim == 3 else sheet for sheet in sheets]
+    inches = min(4.7 * sheets[1].shape[0] / sheets[1].shape[1], 1.0 * len(plan.players) * plan.lines)
+    style = {"cmap": "gray_r", "vmin": 0, "vmax": 1}
+    return _Block(caption, plan.players, sheets, max(inches, 0.2 * len(plan.players)), style)
+
+
+def _as_spectrograms(
+    sides: list[dict[Hashable, Batch | None]], name: str, shape: tuple[int, int]
+) -> list[dict[Hashable, Batch | None]]:
+    """Returns the batches with the flat features `name` as images from 0 to 1, with the lowest band at the bottom."""
+    low, high = np.percentile(np.concatenate([batch[name] for batch in sides[1].values() if batch]), [1, 99])
+
+    def converted(batch: Batch) -> Batch:
+        space = Space(tuple(Variable(name, "real", shape) if v.name == name else v for v in batch.space))
+        return space.batch({**batch.arrays, name: (batch[name].reshape(-1, *shape)[:, ::-1] - low) / (high - low or 1)})
+
+    return [{player: converted(batch) if batch else None for player, batch in side.items()} for side in sides]
+
+
+def _means(
+    names: list[str], encoder: str | None, sides: list[dict[Hashable, Batch | None]], examiner: Examiner
+) -> _Block:
+    """Returns a heat map with a column for each number, and with a line for each class of each player."""
+    final, label = [batch for batch in sides[1].values() if batch], examiner.label
+    total = max((b.space[label].categories or 1 for b in final if label is not None and label in b.space), default=1)
+    count, width = min(total, _MOST_CLASSES), final[0].matrix(names).shape[1]
+
+    def strip(batch: Batch | None) -> NDArray[np.float64]:
+        means = np.full((count + 1, width), np.nan)  # the last line separates the players
+        if batch:
+            values = batch.matrix(names)
+            for c in range(count):
+                rows = values[batch[label] == c] if label is not None and label in batch.space else values
+                means[c] = rows.mean(axis=0) if len(rows) >= _FEWEST_ROWS else np.nan
+        return means
+
+    maps = [np.concatenate([strip(batch) for batch in side.values()]) for side in sides]
+    known = maps[1][np.isfinite(maps[1])]
+    low, high = np.percentile(known, [1, 99]) if known.size else (0.0, 1.0)
+    what = "values" if encoder is None else f"features of {encoder:.50}"
+    classes = class_names_of(examiner) or range(count)
+    lines = f", one line per class ({classes[0]} to {classes[min(count, len(classes)) - 1]})" if count > 1 else ""
+    caption = f"{first_names(names, 4)}: means of {width:,} generated {what}{lines}; blank below {_FEWEST_ROWS} rows"
+    inches = len(final) * min(0.7, max(0.3, 0.06 * (count + 1)))
+    return _Block(caption, tuple(sides[1]), maps, inches, {"aspect": "auto", "vmin": low, "vmax": high})

@@ -87,6 +87,8 @@ class Player:
             then hold only generated rows.
         moves: the number of moves made.
         ready: whether the model can generate rows. Until then the player sends no messages.
+        awaited: the variables of `PlayerSpec.awaits` on which the model has not trained yet. The player sends no
+            messages while there are any.
         rejected: the number of rejected messages by reason.
         max_rows: the maximum number of rows that an accepted message may have.
         graph: the index of the current graph, if the graph changes during the run.
@@ -119,6 +121,7 @@ class Player:
         self.mailbox = Mailbox((), spec.gossip.keeps, (seed, index, PURPOSES.index("memory")))
         self.moves = 0
         self.ready = not spec.commons and (spec.start == "reference" or (spec.model is None and not self.data))
+        self.awaited = spec.awaits
         self.rejected: Counter[str] = Counter()
         self.max_rows = MAX_ROWS
         self.threads: int | None = None
@@ -184,6 +187,9 @@ class Player:
         self._taught = bool(sources) and (number > 0 or not self.ready)
         if self._taught:
             call_model(Request(self.name, number, self.model, "learn", [*sources], self.streams["learn"], self.threads))
+            if self.awaited:
+                seen = {name for s in sources if s.weight > 0 and len(s.batch) for name in s.batch.space.names}
+                self.awaited = tuple(name for name in self.awaited if name not in seen)
 
     def publish(self, number: int) -> Move:
         """Performs the second half of a move: generates the player's messages, and sets its move count to `number`.
@@ -194,7 +200,7 @@ class Player:
         self.moves, self.ready = number, self.ready or self._taught
         if self.party is not None:
             return self.party.publish(number)
-        return self.speaker.publish(number, self.neighbours, self._generate if self.ready else None)
+        return self.speaker.publish(number, self.neighbours, self._generate if self._sends else None)
 
     def mixture(self, *, commit: bool = False) -> list[Source]:
         """Returns the training mixture, which consists of the private rows and the stored messages, with their weights.
@@ -291,7 +297,7 @@ class Player:
         """
         if self.party is not None:
             return self.party.answer(listener, self.moves, self._senders)
-        return self.speaker.answer(listener, self.moves, self._generate) if self.ready else None
+        return self.speaker.answer(listener, self.moves, self._generate) if self._sends else None
 
     def connect(
         self,
@@ -333,6 +339,7 @@ class Player:
             **({} if self.weighting is None else {"guard": self.weighting.state()}),
             **({"metrics": metrics} if metrics else {}),
             **({} if self.party is None else {"exchange": self.party.state(self.moves)}),
+            **({"awaited": list(self.awaited)} if self.awaited else {}),
             **self.speaker.state(),
             "model": self.model.state(),
             "mailbox": self.mailbox.state(),
@@ -353,6 +360,7 @@ class Player:
             rng.bit_generator.state = state["streams"][purpose]
         self.moves = operator.index(state["moves"])
         self.ready = bool(state["ready"])
+        self.awaited = tuple(map(str, state.get("awaited", ())))
         self.rejected = Counter({str(reason): operator.index(count) for reason, count in state["rejected"].items()})
         if self.weighting is not None:
             self.weighting.load(state["guard"])
@@ -362,6 +370,10 @@ class Player:
             self.party.load(state["exchange"], self.moves)
         self.speaker.load(state)
         self._accept(former)
+
+    @property
+    def _sends(self) -> bool:
+        return self.ready and not self.awaited
 
     def _accept(self, former: Mapping[Hashable, FormerNeighbour]) -> None:
         """Makes the player accept messages from its current neighbours and from the former neighbours in `former`."""

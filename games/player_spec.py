@@ -104,6 +104,8 @@ class PlayerSpec:
             such as `d-psgd`. All players need the same value.
         encoders: a short text that identifies the encoder of each variable that holds features, by variable name.
             Players that share a variable need the same encoder for it.
+        awaits: the names of variables that the private rows lack, such as the label. The player sends nothing until it
+            has trained on each of them, because it could only send random values.
     """
 
     family: ExponentialFamily | None = None
@@ -133,6 +135,7 @@ class PlayerSpec:
     personal: Personal | Any = None
     exchange: Exchange | Any = None
     encoders: Mapping[str, str] = field(default_factory=dict)
+    awaits: tuple[str, ...] = ()
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         vars(self).update({"metrics": {}, "encoders": {}, **state})  # pickles of released versions lack these fields

@@ -13,6 +13,7 @@ from .sets.adult import load_adult
 from .sets.bundled import load_breast_cancer, load_digits, load_random_tables, load_zipf
 from .sets.census import load_census
 from .sets.heart_disease import load_heart_disease
+from .sets.mfeat import load_mfeat
 from .sets.mnist import load_built_polymnist, load_medmnist, load_mnist_format, load_published_polymnist
 from .sets.words import load_words
 from .texts import load_python_texts
@@ -67,6 +68,7 @@ DATA_SETS: Mapping[str, Callable[..., Dataset]] = {
     "fashion-mnist": partial(load_mnist_format, "fashion-mnist"),
     "heart-disease": load_heart_disease,
     "medmnist": load_medmnist,
+    "mfeat": load_mfeat,
     "mnist": partial(load_mnist_format, "mnist"),
     "polymnist": load_published_polymnist,
     "polymnist-built": load_built_polymnist,

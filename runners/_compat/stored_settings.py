@@ -14,7 +14,7 @@ from ..storage.paths import RunPath
 def as_run_was_stored(content: dict[str, Any], directory: RunPath) -> dict[str, Any]:
     """Returns the mapping of a run's experiment, with the settings that were the defaults when the run was stored."""
     content = with_stored_split(_with_columns(content, directory / "columns.json"))
-    return _with_stored_noise(with_stored_roles(content))
+    return _with_stored_noise(with_stored_roles(with_stored_variables(content)))
 
 
 def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
@@ -51,6 +51,14 @@ def with_stored_roles(content: dict[str, Any], varied: Any = None) -> dict[str, 
         if named or re.search("file|sites", str(varied))
         else content
     )
+
+
+def with_stored_variables(content: dict[str, Any]) -> dict[str, Any]:
+    """Returns the mapping of a stored experiment, set to model and send the same variables as when it was stored."""
+    model = content.get("model")
+    if not isinstance(model, dict) or model.get("family") is not None:
+        return content
+    return {**content, "model": {"rules_version": 1, **model}}
 
 
 def _with_stored_noise(content: dict[str, Any]) -> dict[str, Any]:

@@ -24,7 +24,17 @@ from .sections.section import Section, key
 from .sections.topology.keys import AlphaSection, TopologySection
 from .sections.verifier.keys import VerifierSection
 
-_SOURCES_OF_ARRAYS = ("npz", "images", "digits", "mnist", "fashion-mnist", "medmnist", "polymnist", "polymnist-built")
+_SOURCES_OF_ARRAYS = (
+    "npz",
+    "images",
+    "digits",
+    "mnist",
+    "fashion-mnist",
+    "medmnist",
+    "mfeat",
+    "polymnist",
+    "polymnist-built",
+)
 
 
 class Experiment(Section):

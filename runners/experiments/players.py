@@ -36,6 +36,7 @@ from .sections.defence import defences_of
 from .sections.model.black_boxes import black_box
 from .sections.model.devices import on_present_devices
 from .sections.model.personal import personal_sections, with_personal
+from .sections.model.variables import offers_of
 from .sections.player_names import by_player, players_named
 from .sections.privacy.budgets import budgets_of, private_learning
 from .sections.privacy.scope import exclusions
@@ -128,7 +129,7 @@ def model_factories(
     overrides = by_player(model.players, players, "model.players")
     for player, override in overrides.items():
         for key in override:
-            require_name(f"key of model.players.{player},", key, ("kind", "options", "personal"))
+            require_name(f"key of model.players.{player},", key, ("kind", "options", "personal", "publish"))
     factories, exchange = [], Exchange.of(experiment.play.exchange)
     common = exchange is not None and not exchange.is_plain
     for k, dataset in datasets.items():
@@ -139,8 +140,9 @@ def model_factories(
         seed = int(stream.generate_state(1)[0])
         kind = own.get("kind", model.kind)
         options = {**(model.options if kind == model.kind else {}), **own.get("options", {}), **changes}
+        where = f"model.players.{players[k]}.options" if own.keys() & {"kind", "options"} else "model.options"
         try:
-            factories.append(black_box(kind, options, dataset, seed, private=(private or {}).get(k)))
+            factories.append(black_box(kind, options, dataset, seed, private=(private or {}).get(k), key=where))
         except PrivacyError as error:
             raise PrivacyError(f"player {players[k]}: {error}") from None
     return factories
@@ -175,7 +177,8 @@ def _black_box_specs(
 
     A player's rows are restricted to the variables that are in both its model and its data set.
     """
-    datasets = {k: part.dataset for k, part in parts.items()}
+    offers = offers_of(experiment, players, parts)
+    datasets = {k: offer.dataset for k, offer in offers.items()}
     factories = model_factories(experiment, players, datasets)
     try:
         spaces = [factory.traits.space for factory in factories]
@@ -203,6 +206,7 @@ def _black_box_specs(
             label=part.dataset.label,
             columns=part.shard.columns,
             owner=part.shard.owner,
+            awaits=tuple(name for name in offers[k].unseen if name in model.traits.space),
         )
         for (k, part), model, own, (_, holdout), share in zip(parts.items(), factories, data, rows, shares, strict=True)
     }

@@ -43,7 +43,16 @@ from .remote_rows import SpecReader, build_lean_game, forget_specs, spec_sources
 from .sections.changes.building import build_changes as build_changes
 from .sections.changes.graph_files import contact_notes
 from .sections.changes.recurring import on_mean_graph
-from .sections.data.loading import Purpose, groups_of, lexicon_of, load_data, load_tests, spawned_rng, unbounded
+from .sections.data.loading import (
+    Purpose,
+    entries_of,
+    groups_of,
+    lexicon_of,
+    load_data,
+    load_tests,
+    spawned_rng,
+    unbounded,
+)
 from .sections.data.private_rows import by_variables
 from .sections.model.black_boxes import judge_of
 from .sections.network.building import build_network as build_network
@@ -279,7 +288,18 @@ def build_measurements(experiment: Experiment, players: Sequence[Hashable]) -> M
     if len(labels) > 1:
         raise ExperimentError(f"players are tested on labels {', '.join(sorted(labels))}, expected one name for all")
     tests = {player: rows[id(dataset)] for player, dataset in zip(players, datasets, strict=True)}
+    if experiment.data.pool and experiment.model.rules_version > 1:  # The pool has variables that a player lacks.
+        observed = entries_of("data.observed", experiment.data.observed, players)
+        for player, (_, names) in zip(players, observed, strict=True):
+            if names is not None:
+                tests[player] = _restricted(tests[player], {*names, *labels})
     return Measurements(play.measure, play.measurements, play.regret_steps, tests, labels.pop(), baseline)
+
+
+def _restricted(rows: Batch | tuple[Batch, ...], names: set[str]) -> tuple[Batch, ...]:
+    """Returns test rows with only the named variables."""
+    parts = (rows,) if isinstance(rows, Batch) else rows
+    return tuple(part.restrict(Space(tuple(v for v in part.space if (v.gap_of or v.name) in names))) for part in parts)
 
 
 def _others_train_on_held_out_rows(experiment: Experiment, players: Sequence[Hashable]) -> bool:

@@ -12,7 +12,7 @@ from pydantic import AfterValidator, BeforeValidator, Field, ValidationError, fi
 
 from ...topology import UnknownNameError
 from .._compat.old_keys import is_whole_of_format_1, renewed, renewed_column, renewed_settings, renewed_variants
-from .._compat.stored_settings import with_stored_roles, with_stored_split
+from .._compat.stored_settings import with_stored_roles, with_stored_split, with_stored_variables
 from ..engines.clocks import Axis
 from ..experiments.experiment import Experiment
 from ..experiments.files.built_in import built_in_names, built_in_text
@@ -390,7 +390,7 @@ def _file_content(text: str, where: RunPath) -> str | dict[str, Any]:
     if "experiment" not in content and "topology" in content:
         return {"name": name, "experiment": str(where)}
     if stored and isinstance(content.get("experiment"), dict):
-        content["experiment"] = with_stored_split(content["experiment"])
+        content["experiment"] = with_stored_variables(with_stored_split(content["experiment"]))
         content["experiment"] = with_stored_roles(
             content["experiment"], [content.get(key) for key in ("set", "vary", "variants")]
         )

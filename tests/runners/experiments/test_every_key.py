@@ -140,6 +140,8 @@ PROBES = {
     "model.kind": ("naive-bayes", *BOX),
     "model.family": ("gaussian-diagonal",),
     "model.players": ("{0: {kind: naive-bayes}}", *BOX),
+    "model.publish": ("[x]", *BOX),
+    "model.rules_version": ("1", *BOX, "data.observed={0: [x]}"),
     "model.personal.kind": ("conditional-gaussian", *BOX),
     "model.personal.options": ("{smoothing: 9}", *PERSONAL),
     "model.personal.sample": ("1", *PERSONAL),

@@ -31,7 +31,13 @@ from ..data.loading import unbounded
 
 
 def black_box(
-    kind: str, options: Mapping[str, Any], dataset: Dataset, seed: int, *, private: Mapping[str, Any] | None = None
+    kind: str,
+    options: Mapping[str, Any],
+    dataset: Dataset,
+    seed: int,
+    *,
+    private: Mapping[str, Any] | None = None,
+    key: str = "model.options",
 ) -> ModelFactory:
     """Returns the factory of a player's black-box model, for `PlayerSpec.model`.
 
@@ -47,6 +53,7 @@ def black_box(
         dataset: the data set whose variables are modelled.
         seed: the seed of the initial weights.
         private: the arguments `privacy` and `plan` for differentially private training, or None.
+        key: the experiment key of the options, for error messages.
 
     Raises:
         PrivacyError: this kind cannot be trained with a privacy budget.
@@ -71,8 +78,10 @@ def black_box(
                 f"`generator` of model {kind!r} is {beside!r}, expected a kind and options, such as "
                 "{kind: conditional-gaussian, options: {smoothing: 1.0}}"
             )
-        generator = black_box(beside["kind"], beside.get("options") or {}, dataset, seed)
-        classifier = black_box(kind, arguments, dataset, seed)
+        generator = black_box(
+            beside["kind"], beside.get("options") or {}, dataset, seed, key=f"{key}.generator.options"
+        )
+        classifier = black_box(kind, arguments, dataset, seed, key=key)
         devices = [device for device in (classifier.device, generator.device) if device is not None]
         device = max(devices, key=lambda one: (is_accelerator(one), one != "cpu"), default=None)
         make = partial(_with_classifier, generator, classifier)
@@ -103,6 +112,11 @@ def black_box(
                 "one of them, or set privacy.epsilon of the player to .inf"
             )
         arguments.update(private)
+    if lacking := [name for name in chosen.required() if name not in arguments]:
+        raise ExperimentError(
+            f"model {kind!r} needs {' and '.join(f'{key}.{name}' for name in lacking)}, which "
+            f"{'are' if lacking[1:] else 'is'} not set; see docs/models.md for the options of each kind"
+        )
     declared, traits, device = declared_sampling(chosen.load()), None, device_of(kind, options)
     if chosen.name:
         stratifies = declared is not None and declared[1]
@@ -224,6 +238,14 @@ class _Kind:
         own = inspect.signature(self.make).parameters.values() if self.make is not None else ()
         free = inspect.isfunction(model) and any(p.kind is p.VAR_KEYWORD for p in parameters.values())
         return [*(p.name for p in own if p.kind is p.KEYWORD_ONLY), *names], free
+
+    def required(self) -> list[str]:
+        """Returns the names of the options that have no default."""
+        parameters = list(inspect.signature(self.make or self.load()).parameters.values())[1:]  # after the space
+        if self.make is not None and not self.whole:
+            parameters += [p for p in _parameters(self.load()).values() if p.kind is p.KEYWORD_ONLY]
+        named = (p for p in parameters if p.kind in (p.KEYWORD_ONLY, p.POSITIONAL_OR_KEYWORD))
+        return list(dict.fromkeys(p.name for p in named if p.default is p.empty))
 
 
 def _parameters(model: Any) -> dict[str, inspect.Parameter]:

@@ -87,11 +87,23 @@ class ModelSection(Section):
     )
     players: dict[str, dict[str, Any]] = key(
         {},
-        "`kind`, `options` and `personal` by player. `personal: null` leaves a player without a personal model.",
+        "`kind`, `options`, `publish` and `personal` by player. `personal: null` leaves a player without a personal model.",
         Conflict(
             lambda s, e: NOT_WITH_FAMILY.when(s, e) and any(own.keys() != {"personal"} for own in s.players.values()),
             NOT_WITH_FAMILY.error,
         ),
+    )
+    publish: list[str] | None = key(
+        None,
+        "For black boxes: the [variables that players send](spaces.md). By default a player sends those that its rows "
+        "have, and the label.",
+        NOT_WITH_FAMILY,
+        Conflict(lambda s, e: s.rules_version == 1, means_nothing("model.rules_version 1")),
+    )
+    rules_version: Literal[1, 2] = key(
+        2,
+        "With version 1, players model and send all variables of the data set, even those that they have never seen. "
+        "Runs that were stored without this key keep version 1.",
     )
     personal: PersonalSection = key(PersonalSection())
     dimension: int = key(4, "The dimension of `synthetic` data.", _NEEDS_FAMILY, _NEEDS_SYNTHETIC, ge=1, le=10_000)
@@ -112,7 +124,7 @@ class ModelSection(Section):
     options: dict[str, Any] = key(
         {},
         "Options of the model, such as a network's learning rate `rate` and batch size `batch`. Every kind accepts "
-        "`variables` (the variables to model) and `generator` (a second model that generates the rows instead).",
+        "`variables` (by default the player's own and the label) and `generator` (a second model that generates the rows instead).",
         parts={
             "rate": Key(label="learning rate"),
             "batch": Key(label="batch size (rows)"),

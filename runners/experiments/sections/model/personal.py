@@ -65,7 +65,7 @@ def personal_of(
     elif name in BLACK_BOXES or (inspect.isclass(kind) and hasattr(kind, "generate") and hasattr(kind, "learn")):
         seed = int(spawned_rng(experiment, Purpose.PERSONAL, position).integers(2**31))
         dataset = Dataset(experiment.data.source, space.empty(), label if label in space else None)
-        kind, options = black_box(name, options, dataset, seed), {}
+        kind, options = black_box(name, options, dataset, seed, key="model.personal.options"), {}
     return Personal(
         kind,
         options,

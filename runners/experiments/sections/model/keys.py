@@ -87,7 +87,8 @@ class ModelSection(Section):
     )
     players: dict[str, dict[str, Any]] = key(
         {},
-        "`kind`, `options`, `publish` and `personal` by player. `personal: null` leaves a player without a personal model.",
+        "`kind`, `options`, `publish` and `personal` by player. `personal: null` leaves a player without a "
+        "personal model.",
         Conflict(
             lambda s, e: NOT_WITH_FAMILY.when(s, e) and any(own.keys() != {"personal"} for own in s.players.values()),
             NOT_WITH_FAMILY.error,
@@ -124,7 +125,8 @@ class ModelSection(Section):
     options: dict[str, Any] = key(
         {},
         "Options of the model, such as a network's learning rate `rate` and batch size `batch`. Every kind accepts "
-        "`variables` (by default the player's own and the label) and `generator` (a second model that generates the rows instead).",
+        "`variables` (by default the player's own and the label) and `generator` (a second model that generates the rows "
+        "instead).",
         parts={
             "rate": Key(label="learning rate"),
             "batch": Key(label="batch size (rows)"),

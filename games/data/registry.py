@@ -14,6 +14,7 @@ from .sets.bundled import load_breast_cancer, load_digits, load_random_tables, l
 from .sets.census import load_census
 from .sets.fsdd import load_fsdd
 from .sets.heart_disease import load_heart_disease
+from .sets.mfeat import load_mfeat
 from .sets.mnist import load_built_polymnist, load_medmnist, load_mnist_format, load_published_polymnist
 from .sets.sib200 import load_sib200
 from .sets.words import load_words
@@ -70,6 +71,7 @@ DATA_SETS: Mapping[str, Callable[..., Dataset]] = {
     "fsdd": load_fsdd,
     "heart-disease": load_heart_disease,
     "medmnist": load_medmnist,
+    "mfeat": load_mfeat,
     "mnist": partial(load_mnist_format, "mnist"),
     "polymnist": load_published_polymnist,
     "polymnist-built": load_built_polymnist,

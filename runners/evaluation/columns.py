@@ -69,7 +69,7 @@ def player_columns(players: Sequence["PlayerOutcome"]) -> list["Column[PlayerOut
 def outcome_rows(players: Sequence["PlayerOutcome"]) -> list[dict[str, Any]]:
     """Returns the rows of `players.json`, one for each player.
 
-    Some columns hold the names of owners, models, classes or variables. Such a column is omitted if it is empty for every player.
+    Some columns hold the names of owners, models, classes or variables. They are omitted if empty for every player.
     """
     columns = [column for column in player_columns(players) if column.written]
     rows = [{column.name: column.read(player) for column in columns} for player in players]

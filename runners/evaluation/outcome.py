@@ -23,6 +23,7 @@ from ..engines.clocks import ROUNDS, Axis, Clock, Timeline
 from ..plain_values import finite
 from .columns import OPTIONAL_COLUMNS, RUN_COLUMNS, examined_players, outcome_rows
 from .diagnosis.outcomes import NOT_TESTED, Diagnosis
+from .quality.accuracy_summary import accuracy_sentence
 from .quality.copying import Copying
 from .quality.examiner import Examiner, Measurement, Quality, References, Variety
 from .quality.gain_summary import gain_headline, summarise_gains
@@ -280,7 +281,8 @@ class Outcome:
     def headline(self) -> str:
         """A short summary of how the run ended, and of which players gained or lost over training alone."""
         personal = personal_sentence(examined_players(self), generators=not self.diagnosis.by_quality)
-        return " ".join(filter(None, (self._ending(), personal, gain_headline(self.gain))))
+        unlabelled = accuracy_sentence(examined_players(self))
+        return " ".join(filter(None, (self._ending(), personal, unlabelled, gain_headline(self.gain))))
 
     def _ending(self) -> str:
         """Returns a sentence on how the run ended."""

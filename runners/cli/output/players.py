@@ -105,14 +105,22 @@ def _fitting_shares(players: Sequence[PlayerOutcome], room: int) -> tuple[dict[s
     if names and len({*names, "owns", "player"}) == len(names) + 2:
         owned_names = [[names[c] for c in p.own_classes] for p in players]
         owned = ["all" if len(own) == len(names) else ", ".join(own) for own in owned_names]
-        named = {"owns": owned, **dict(zip(names, shares, strict=True))}
+        named = {"owns": _unless_unlabelled(players, owned), **dict(zip(names, shares, strict=True))}
         if _width(named) <= room - _LEFT:
             return named, [f"under a class: {_SHARES}"], room - _width(named)
-    numbered = {"owns": [_ranges(p.own_classes) for p in players], **dict(zip(map(str, classes), shares, strict=True))}
+    numbered = {
+        "owns": _unless_unlabelled(players, [_ranges(p.own_classes) for p in players]),
+        **dict(zip(map(str, classes), shares, strict=True)),
+    }
     if _width(numbered) > room:
         return {}, [], room
     legend = [f"classes: {', '.join(f'{c} {name}' for c, name in enumerate(names))}"] if names else []
     return numbered, [f"0 to {classes[-1]}: {_SHARES}", *legend], room - _width(numbered)
+
+
+def _unless_unlabelled(players: Sequence[PlayerOutcome], cells: Sequence[str]) -> list[str]:
+    """Replaces the classes of players without labels, which only the driver knows."""
+    return ["no labels" if p.own_labels is False else cell for p, cell in zip(players, cells, strict=True)]
 
 
 def _cell(value: Any) -> str:

@@ -1,9 +1,12 @@
 """The test accuracy of each player from its own variables, for games in which these differ."""
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from ....topology.graph import first_names
+
+if TYPE_CHECKING:
+    from ..outcome import PlayerOutcome
 
 ACCURACY_TITLE: Final = "Accuracy on the test rows, from each player's own variables"
 
@@ -21,6 +24,17 @@ def accuracy_cells(players: Sequence[Mapping[str, Any]]) -> list[list[str]]:
     return [_line(p) for p in players if p.get("own_variables") is not None] if tested else []
 
 
+def accuracy_sentence(players: Sequence["PlayerOutcome"]) -> str | None:
+    """Returns a sentence on the test accuracy of the players without labelled rows, or None if none was tested."""
+    phrases = []
+    for p in players:
+        if p.own_labels is False and p.scores is not None and p.scores.accuracy is not None:
+            gain = None if p.gains is None else p.gains.get("accuracy", "test")
+            alone = "" if gain is None else f" ({100 * gain.alone:.1f} % alone)"
+            phrases.append(f"{100 * p.scores.accuracy:.1f} % for player {p.player}{alone}")
+    return f"Without labelled rows, test accuracy is {first_names(phrases, _MOST_NAMED)}." if phrases else None
+
+
 def _gain(player: Mapping[str, Any]) -> Mapping[str, Any] | None:
     gain: Mapping[str, Any] | None = (player["gains"] or {}).get("test", {}).get("accuracy")
     return gain
@@ -29,7 +43,8 @@ def _gain(player: Mapping[str, Any]) -> Mapping[str, Any] | None:
 def _line(player: Mapping[str, Any]) -> list[str]:
     gain, accuracy = _gain(player), player["accuracy"]
     if gain is not None:
-        results = [f"{gain['alone']:.3f}", f"{gain['played']:.3f}", gain["verdict"]]
+        verdict = "no clear change" if gain["verdict"] == "unclear" else gain["verdict"]
+        results = [f"{gain['alone']:.3f}", f"{gain['played']:.3f}", verdict]
     else:
         results = ["–", "–", "not tested"] if accuracy is None else ["–", f"{accuracy:.3f}", "no baseline"]
     names = first_names(player["own_variables"], _MOST_NAMED) if player["own_variables"] else "none"

@@ -1,0 +1,123 @@
+"""Games whose players have different variables: the warnings before play, the samples and the accuracies."""
+
+import json
+from dataclasses import replace
+from functools import partial
+
+import networkx as nx
+import numpy as np
+import pytest
+from typer.testing import CliRunner
+
+from nashgossip.agents import ExponentialFamilyModel
+from nashgossip.games import Game, PlayerSpec, Space, Variable, family_for
+from nashgossip.games.player_spec import without_rows
+from nashgossip.runners import build_game, draw_samples, load_experiment, play
+from nashgossip.runners.cli.main import app
+from nashgossip.runners.evaluation.label_flow import label_flow
+from nashgossip.runners.evaluation.quality.gain_summary import gain_headline
+from nashgossip.topology import attach_alpha
+
+EXPERIMENT = """
+topology: {generator: path, arguments: {n: 3}}
+data: {source: npz, file: d.npz, label: c, test_share: 0.2, split: {kind: iid},
+       observed: {"0": [image, c], "1": [image, sound], "2": [sound]}}
+model:
+  kind: conditional-gaussian
+  options: {smoothing: 1, variables: [image, sound, c]}
+  players:
+    "0": {kind: conditional-gaussian, options: {smoothing: 1, variables: [image, c]}}
+    "2": {kind: conditional-gaussian, options: {smoothing: 1, variables: [sound, c]}}
+play: {runner: rounds, moves: 6, measurements: 2}
+"""
+UNPAIRED = ["--set", 'data.observed={"0": [image, c], "1": [image], "2": [sound]}']
+
+
+@pytest.fixture
+def file(tmp_path):
+    rng = np.random.default_rng(0)
+    c, shapes = rng.integers(3, size=300), {"image": (4, 4), "sound": (12,)}
+    views = {v: rng.random((3, *shape))[c] + rng.normal(0, 0.1, (300, *shape)) for v, shape in shapes.items()}
+    np.savez(tmp_path / "d.npz", c=c, **views)
+    (tmp_path / "e.yaml").write_text(EXPERIMENT)
+    return str(tmp_path / "e.yaml")
+
+
+def chain(*players, directed=False):
+    """Each player is given as the letters of its model's variables, and those of each batch of its rows."""
+    specs = {}
+    for k, (modelled, *parts) in enumerate(map(str.split, players)):
+        variables = {n: Variable(n, "categorical", categories=2) if n == "c" else Variable(n, "real") for n in modelled}
+        family = family_for("class-conditional-gaussian", Space(tuple(variables.values())), label="c")
+        rows = tuple(Space(tuple(map(variables.get, part))).batch(dict.fromkeys(part, (0, 1))) for part in parts)
+        specs[k] = PlayerSpec(model=partial(ExponentialFamilyModel, family), data=rows, label="c")
+    return Game(attach_alpha(nx.path_graph(len(specs), nx.DiGraph if directed else nx.Graph), 0.5), specs)
+
+
+@pytest.mark.parametrize(
+    ("players", "directed", "unreached", "label_only"),
+    [
+        (("cx cx", "cxy xy", "cy y"), False, (), []),
+        (("cx cx", "cxy x y", "cy y"), False, (2,), []),  # no row of the bridge holds both views
+        (("cx cx", "cy y"), False, (1,), [(0, 1), (1, 0)]),
+        (("cy y", "cxy xy", "cx cx"), True, (0, 1), []),  # the edges point towards the labels
+    ],
+)
+def test_labels_reach_players_through_paired_rows_only(players, directed, unreached, label_only):
+    game = chain(*players, directed=directed)
+    flow = label_flow(game)
+    assert (flow.unreached, flow.label_only) == (unreached, label_only)
+    assert len(list(flow.warnings())) == bool(unreached) + bool(label_only)
+    assert label_flow(Game(game.graph, {p: without_rows(spec) for p, spec in game.specs.items()})) == flow
+
+
+def test_equal_variables_have_no_flow():
+    assert label_flow(chain("cx cx", "cx cx x")) is None
+
+
+def test_topology_lists_the_variables_of_edges_and_warns(file):
+    shown = CliRunner().invoke(app, ["topology", file])
+    assert "c, sound 1 ↔ 2" in " ".join(shown.output.split())
+    assert "no label can reach" not in shown.output
+    warned = CliRunner().invoke(app, ["--json", "topology", file, *UNPAIRED])
+    assert json.loads(warned.stdout)["variables"]["no_label_reaches"] == ["2"]
+    assert "no label can reach player 2" in warned.stderr
+
+
+@pytest.mark.slow
+def test_run_warns_and_reports_the_accuracy_of_each_player(file, tmp_path):
+    text = " ".join(CliRunner().invoke(app, ["run", file, *UNPAIRED, "--out", str(tmp_path / "r")]).output.split())
+    assert "no label can reach player 2" in text
+    assert "Without labelled rows, test accuracy is 100.0 % for player 1 (" in text
+    assert "0 image yes 1.000 1.000 no clear change" in text
+    assert CliRunner().invoke(app, ["report", str(tmp_path / "r")]).exit_code == 0
+    assert "<td>sound</td><td>no</td>" in (tmp_path / "r" / "report.html").read_text()
+
+
+@pytest.mark.parametrize(
+    ("encoder", "caption"),
+    [
+        (None, "sound: means of 12 generated values, one line per class"),
+        ("mine", "sound: means of 12 generated features of mine"),
+        ("log-mel(bands=3, frames=4, highest=4000)", "sound: generated log-mel spectrograms"),
+    ],
+)
+def test_samples_show_each_variable_of_each_player(file, encoder, caption):
+    game = build_game(load_experiment(file))
+    encoders = {} if encoder is None else {"sound": encoder}
+    game = Game(game.graph, {p: replace(spec, encoders=encoders) for p, spec in game.specs.items()})
+    images, sounds = draw_samples(play(game, moves=1, measure=60)).subfigs
+    assert images.get_suptitle() == "image: generated images"
+    assert sounds.get_suptitle().startswith(caption)
+    shown = [[name.get_text() for name in part.axes[1].get_yticklabels()] for part in (images, sounds)]
+    assert shown == [["0", "1"], ["1", "2"]]
+
+
+def test_headline_names_only_players_whose_metrics_clearly_disagree():
+    likelihood = {"players": 4, "gained": ["a", "b"], "lost": ["c"]}
+    accuracy = {"players": 4, "gained": ["c"], "lost": ["a", "d"]}
+    headline = gain_headline({"metric": "log_likelihood", "test": {"log_likelihood": likelihood, "accuracy": accuracy}})
+    assert headline.endswith(
+        "For player a, accuracy fell although log-likelihood rose. "
+        "For player c, accuracy rose although log-likelihood fell."
+    )

@@ -49,6 +49,7 @@ from .reports.figures import draw_mixtures as draw_mixtures
 from .reports.figures import draw_samples as draw_samples
 from .reports.live import watch_run as watch_run
 from .reports.run_page import write_report as write_report
+from .runs.classify import classify as classify
 from .runs.generate import generate as generate
 from .runs.personal import load_personal as load_personal
 from .runs.records import read_records as read_records

@@ -133,6 +133,18 @@ def load_texts(
     return replace(dataset, notes=(*dataset.notes, *notes))
 
 
+def read_text(file: Path) -> str:
+    """Returns the whole content of one text file, whose encoding is detected.
+
+    Raises:
+        DatasetCorrupt: the file is empty, or is not text.
+    """
+    texts, _ = _read_files(file, [file], None, True)
+    if not texts.get(file, "").strip():
+        raise DatasetCorrupt(f"{file} is empty, or is not text; save it as plain text in UTF-8")
+    return _normalised(texts[file]).strip()
+
+
 def _normalised(text: str) -> str:
     """Normalises the line ends, accents and non-breaking spaces of a text."""
     text = text if text.isascii() else unicodedata.normalize("NFC", text).replace("\u00a0", " ")

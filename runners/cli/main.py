@@ -9,6 +9,7 @@ import typer
 from ..runs.interruption import interruptible
 from .commands.audit import audit
 from .commands.bench import bench
+from .commands.classify import classify
 from .commands.compare import compare
 from .commands.conclude import conclude
 from .commands.data import data
@@ -42,6 +43,7 @@ app.command()(compare)
 app.command()(watch)
 app.command()(audit)
 app.command()(generate)
+app.command()(classify)
 app.command("list")(list_experiments)
 app.command()(data)
 app.command()(topology)

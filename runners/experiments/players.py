@@ -205,6 +205,7 @@ def _black_box_specs(
             class_shares=share,
             label=part.dataset.label,
             columns=part.shard.columns,
+            encoders=part.dataset.encoders,
             owner=part.shard.owner,
             awaits=tuple(name for name in offers[k].unseen if name in model.traits.space),
         )

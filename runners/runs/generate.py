@@ -146,14 +146,7 @@ def generate(
         game, alphabets = run.examiner.game, run.examiner.alphabets
         players, columns = _players_of(game, map(run.states.get, game.players)), table_columns(game)
     else:
-        stored = Run.existing(run)
-        models = CheckpointStore(stored.folder, _MODELS)
-        plan, notes = on_present_devices(load_stored(stored.folder, needs=("model.",)))
-        if models.numbers():
-            players, columns = _from_models(stored, plan, models.load(0))
-        else:
-            players, columns = _from_checkpoints(stored)
-            notes.append("the models are those of the newest checkpoint, a little before the last move")
+        plan, players, columns, notes = stored_players(Run.existing(run))
         alphabets = lexicon_of(plan).alphabets if plan.data.source == "words" else {}
 
     if player is None:
@@ -194,6 +187,21 @@ def generate(
         notes += [f"{note} (estimated from a sample)" for note in _clipping_notes(columns, sample)]
     deferred = DeferredBatches(spaces, rows, lambda title: by_title[title].chunks(rows, seed))
     return Synthetic(deferred, columns, alphabets, tuple(notes), label, encoders)
+
+
+def stored_players(
+    run: Run, needs: tuple[str, ...] = ("model.",)
+) -> tuple[Experiment, list["_Player"], tuple[Column, ...], list[str]]:
+    """Returns a run's experiment, its trained players, its table columns, and notes for the user.
+
+    `needs` lists the prefixes of the keys whose input files must be present.
+    """
+    models = CheckpointStore(run.folder, _MODELS)
+    plan, notes = on_present_devices(load_stored(run.folder, needs=needs))
+    if models.numbers():
+        return plan, *_from_models(run, plan, models.load(0)), notes
+    notes.append("the models are those of the newest checkpoint, a little before the last move")
+    return plan, *_from_checkpoints(run), notes
 
 
 def _conditioned(

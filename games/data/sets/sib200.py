@@ -72,7 +72,7 @@ def load_sib200(
         topics_per_language: if given, each training sentence is kept in only one of the eight languages. The topics
             are put in a random cyclic order, and language i of the list above gets this many, starting at topic i.
             The other parts stay complete.
-        seed: the seed of that assignment.
+        seed: the seed of that assignment. Experiments pass their own by default.
         length: the number of bytes in a row. The default holds every sentence.
         root, base_url: see `load_census`.
 

@@ -107,6 +107,8 @@ PROBES = {
     "data.options": ("{drop: [y]}", *FAMILY),
     "data.file": ("more.csv", *FAMILY),
     "data.label": ("g", "data={source: table, file: groups.csv, label: c}", "model={kind: naive-bayes}"),
+    "data.classes": ("[0, 1, 2, 3, 4]", *TABLE, "model={kind: naive-bayes}"),
+    "data.encoders": ("{x: log-mel}", *BOX),
     "data.player": ("g", "data={source: table, file: groups.csv, label: c}", "model={kind: naive-bayes}"),
     "data.columns": ("[x, c]", *FAMILY),
     "data.drop": ("[y]", *FAMILY),

@@ -14,7 +14,7 @@ from typing import Any, TypeVar
 
 import numpy as np
 
-from .....games import Dataset, Space, load_dataset, split_dataset
+from .....games import Dataset, Space, split_dataset
 from .....games.data.dataset import coded_like, with_same_kinds, with_same_words
 from .....games.data.sets.words import Lexicon
 from .....games.data.splits import Shard, holdout, limit_training_rows, split_by_owner, unowned_notes
@@ -26,7 +26,7 @@ from ..player_names import by_player
 from ..section import given, require_unused
 from .agreement import in_agreement, require_encoded, tests_like
 from .keys import NO_DATA_SET, OWN_FILES, SizeRange
-from .sources import LOADERS, file_options, is_flat_folder, is_table, options_of, read_source, source_of
+from .sources import LOADERS, file_options, is_flat_folder, is_table, load_data_set, options_of, read_source, source_of
 
 T = TypeVar("T")
 
@@ -262,7 +262,7 @@ def load_data(experiment: Experiment, **options: Any) -> Dataset:
             source, arguments = file_options(experiment, options)
             return _noisy(experiment, LOADERS[source][0](**arguments), options)
         try:
-            dataset = load_dataset(section.source, **{**section.options, **options})
+            dataset = load_data_set(experiment, section.source, {**section.options, **options})
         except OSError as error:
             raise ExperimentError(
                 f"the files of data set {section.source!r} cannot be read ({error!s:.200}); check their disk, and "

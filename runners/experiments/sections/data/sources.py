@@ -56,7 +56,7 @@ For these kinds and for exponential families, a table column of numeric codes is
 _NO_CLASS = "\x01"
 """The class that texts without a label have while they are read."""
 
-ENCODED_TEXT = {"length": 2000, "long": "cut"}
+_ENCODED_TEXT = {"length": 2000, "long": "cut"}
 """The default options of texts that pass through an encoder, which keep a paragraph in one row."""
 
 
@@ -78,7 +78,7 @@ def read_source(experiment: Experiment, own: Mapping[str, Any]) -> Dataset:
         require_name("data source", source, [*OWN_FILES, *DATA_SETS, *([source] if ":" in source else [])])
         if source in DATA_SETS and "encoders" in inspect.signature(DATA_SETS[source]).parameters:
             options |= {"encoders": encoders, **({"variable": variable} if variable else {})}
-        dataset = load_dataset(source, **options)
+        dataset = load_data_set(experiment, source, options)
     if hidden:
         dataset = without_label(dataset)
     if own.get("unlabelled") is not None:
@@ -94,6 +94,11 @@ def read_source(experiment: Experiment, own: Mapping[str, Any]) -> Dataset:
     if dataset.label is not None:
         dataset = renamed(dataset, dataset.label, label_name(experiment))
     return with_encoders(dataset, encoders)
+
+
+def load_data_set(experiment: Experiment, source: str, options: Mapping[str, Any]) -> Dataset:
+    """Loads a data set by name. `sib200` divides its sentences like a split, so it gets the experiment's seed."""
+    return load_dataset(source, **{**({"seed": experiment.seed} if source == "sib200" else {}), **options})
 
 
 def label_name(experiment: Experiment) -> str:
@@ -181,7 +186,7 @@ def _read_file(
         arguments["encoders"] = encoders
     if source == "text":
         encoded = encoders.get(own.get("variable") or "text") is not None and arguments.get("by") != "length"
-        arguments = {**(ENCODED_TEXT if encoded else {}), **arguments, "no_class": _NO_CLASS}
+        arguments = {**(_ENCODED_TEXT if encoded else {}), **arguments, "no_class": _NO_CLASS}
     label = arguments.pop("label", None) or label_name(experiment)
     try:
         dataset = load(**arguments, label=label)

@@ -1,0 +1,41 @@
+"""The command `nashgossip classify`."""
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from ..options import Directory, Trusted
+from ..terminal import terminal
+
+_SHOWN = 3
+"""The number of classes that are printed for each row."""
+
+
+def classify(
+    directory: Directory,
+    files: Annotated[list[Path], typer.Argument(help="Recordings, images, texts, folders, tables or .npz files.")],
+    player: Annotated[str, typer.Option(help="Player whose model labels the files.")],
+    variable: Annotated[str | None, typer.Option(help="Variable that the files become, if several fit.")] = None,
+    out: Annotated[Path | None, typer.Option(help="CSV file to write, with the probabilities of all classes.")] = None,
+    modules: Trusted = None,
+) -> None:
+    """Label new files with the trained model of a player.
+
+    Prints the three most probable classes of each file or row. A personal model is used if the player has one.
+    """
+    from ...runs.classify import classify as probabilities_of
+
+    with terminal() as term:
+        with term.request():
+            if out is not None and (out.suffix.lower() != ".csv" or out.resolve() in [f.resolve() for f in files]):
+                raise ValueError(f"--out is {out}, expected a .csv file that is not among the inputs")
+            frame = probabilities_of(directory, files, player=player, variable=variable)
+            if out is not None:
+                frame.insert(0, "class", frame.idxmax(axis=1), allow_duplicates=True)
+                frame.to_csv(out, index_label="row")
+        if out is not None:
+            term.say(f"{len(frame):,} rows: {out}")
+            return
+        for name, row in frame.iterrows():
+            typer.echo("\t".join([name, *(f"{word} ({share:.3f})" for word, share in row.nlargest(_SHOWN).items())]))

@@ -1,0 +1,118 @@
+"""Labels new files with the trained model of a player."""
+
+from collections.abc import Hashable, Mapping, Sequence
+from os import PathLike
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from ...agents import HasClasses
+from ...games import Space
+from ...games.data.classes import class_names
+from ...games.data.dataset import batch_with_gaps
+from ...games.data.media.encoders import Encoder, EncoderError, load_encoder
+from ...topology import require_name
+from ...topology.graph import first_names
+from ..experiments.experiment import Experiment
+from ..experiments.sections.data.encoders import encoders_of
+from ..experiments.sections.data.loading import entries_of
+from ..experiments.sections.data.sources import options_of
+from ..experiments.sections.model.personal import personal_sections
+from ..storage.paths import RunPath
+from .generate import stored_players
+from .new_rows import NewRows, Rows
+from .personal import load_personal
+from .run import Run
+
+
+def classify(
+    run: "RunPath | str",
+    files: str | PathLike[str] | Sequence[str | PathLike[str]],
+    *,
+    player: Hashable,
+    variable: str | None = None,
+) -> Any:
+    """Labels new files with a player's personal model, or with its generative model if it has no personal one.
+
+    The files are decoded, encoded and scaled like the private rows, which are not needed. Labels in them are ignored.
+
+    Arguments:
+        run: a run directory or its URL.
+        files: recordings, images, text files, folders of these, tables or `.npz` files. A table or an archive needs
+            only some of the model's variables.
+        player: the name of the player in the graph or in the table.
+        variable: the variable that a recording, an image or a text file becomes, if several of them fit.
+
+    Returns:
+        A pandas frame with the probability of each class, which has one column per class name. Its index names each
+        file, or each row as `table.csv:1`. `frame.idxmax(axis=1)` gives the labels.
+
+    Raises:
+        UnknownNameError: the player or the variable is unknown.
+        DatasetError: a file is missing or damaged, or does not fit the model.
+        ValueError: the run holds no model of this player that classifies.
+    """
+    import pandas as pd
+
+    paths = [Path(file) for file in ([files] if isinstance(files, str | PathLike) else files)]
+    if not paths:
+        raise ValueError("files is empty, expected at least one file or folder")
+    plan, players, columns, _ = stored_players(Run.existing(run), needs=("model.", "data.encoders."))
+    names = [one.name for one in players]
+    titles = {one.title: one for one in players} | {one.name: one for one in players}
+    chosen = titles[require_name("player", str(player), titles)]
+    if chosen.name in personal_sections(plan, names):
+        model = load_personal(run, chosen.name)
+    elif chosen.state is None:
+        raise ValueError(f"player {player} has learned nothing; choose another one, or play more moves")
+    else:
+        model = chosen.model()
+    label = chosen.label
+    if label is None or label not in model.space or not isinstance(model, HasClasses):
+        raise ValueError(
+            f"the model of player {player} does not classify; play with labels and the default model, or set "
+            "model.personal"
+        )
+    inputs = Space(tuple(v for v in chosen.space if v.name in model.space and v.name != label and v.gap_of is None))
+    entries = [own or {} for _, own in entries_of("data.players", plan.data.players, names)]
+    own = entries[chosen.position]
+    identities = {name: text for one in players for name, text in one.encoders.items() if name in inputs}
+    encoders = _encoders(plan, [own, *entries], identities)
+    reader = NewRows(inputs, columns, encoders, options_of(plan, own), variable, own.get("variable"))
+    groups = reader.read(paths)
+    count = model.space[label].categories or 0
+    words = class_names(columns, model.space[label])
+    classes = list(map(str, range(count)) if isinstance(words, int) else words)
+    probabilities = np.concatenate([_probabilities(model, rows, count) for rows in groups])[:, : len(classes)]
+    return pd.DataFrame(probabilities, [name for rows in groups for name in rows[0]], classes)
+
+
+def _encoders(
+    plan: Experiment, entries: Sequence[Mapping[str, Any]], identities: Mapping[str, str]
+) -> dict[str, Encoder]:
+    """Loads the encoders that the run used, and checks that they are still the same."""
+    encoders = {}
+    for name, identity in identities.items():
+        own = next((entry for entry in entries if name in entry.get("encoders", {})), {})
+        encoder = encoders[name] = encoders_of(plan, own).get(name) or load_encoder("log-mel")
+        if encoder.identity != identity:
+            raise EncoderError(
+                f"the run encoded {name} with {identity}, but that is now {encoder.identity}; restore it"
+            )
+    return encoders
+
+
+def _probabilities(model: HasClasses, rows: Rows, classes: int) -> Any:
+    """Returns the class probabilities of rows, `[n, classes]`. Each row is classified by the variables that it has."""
+    names, parts = rows
+    batch, gaps = batch_with_gaps(parts)
+    present = np.ones((len(batch), len(parts)), bool) if gaps is None else ~gaps
+    if empty := [names[k] for k in np.flatnonzero(~present.any(axis=1))]:
+        raise ValueError(f"{first_names(empty, 6)} has no value of {', '.join(batch.space.names)}; remove empty rows")
+    probabilities = np.empty((len(batch), classes))
+    for pattern in np.unique(present, axis=0):
+        alike = np.flatnonzero((present == pattern).all(axis=1))
+        space = Space(tuple(v for v, held in zip(batch.space, pattern, strict=True) if held))
+        probabilities[alike] = model.class_probabilities(batch.select(alike).restrict(space))
+    return probabilities

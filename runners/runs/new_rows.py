@@ -1,0 +1,206 @@
+"""Reads new files as rows over the variables of a trained model, in the way that its private rows were read."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from ...games import BatchError, Space, Variable
+from ...games.data.arrays import dataset_of_arrays
+from ...games.data.dataset import Values, values_of
+from ...games.data.errors import DatasetCorrupt, DatasetNotFound, abridged
+from ...games.data.images import media_type
+from ...games.data.media.encoders import Encoder
+from ...games.data.media.folders import files_in
+from ...games.data.media.paired import column_values, media_columns
+from ...games.data.media.values import Medium, RawValues
+from ...games.data.media.variables import converted, with_encoders
+from ...games.data.npz import read_archive
+from ...games.data.tables.columns import Column, NumberReader, Table, conventions_of, key_of, words_of
+from ...games.data.tables.table import TABLE_SUFFIXES, read_cells
+from ...games.data.texts import read_text
+from ...games.space import is_text
+from ...topology import require_name
+
+Rows = tuple[list[str], list[Values]]
+"""The names of some rows, and the values of each variable that they have."""
+
+
+@dataclass(frozen=True)
+class NewRows:
+    """A reader of new files for one model.
+
+    Arguments:
+        space: the variables that the model takes, without the label.
+        columns: the categories and scales of the private tables.
+        encoders: the encoder of each variable that holds features.
+        options: the options of the player's source, such as `size` and `decimal`.
+        variable: the variable that a recording, an image or a text file becomes; None to find the one that fits.
+        preferred: the variable to choose if several fit, which is that of the player's own folder.
+    """
+
+    space: Space
+    columns: Sequence[Column]
+    encoders: Mapping[str, Encoder]
+    options: Mapping[str, Any]
+    variable: str | None = None
+    preferred: str | None = None
+
+    def read(self, paths: Sequence[Path]) -> list[Rows]:
+        """Reads files and folders. Consecutive files of one medium form one group, and each table or archive its own.
+
+        Raises:
+            DatasetError: a file is missing or damaged, or has none of the variables.
+        """
+        groups: list[tuple[str, list[Path]]] = []
+        for path in paths:
+            if not path.exists():
+                raise DatasetNotFound(f"there is no file or folder {path}")
+            for file in self._files(path) if path.is_dir() else [path]:
+                kind = _kind_of(file)
+                if groups and groups[-1][0] == kind and kind not in ("table", "npz"):
+                    groups[-1][1].append(file)
+                else:
+                    groups.append((kind, [file]))
+        return [self._group(kind, files) for kind, files in groups]
+
+    def _files(self, folder: Path) -> list[Path]:
+        """Returns the recordings, images or texts of a folder, whichever the model can take."""
+        found = files_in(folder)
+        media: tuple[Medium, ...] = ("audio", "image", "text")
+        taken = {medium for medium in media if self._candidates(medium)}
+        if files := [file for file in found if _kind_of(file) in taken and media_type(file)]:
+            return files
+        raise DatasetNotFound(f"{folder} holds no recording, image or text for {', '.join(self.space.names)}")
+
+    def _group(self, kind: str, files: list[Path]) -> Rows:
+        if kind in ("table", "npz"):
+            parts = self._table(files[0]) if kind == "table" else self._archive(files[0])
+            if not parts:
+                raise DatasetCorrupt(f"{files[0]} has none of the model's variables: {abridged(self.space.names, 12)}")
+            return [f"{files[0]}:{k + 1}" for k in range(len(parts[0].missing))], parts
+        medium: Medium = "audio" if kind == "audio" else "image" if kind == "image" else "text"
+        candidates = self._candidates(medium)
+        names = [self.preferred] if self.preferred in candidates else candidates
+        if len(names) != 1:
+            remedy = f"choose one of {', '.join(candidates)} with --variable" if names else "choose another player"
+            raise DatasetCorrupt(
+                f"{files[0]} is read as {medium}, which fits {len(names) or 'none'} of the model's variables "
+                f"({abridged(self.space.names, 12)}); {remedy}"
+            )
+        items: list[Any] = [read_text(file) for file in files] if medium == "text" else files
+        raw = RawValues(medium, items, lambda k: str(files[k]))
+        return list(map(str, files)), [self._converted(self.space[str(names[0])], raw, None)]
+
+    def _candidates(self, medium: Medium) -> list[str]:
+        """Returns the variables that a file of this medium can become."""
+        if self.variable is not None:
+            return [require_name("variable of the model,", self.variable, self.space.names)]
+        pixels = [v.name for v in self.space if len(v.shape) > 1 and medium == "image"]
+        plain = pixels + [v.name for v in self.space if is_text(v) and medium == "text"]
+        encoded = [name for name, encoder in self.encoders.items() if encoder.takes in (None, medium)]
+        return [name for name in self.space.names if name in (encoded if name in self.encoders else plain)]
+
+    def _converted(self, variable: Variable, raw: RawValues, missing: Any) -> Values:
+        encoder = self.encoders.get(variable.name)
+        if raw.medium == "image":
+            raw = replace(raw, **{key: self.options.get(key) for key in ("size", "binarize", "colour")})
+        if raw.medium == "image" and encoder is None and len(variable.shape) > 1:
+            square = variable.shape[-1] == variable.shape[-2]
+            threshold = None if variable.kind != "binary" else 0.5 if raw.binarize is None else raw.binarize
+            size = variable.shape[-1] if square else None
+            raw = replace(raw, size=size, binarize=threshold, colour=len(variable.shape) == 3)
+        part = converted(variable.name, raw, encoder, missing, length=variable.size).values
+        return _fitted(variable, part, raw.place(0))
+
+    def _table(self, file: Path) -> list[Values]:
+        table = read_cells(file, decimal=self.options.get("decimal"))
+        names = {key_of(name): name for name in self.space.names}
+        table = table.renamed({name: names.get(key_of(name), name) for name in table.frame.columns})
+        present = [name for name in self.space.names if name in table.frame and table.frame[name].notna().any()]
+        columns = {column.variable: column for column in self.columns}
+        texts = {name: None for name in present if is_text(self.space[name])}
+        media = media_columns(table, [name for name in present if name not in columns], {**texts, **self.encoders})
+        parts = []
+        for name in present:
+            if name in media:
+                parts.append(self._converted(self.space[name], *column_values(table, name, media[name], file.parent)))
+            else:
+                column = columns.get(name) or Column(name, name, self.space[name].kind)
+                parts.append(_fitted(self.space[name], self._cells(table, column), str(file)))
+        return parts
+
+    def _cells(self, table: Table, column: Column) -> Values:
+        """Reads a column with the categories or the scale that it had in the private rows."""
+        variable = self.space[str(column.variable)]
+        cells = table.frame[variable.name]
+        if column.words:
+            words = words_of(cells)
+            return _coded(variable, column, words.words, words.rows, table.name)
+        reader = NumberReader(cells, table.place, self.options.get("decimal"), legacy=False, corrected=True)
+        numbers = reader.numbers(conventions_of([reader], self.options.get("day_first")), asked=True)
+        if numbers is None:
+            raise DatasetCorrupt(f"column {variable.name!r} of {table.name} holds texts, expected numbers")
+        missing, values = np.isnan(numbers.values), numbers.values
+        if column.most is not None:
+            values = np.clip(values, column.least, column.most)
+        if variable.kind == "real":
+            with np.errstate(divide="ignore", invalid="ignore"):  # `_fitted` refuses the result
+                values = values if column.offset is None else np.log(values + column.offset)
+            values = (values - column.mean) / column.deviation
+        return Values(variable, np.where(missing, 0, values).astype(variable.dtype), missing)
+
+    def _archive(self, file: Path) -> list[Values]:
+        arrays = {name: array for name, array in read_archive(file).items() if name in self.space}
+        if not arrays:
+            return []
+        how = {key: self.options[key] for key in ("binarize", "channels_first") if key in self.options}
+        dataset = dataset_of_arrays(file, arrays, **how)
+        # An array cannot hold recordings or texts, so such a variable already holds their features.
+        of_arrays = {name: one for name, one in self.encoders.items() if one.takes not in ("audio", "text")}
+        own = {column.variable: column.words for column in dataset.columns}
+        parts, columns = [], {column.variable: column for column in self.columns if column.words}
+        for part in values_of(with_encoders(dataset, of_arrays)):
+            variable = self.space[part.variable.name]
+            if variable.name in own and variable.name in columns:
+                codes = np.where(part.missing, -1, part.values)
+                parts.append(_coded(variable, columns[variable.name], own[variable.name], codes, str(file)))
+            elif variable.kind == "real" and (
+                column := next((c for c in self.columns if c.variable == variable.name), None)
+            ):
+                values = part.values if column.offset is None else np.log(part.values + column.offset)
+                scaled = part._replace(values=(values - column.mean) / column.deviation)
+                parts.append(_fitted(variable, scaled, str(file)))
+            else:
+                parts.append(_fitted(variable, part, str(file)))
+        return parts
+
+
+def _kind_of(file: Path) -> str:
+    name = file.name.lower().removesuffix(".gz")
+    if name.endswith(".npz"):
+        return "npz"
+    if name.endswith(TABLE_SUFFIXES) and not name.endswith(".txt"):
+        return "table"
+    return media_type(file) if media_type(file) in ("audio", "image") else "text"
+
+
+def _coded(variable: Variable, column: Column, words: Sequence[str], rows: Any, place: str) -> Values:
+    """Returns categories in the numbering of `column`. `rows` indexes `words`, and is -1 for a missing value."""
+    if unknown := [word for word in words if word not in column.words]:
+        raise DatasetCorrupt(
+            f"{place} has {variable.name} {abridged(unknown, 6)}, expected one of {abridged(column.words, 12)}; spell "
+            "the categories alike, or leave these cells empty"
+        )
+    codes = np.array([*map(column.words.index, words), 0], np.int32)
+    return Values(variable, codes[rows], rows < 0)
+
+
+def _fitted(variable: Variable, part: Values, place: str) -> Values:
+    """Returns values as those of a model's variable, after checking their shape and range."""
+    try:
+        return Values(variable, variable.check(part.values), part.missing)
+    except BatchError as error:
+        raise DatasetCorrupt(f"{place} does not fit the model: {error}") from error

@@ -6,6 +6,7 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import pytest
+import yaml
 from PIL import Image
 from typer.testing import CliRunner
 
@@ -93,7 +94,7 @@ def words(spec):
 
 
 def test_a_player_with_unlabelled_recordings_labels_new_files():
-    Path("e.yaml").write_text(runners.dump_experiment(experiment_of(content())))
+    Path("e.yaml").write_text(yaml.safe_dump(content()))
     assert CliRunner().invoke(app, ["run", "e.yaml", "--out", "run"]).exit_code == 0
     assert runners.classify("run", "heard", player="ear").idxmax(axis=1).tolist() == list(PITCHES)
     assert runners.classify("run", "pairs/pairs.csv", player="ear").idxmax(axis=1).tolist()[::8] == list(PITCHES)
@@ -115,14 +116,16 @@ def test_a_new_table_gets_the_scale_of_the_private_rows_and_the_personal_model()
     pd.DataFrame({"Fever": [40.1, 36.9]}).to_csv("new.csv", index=False)
     plan = content({"a": {}, "b": {}}, source="table", file="rows.csv", label="ill", test_share=0.2)
     plan["model"] = {"kind": "empirical", "personal": {"kind": "naive-bayes"}}
-    Path("e.yaml").write_text(runners.dump_experiment(experiment_of(plan)))
+    Path("e.yaml").write_text(yaml.safe_dump(plan))
     assert CliRunner().invoke(app, ["run", "e.yaml", "--out", "run"]).exit_code == 0
     assert runners.classify("run", "new.csv", player="a").idxmax(axis=1).tolist() == ["flu", "no"]
 
 
 def test_classes_match_by_name_and_labels_may_be_missing():
     pd.DataFrame({"speech": ["sounds/low0.wav"] * 3, "kind": ["low", None, "deep"]}).to_csv("t.csv", index=False)
-    game = specs({"eye": EYE, "table": {"source": "table", "file": "t.csv", "label": "kind"}, "ear": EAR})
+    game = specs(
+        {"eye": EYE, "table": {"source": "table", "file": "t.csv", "label": "kind"}, "ear": EAR}, label="label"
+    )
     assert {words(spec) for spec in game.values()} == {("deep", "high", "low", "middle")}
     labelled, unlabelled = game["table"].parts
     assert (labelled["label"].tolist(), unlabelled.space.names) == ([2, 0], ("speech",))
@@ -274,9 +277,8 @@ def test_pretrained_encoders_load_from_a_folder():
     pd.DataFrame({"image": ["images/low/0.png"] * 2, "text": ["kiwi", "a kiwi"]}).to_csv("t.csv", index=False)
     players = {"eye": EYE, "both": {"source": "table", "file": "t.csv"}}
     encoders = {"image": {"kind": "image", "options": {"name": "vit"}}}
-    [rows] = specs(players, encoders=encoders | {"text": {"kind": "sentence", "options": {"name": "bert"}}})[
-        "both"
-    ].parts
+    encoders["text"] = {"kind": "sentence", "options": {"name": "bert"}}
+    [rows] = specs(players, encoders=encoders)["both"].parts
     for name in ("image", "text"):
         np.testing.assert_allclose((rows[name] ** 2).mean(axis=1), 1, rtol=1e-5)
     with pytest.raises(ValueError, match="the image encoder 'images' cannot be loaded"):

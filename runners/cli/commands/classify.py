@@ -38,4 +38,5 @@ def classify(
             term.say(f"{len(frame):,} rows: {out}")
             return
         for name, row in frame.iterrows():
-            typer.echo("\t".join([name, *(f"{word} ({share:.3f})" for word, share in row.nlargest(_SHOWN).items())]))
+            likely = ", ".join(f"{word} ({share:.3f})" for word, share in row.nlargest(_SHOWN).items())
+            term.answer({}, [f"{name}: {likely}"])

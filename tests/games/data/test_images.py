@@ -115,8 +115,8 @@ def test_pictures_are_known_without_their_names_and_other_files_are_named(save):
 @pytest.mark.parametrize(
     ("name", "content", "message"),
     [
-        ("a/song.mp3", b"ID3", r"song.mp3 is audio, which no model supports; keep only images"),
-        ("walk.MOV", b"", r"walk.MOV is video, which no model supports"),
+        ("a/song.mp3", b"ID3", r"song.mp3 is audio, expected only images"),
+        ("walk.MOV", b"", r"walk.MOV is video, expected only images"),
         ("a/half.png", None, r"half.png is not a readable image, or is damaged .* save it as PNG"),
         ("a/phone.heic", b"\0\0\0\x18ftypheic", r"phone.heic is not a readable image"),
         ("b/notes.txt", b"none", r"b holds no image, only notes.txt; each folder in .*scans is a class"),

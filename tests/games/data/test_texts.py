@@ -205,7 +205,7 @@ def test_files_beside_the_folders_belong_to_no_class(folder):
 @pytest.mark.parametrize(
     ("name", "message"),
     [
-        ("poems/reading.mp3", r"reading.mp3 is audio, which no model supports; keep only texts in this folder"),
+        ("poems/reading.mp3", r"reading.mp3 is audio, expected only texts in this folder"),
         ("plays/hamlet.pdf", r"hamlet.pdf is not text, nor is any other file in its folder; save it as plain text"),
     ],
 )

@@ -103,5 +103,4 @@ def test_files_of_single_players_are_read_as_one_table(tmp_path: Path) -> None:
     assert game.specs["b"].data["height"].mean() > game.specs["a"].data["height"].mean() + 1
     assert prepare(experiment).notes[0] == "kind: 3 categories (0 ash, 1 elm, 2 oak)"
     apart = plan({"label": "kind", "players": files, "where": "players"}, "a", "b", play={"runner": "ray"})
-    with pytest.raises(ExperimentError, match="tables of several players are read together"):
-        build_lean_game(apart, answer_here)
+    assert build_lean_game(apart, answer_here).space("a")["kind"].categories == 3

@@ -104,7 +104,7 @@ def test_a_player_with_unlabelled_recordings_labels_new_files():
         "images/high/0.png": "high",
     }
     printed = CliRunner().invoke(app, ["classify", "run", "--player", "ear", "heard/low/0.wav"])
-    assert printed.stdout.startswith("heard/low/0.wav\tlow (")
+    assert printed.stdout.startswith("heard/low/0.wav: low (")
     with pytest.raises(ValueError, match=r"0\.png is read as image, which fits none of the model's variables"):
         runners.classify("run", "images/low/0.png", player="ear")
 

@@ -31,6 +31,7 @@ class Aggregate(NamedTuple):
 AGGREGATES: Final[Mapping[str, Aggregate]] = {
     "max": Aggregate("largest", max),
     "mean": Aggregate("mean", np.mean),
+    "min": Aggregate("smallest", min),
     "sum": Aggregate("total", sum),
 }
 """The aggregates by the suffix of their names."""

@@ -17,6 +17,7 @@ from .sets.heart_disease import load_heart_disease
 from .sets.mfeat import load_mfeat
 from .sets.mnist import load_built_polymnist, load_medmnist, load_mnist_format, load_published_polymnist
 from .sets.sib200 import load_sib200
+from .sets.spoken_mnist import load_spoken_mnist
 from .sets.words import load_words
 from .texts import load_python_texts
 
@@ -78,6 +79,7 @@ DATA_SETS: Mapping[str, Callable[..., Dataset]] = {
     "python-texts": load_python_texts,
     "random-tables": load_random_tables,
     "sib200": load_sib200,
+    "spoken-mnist": load_spoken_mnist,
     "words": load_words,
     "zipf": load_zipf,
 }

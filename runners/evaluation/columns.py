@@ -270,7 +270,7 @@ PLAYER_COLUMNS: tuple[Column["PlayerOutcome"], ...] = (
         "accuracy",
         "accuracy",
         limits=FRACTION,
-        aggregates=("max", "mean"),
+        aggregates=("max", "mean", "min"),
         terminal=("accuracy", "on test rows, or else on the held-out rows of all players"),
     ),
     _attribute(

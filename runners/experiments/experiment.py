@@ -32,6 +32,10 @@ _SOURCES_OF_ARRAYS = (
     "fashion-mnist",
     "medmnist",
     "mfeat",
+    "audio",
+    "fsdd",
+    "sib200",
+    "spoken-mnist",
     "polymnist",
     "polymnist-built",
 )
@@ -86,17 +90,19 @@ class Experiment(Section):
         """Chooses a default model for tables, arrays and images if the experiment names no kind or family.
 
         The default for tables is `trees`. If the players average parameters, it is `naive-bayes`, because trees have no
-        parameters to average. The default for arrays and images is `low-rank-mixture`.
+        parameters to average. If any player has arrays, media or encoded features, the default is `low-rank-mixture`.
 
         A stored experiment always names its model, so this default does not affect it.
         """
         model = value.get("model", {}) if isinstance(value, dict) else None
         if not isinstance(model, dict) or model.keys() & {"kind", "family"}:
             return value
-        source = data.get("source") if isinstance(data := value.get("data"), dict) else None
-        if source in _SOURCES_OF_ARRAYS:
+        data = value["data"] if isinstance(value.get("data"), dict) else {}
+        players = data["players"].values() if isinstance(data.get("players"), dict) else ()
+        entries = [data, *(own for own in players if isinstance(own, dict))]
+        if any(own.get("source") in _SOURCES_OF_ARRAYS or own.get("encoders") for own in entries):
             return {**value, "model": {**model, "kind": "low-rank-mixture"}}
-        if source != "table":
+        if all(own.get("source") != "table" for own in entries):
             return value
         averages = _exchange_of(value) != "data"
         return {**value, "model": {**model, "kind": "naive-bayes" if averages else "trees"}}

@@ -206,6 +206,7 @@ def _black_box_specs(
             label=part.dataset.label,
             columns=part.shard.columns,
             owner=part.shard.owner,
+            encoders=part.dataset.encoders,
             awaits=tuple(name for name in offers[k].unseen if name in model.traits.space),
         )
         for (k, part), model, own, (_, holdout), share in zip(parts.items(), factories, data, rows, shares, strict=True)

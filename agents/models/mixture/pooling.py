@@ -16,7 +16,7 @@ from .component import Component
 _DIMENSIONS = 80
 """The largest number of principal components of one variable. Its other directions are independent."""
 
-_RIDGE = 0.7
+_RIDGE = 0.25
 """The variance that is added to standardised private rows if there are far fewer of them than dimensions."""
 
 _PRIOR_ROWS = 1.0
@@ -25,7 +25,7 @@ _PRIOR_ROWS = 1.0
 _FLOOR = 1e-3
 """The variance that is added to every direction, so that no covariance is singular."""
 
-_STARTS, _STEPS = 3, 6
+_STARTS, _STEPS = 3, 3
 """The number of iterations that treat the variables as independent given the class, and of EM steps after them."""
 
 

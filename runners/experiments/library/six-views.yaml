@@ -9,7 +9,7 @@ data:
   split: {kind: few, options: {rows_per_class: 30}}
   holdout: 0.0
   observed: {images: [image, label], pairs: [image, contour], contours: [contour]}
-play: {runner: rounds, moves: 6, samples: 2000, measure: 200}
+play: {runner: rounds, moves: 4, samples: 2000, measure: 200}
 variants:
   game:
     path: {}
@@ -26,6 +26,7 @@ variants:
     chain:  # Labels cross all six views, and only the first player has any.
       topology: {generator: path_graph, arguments: {n: 6}}
       data.split.options.rows_per_class: 18
+      play.moves: 7
       data.observed:
         "0": [pixels, label]
         "1": [pixels, profile]

@@ -40,14 +40,15 @@ def offers_of(experiment: Experiment, players: Sequence[Hashable], parts: Mappin
     everyone = {v.name: v for part in parts.values() for v in part.dataset.batch.space}
     observed = entries_of("data.observed", experiment.data.observed, players)
     missing = entries_of("data.missing", experiment.data.missing, players)
+    holdings = {k: _held(part, observed[k][1], missing[k][1] or {}) for k, part in parts.items()}
     offers = {}
     for k, part in parts.items():
         own, label, variables = overrides.get(players[k], {}), part.dataset.label, list(part.dataset.batch.space)
-        held = _held(part, observed[k][1], missing[k][1] or {})
+        held = holdings[k]
         if experiment.data.pool:
             variables += [v for name, v in everyone.items() if name not in part.dataset.batch.space]
-            held = set(everyone)
-        elif held - {label} and not _names_variables(model.options, own.get("options")):
+            held = set[str]().union(*holdings.values())
+        if held - {label} and not _names_variables(model.options, own.get("options")):
             variables = [v for v in variables if _name(v) in held or v.name == label]
         published = own.get("publish", model.publish)
         if published is None:

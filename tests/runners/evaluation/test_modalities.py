@@ -9,8 +9,8 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
-from nashgossip.agents import ExponentialFamilyModel
-from nashgossip.games import Game, PlayerSpec, Space, Variable, family_for
+from nashgossip.agents.models.tables import ConditionalGaussianModel
+from nashgossip.games import Game, PlayerSpec, Space, Variable
 from nashgossip.games.player_spec import without_rows
 from nashgossip.runners import build_game, draw_samples, load_experiment, play
 from nashgossip.runners.cli.main import app
@@ -48,9 +48,9 @@ def chain(*players, directed=False):
     specs = {}
     for k, (modelled, *parts) in enumerate(map(str.split, players)):
         variables = {n: Variable(n, "categorical", categories=2) if n == "c" else Variable(n, "real") for n in modelled}
-        family = family_for("class-conditional-gaussian", Space(tuple(variables.values())), label="c")
+        model = partial(ConditionalGaussianModel, Space(tuple(variables.values())), smoothing=1)
         rows = tuple(Space(tuple(map(variables.get, part))).batch(dict.fromkeys(part, (0, 1))) for part in parts)
-        specs[k] = PlayerSpec(model=partial(ExponentialFamilyModel, family), data=rows, label="c")
+        specs[k] = PlayerSpec(model=model, data=rows, label="c")
     return Game(attach_alpha(nx.path_graph(len(specs), nx.DiGraph if directed else nx.Graph), 0.5), specs)
 
 
@@ -79,7 +79,7 @@ def test_topology_lists_the_variables_of_edges_and_warns(file):
     shown = CliRunner().invoke(app, ["topology", file])
     assert "c, sound 1 ↔ 2" in " ".join(shown.output.split())
     assert "no label can reach" not in shown.output
-    warned = CliRunner().invoke(app, ["--json", "topology", file, *UNPAIRED])
+    warned = CliRunner().invoke(app, ["topology", file, "--json", *UNPAIRED])
     assert json.loads(warned.stdout)["variables"]["no_label_reaches"] == ["2"]
     assert "no label can reach player 2" in warned.stderr
 

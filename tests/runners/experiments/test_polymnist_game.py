@@ -137,7 +137,8 @@ def test_a_sheet_of_colour_images_has_a_line_for_each_style_and_a_column_for_eac
     outcome = play(game, moves=1, measure=60, examiner=Examiner(game, label="c"))
     figure = draw_samples(outcome)
     assert figure is not None
-    (image,) = figure.axes[1].get_images()
+    _, colour = figure.subfigs  # the grey images have a block of their own
+    (image,) = colour.axes[1].get_images()
     values: Any = image.get_array()
     sheet: NDArray[Any] = np.asarray(values)
     assert sheet.shape == (2 * 8 + 2, 10 * 8, 3)
@@ -153,7 +154,8 @@ def test_what_a_sheet_has_no_row_for_stays_blank() -> None:
     outcome = play(game, moves=1, measure=1, examiner=Examiner(game, label="c"))
     figure = draw_samples(outcome)
     assert figure is not None
-    (image,) = figure.axes[1].get_images()
+    _, colour = figure.subfigs  # the grey images have a block of their own
+    (image,) = colour.axes[1].get_images()
     values: Any = image.get_array()
     tiles = np.asarray(values)[:16, :24].reshape(2, 8, 3, 8, 3)[:, :6, :, :6]
     assert (tiles != 1).any(axis=(1, 3, 4)).sum() == 1

@@ -124,8 +124,8 @@ def test_without_measurement_there_are_no_samples(tmp_path: Path) -> None:
     assert draw_run(play(game, moves=2), tmp_path) == [tmp_path / "convergence.png"]
 
 
-def test_without_closed_form_there_is_nothing_to_draw(tmp_path: Path) -> None:
-    assert draw_run(play(black_boxes(), moves=3, measure=10), tmp_path) == []
+def test_without_closed_form_only_samples_are_drawn(tmp_path: Path) -> None:
+    assert draw_run(play(black_boxes(), moves=3, measure=10), tmp_path) == [tmp_path / "samples.png"]
     assert list(tmp_path.iterdir()) == []
 
 

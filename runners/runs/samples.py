@@ -332,7 +332,9 @@ class Story:
             shape = np.max([cell.shape for _, cell, _ in cells], axis=0)
             canvas = np.full((len(pictures), *shape), 255, np.uint8)  # [players, height, width, 3]
             for k, cell, _ in cells:
-                canvas[k, : cell.shape[0], : cell.shape[1]] = cell
+                scale = min(shape[:2] // cell.shape[:2])  # small images would vanish beside a ring chart
+                enlarged = cell.repeat(scale, axis=0).repeat(scale, axis=1)
+                canvas[k, : enlarged.shape[0], : enlarged.shape[1]] = enlarged
             captions = {caption for *_, caption in cells}
             shows = captions.pop() if len(captions) == 1 else _SUMMARY
             frame = _encode_sheet(observed.time, tuple(samples), np.concatenate(canvas), shows=shows)

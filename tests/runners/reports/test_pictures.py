@@ -126,7 +126,7 @@ def test_without_measurement_there_are_no_samples(tmp_path: Path) -> None:
 
 def test_without_closed_form_only_samples_are_drawn(tmp_path: Path) -> None:
     assert draw_run(play(black_boxes(), moves=3, measure=10), tmp_path) == [tmp_path / "samples.png"]
-    assert list(tmp_path.iterdir()) == []
+    assert list(tmp_path.iterdir()) == [tmp_path / "samples.png"]
 
 
 @pytest.mark.slow

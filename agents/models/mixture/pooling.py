@@ -16,9 +16,6 @@ from .component import Component
 _DIMENSIONS = 80
 """The largest number of principal components of one variable. Its other directions are independent."""
 
-_RIDGE = 0.25
-"""The variance that is added to standardised private rows if there are far fewer of them than dimensions."""
-
 _PRIOR_ROWS = 1.0
 """The weight of the pooled covariance in the covariance of a class, in rows per dimension."""
 
@@ -36,8 +33,8 @@ def pooled_components(
 
     A group of n rows of a class, with k dimensions, contributes (n S + k P) / (n + k) to the covariance of the class,
     where S is its own scatter and P the covariance within all classes. Classes with few rows thus share a covariance,
-    as in linear discriminant analysis, and classes with many rows have their own. Only private rows get a ridge, so it
-    does not accumulate while rows travel through the graph.
+    as in linear discriminant analysis, and classes with many rows have their own. With m private rows, the ridge
+    (k / (k + m))² is added to their scatter. Received rows get none, so that it does not accumulate in the graph.
 
     Arguments:
         labels: the classes of the rows of each source, which are negative if the source lacks the label.
@@ -210,7 +207,7 @@ def _groups(
         held = columns.mask(names)
         seen = basis[:, held].any(axis=1)
         member = (y[:, None] == classes).astype(np.float64) if y[0] in classes else None
-        ridge = _RIDGE * len(basis) / (len(basis) + private) if own else 0.0
+        ridge = (len(basis) / (len(basis) + private)) ** 2 if own else 0.0
         groups.append(_Group(x, held, x @ basis[seen].T, seen, weights, member, ridge))
     return groups
 

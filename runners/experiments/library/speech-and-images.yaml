@@ -11,7 +11,7 @@ data:
   observed: {eye: [image, label], both: [image, speech], ear: [speech]}
   where: players
 model: {players: {eye: {kind: flow, options: {latent: 16, width: 128, warmup: 2000, steps: 50}}}}
-play: {runner: ray, mode: asynchronous, moves: 12, samples: 2000, measure: 200}
+play: {runner: ray, mode: asynchronous, rate: 0.5, moves: 12, samples: 2000, measure: 200}
 variants:
   method:
     game: {}

@@ -207,7 +207,6 @@ def _black_box_specs(
             columns=part.shard.columns,
             encoders=part.dataset.encoders,
             owner=part.shard.owner,
-            encoders=part.dataset.encoders,
             awaits=tuple(name for name in offers[k].unseen if name in model.traits.space),
         )
         for (k, part), model, own, (_, holdout), share in zip(parts.items(), factories, data, rows, shares, strict=True)

@@ -19,7 +19,7 @@ data:
     es: {languages: [spa_Latn]}
     sw: {languages: [swh_Latn]}
     zh: {languages: [zho_Hans]}
-model: {kind: naive-bayes, options: {smoothing: 1}}
+model: {kind: naive-bayes, options: {smoothing: 0.2}}
 gossip: {sampling: stratified}
 play: {runner: rounds, moves: 10, samples: 700, measurements: 2}
 variants:

@@ -31,23 +31,31 @@ class LowRankMixtureModel:
     Samples have the Gaussian's correlations and the cluster's marginals. If a variable has at most 256 distinct values,
     as pixels do, only these values are generated. Otherwise the quantiles are interpolated.
 
+    With few rows, each class instead gets one Gaussian, whose covariance is shrunk towards that of all classes. Missing
+    variables and labels are completed by EM in this pooled model, from which the clusters start if there are many rows.
+
     `log_density`, `class_probabilities` and the conditioning in `complete` use the Gaussians without the quantile maps,
     and treat binary values as real numbers.
 
-    A variable with at least 64 values is never generated as an exact copy of a training row, and repeated rows count
-    once. A class with only one such row is left out. This is not a privacy guarantee.
+    A variable with at least 64 values is never generated as an exact copy of a training row. With separate
+    covariances, repeated rows count once, and a class with only one such row is left out. This is not a privacy
+    guarantee.
 
     Arguments:
         space: real-valued and binary variables of any shape, and at most one scalar categorical variable, which is the
-            class. The values within one variable should have similar scales.
+            class. The values of a discrete variable or an image share one scale, and other values have their own.
         rows_per_cluster: the effective number of rows per cluster in a class with private rows. Fewer rows give better
             samples, and reveal more about the private rows. A class that is known only from received rows has at most
             125 rows per cluster.
         rank: the largest rank of W. A class that is known only from received rows may always have rank 32.
+        covariance: `separate` fits the clusters, and `pooled` one Gaussian per class. `auto` pools if there are fewer
+            than `rows_per_cluster` private rows per class, except for complete rows of one variable with several axes,
+            such as labelled images.
 
     Raises:
         SpaceError: the space has other variables.
-        ValueError: `rank` is not a positive integer, or `rows_per_cluster` is not an integer of at least 10.
+        ValueError: `rank` is not a positive integer, `rows_per_cluster` is not an integer of at least 10, or
+            `covariance` is unknown.
 
     Sources: Ghahramani & Hinton, *The EM Algorithm for Mixtures of Factor Analyzers*, 1996; Liu, Lafferty & Wasserman,
     *The Nonparanormal*, 2009.
@@ -92,7 +100,7 @@ class LowRankMixtureModel:
         return len(others) < len(space.names) and [v.name for v in others] == list(space.labels[:1])
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
-        """Fits the model to the weighted rows. Variables that a source lacks are imputed by stochastic EM.
+        """Fits the model to the weighted rows. Variables that a source lacks are completed by EM.
 
         If no source has the label, all classes are equally likely and have the same distribution. Any other variable
         that no source has is generated as a constant.

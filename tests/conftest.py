@@ -152,7 +152,7 @@ def _forget_trusted_modules() -> Generator[None]:
 
 
 _TABLES = ("census", "heart-disease")
-_DOWNLOADED = ("mnist", "fashion-mnist", *_TABLES)
+_DOWNLOADED = ("mfeat", "mnist", "spoken-mnist", "fashion-mnist", *_TABLES)
 
 
 def missing_data(name: str, **options: str) -> str | None:

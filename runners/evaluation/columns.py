@@ -476,6 +476,7 @@ OPTIONAL_COLUMNS = (
     "personal_models",
     "class_names",
     "copied_rows",
+    "accuracy.min",
     "predicted.long_run",
     "privacy.not_covered",
     "honest_error",

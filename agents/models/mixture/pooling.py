@@ -23,7 +23,7 @@ _FLOOR = 1e-3
 """The variance that is added to every direction, so that no covariance is singular."""
 
 _STARTS, _STEPS = 3, 3
-"""The number of iterations that treat the variables as independent given the class, and of EM steps after them."""
+"""The fewest iterations that treat the variables as independent given the class, and the EM steps after them."""
 
 
 def pooled_components(
@@ -49,7 +49,7 @@ def pooled_components(
     groups = _groups(columns, sources, matrices, labels, classes, basis)
     members = [np.zeros((len(g.z), len(classes))) if g.member is None else g.member for g in groups]
     labelled = all(g.member is not None for g in groups)
-    for _ in range(1 if labelled else _STARTS):
+    for _ in range(1 if labelled else max(_STARTS, len(blocks) + 1)):  # Labels cross one variable in each iteration.
         fit = _independent_fit(groups, members, blocks)
         members = [fit.members(g) for g in groups]
     for _ in range(1 if labelled and all(g.seen.all() for g in groups) else _STEPS):

@@ -3,7 +3,7 @@ description: Do players with different views of handwritten digits learn labels 
 experiment: six-views
 set: {play.measure: 0, play.measurements: 2}
 vary:
-  game: [path, shuffled, ring, chain]
+  game: [path, shuffled, ring]
   method: [alone, game, pooled]
 seeds: 5
 curves: false

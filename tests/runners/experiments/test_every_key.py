@@ -301,6 +301,7 @@ LISTED = {
     "variants": ("offers groups of settings, which take effect when one is chosen",),
     "chosen": ("records the variants that were chosen",),
     "topology.isolated": ("applies only to a graph with isolated players",),
+    "model.rules_version": ("applies only to black boxes, and is set for runs of released versions",),
     "topology.rules_version": ("is set for runs of released versions; test_traces.py tests it",),
     "alpha.anchored": ("permits a graph without anchors, and changes no other",),
     "data.holdout_gaps": ("applies only to rows with gaps, and is set by itself for runs of released versions",),

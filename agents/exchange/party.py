@@ -22,6 +22,7 @@ from ..models.sampling import own_sources
 from ..plugins import Plugin, describe_exception
 from ..sender import Generate, Move, Speaker
 from ..streams import PURPOSES, keyed_stream
+from .fine_tuning import mixed_with_own_rows
 from .learners import Learner, ModelLearner, NetworkLearner
 from .payload import number_in, packed, parameters_in, payload_space
 from .plan import ExchangePlan, SharedNetwork
@@ -166,8 +167,7 @@ class Party:
         if not np.isfinite(trained).all():
             cause = "its parameters hold NaN or an infinity after local training; lower the learning rate"
             raise ModelError(str(self._name), number, cause)
-        kept = self._plan.settings.fine_tune
-        self._learner.set(start + kept * (trained - start) if kept else start)
+        self._learner.set(self._fine_tuned(start, trained))
         trained.flags.writeable = False
         self._own = trained
         move = self.speaker.send(number, self._audiences(number, trained, self.speaker.receivers(number)), requests)
@@ -230,6 +230,14 @@ class Party:
         if fault == "finite" and all(np.abs(values).max() < _HUGE for values in received.values()):
             raise self._method.error(self._name, number, "it returned NaN or an infinity, expected finite parameters")
         return (own, fault) if fault else (merged, None)
+
+    def _fine_tuned(self, merged: Vector, trained: Vector) -> Vector:
+        """Returns the parameters that the player uses until its next move."""
+        share, spec = self._plan.settings.fine_tune, self._spec
+        if share != "auto":
+            return merged + share * (trained - merged) if share else merged
+        assert spec.family is not None  # `require_exchange` has checked it.
+        return mixed_with_own_rows(spec.family, merged, spec.parts[0], spec.smoothing) if spec.parts else merged
 
     def _audiences(
         self, number: int, trained: Vector, receivers: tuple[Hashable, ...]

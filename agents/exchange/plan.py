@@ -100,6 +100,11 @@ def require_exchange(game: Game) -> None:
                 f"player {player} has a privacy budget, but would send the parameters of a personal model, which is "
                 "trained without noise; leave out the personal model or the budget, or set play.exchange=data"
             )
+        if plan.settings.fine_tune == "auto" and (network or spec.model or spec.private):
+            raise ExchangeError(
+                f"fine_tune is auto, which player {player} cannot use, because it needs an exponential family without "
+                "a privacy budget or a personal model; give a share from 0 to 1"
+            )
         key = (id(network.personal.kind), repr(network.personal.options), *network[1:]) if network else spec.model
         if (key := key or spec.family) not in known:
             with building_on_cpu():

@@ -4,7 +4,7 @@ import math
 from collections.abc import Mapping
 from dataclasses import KW_ONLY, dataclass, field, fields
 from functools import cached_property
-from typing import Any
+from typing import Any, Literal
 
 from ...topology._support.plugins import check_reference, load_plugin, plugin_name, split_reference
 from ..space import require_count
@@ -47,7 +47,8 @@ class Exchange:
         proximal: the weight μ of FedProx's term, μ ‖θ − θ_merged‖² / 2. An exponential family uses the KL divergence
             in place of the squared distance, which divides its step by 1 + μ.
         fine_tune: the share of the next local update that a player keeps in the model that it uses. With 1 it uses the
-            fine-tuned model. Messages do not depend on this setting.
+            fine-tuned model. With `auto`, an exponential family is mixed with its private statistics, by a share that
+            each player chooses by cross-validation. Messages do not depend on this setting.
 
     Raises:
         ExchangeError: a number is out of range, or both `steps` and `epochs` are given.
@@ -70,7 +71,7 @@ class Exchange:
     momentum: float = 0.9
     weight_decay: float = 0.0
     proximal: float = 0.0
-    fine_tune: float = 0.0
+    fine_tune: float | Literal["auto"] = 0.0
 
     def __post_init__(self) -> None:
         if self._reference is not None:
@@ -86,11 +87,11 @@ class Exchange:
             ("horizon epochs", lambda x: 0 < x < math.inf, "a finite number above 0"),
             ("rate weight_decay proximal", lambda x: 0 <= x < math.inf, "a finite number of at least 0"),
             ("momentum", lambda x: 0 <= x < 1, "a number of at least 0 and below 1"),
-            ("fine_tune", lambda x: 0 <= x <= 1, "a share from 0 to 1"),
+            ("fine_tune", lambda x: 0 <= x <= 1, "a share from 0 to 1, or auto"),
         ):
             for name in names.split():
                 value = getattr(self, name)
-                optional = value is None and getattr(Exchange, name) is None
+                optional = (value is None and getattr(Exchange, name) is None) or (name, value) == ("fine_tune", "auto")
                 if not (optional or (isinstance(value, int | float) and holds(value))):
                     raise ExchangeError(f"{name} of the exchange is {value!r}, expected {expected}")
 

@@ -24,6 +24,8 @@ tasks:
     quality: log-likelihood
     seeds: 3
     one_move: &not_iterative [alone, one exchange, neighbour averaging, FedAvg, pooled]
+    settings:  # The districts differ, so each mixes the global model with its own rows.
+      FedAvg: {play.exchange: {kind: fedavg, options: {fine_tune: auto}}}
     experiment:
       topology: {generator: complete, arguments: {n: 20}}
       alpha: {self_weight: 0.3}

@@ -5,7 +5,7 @@ import numpy as np
 import pytest
 
 from nashgossip.agents.plugins import PluginError
-from nashgossip.games import Bernoulli, Exchange, Game, GameError, Gossip, PlayerSpec
+from nashgossip.games import Bernoulli, Exchange, Game, GameError, Gaussian, Gossip, PlayerSpec
 from nashgossip.games.adversaries import Flooder, Poisoner, SignFlipper
 from nashgossip.games.exchange.aggregation import geometric_median
 from nashgossip.runners import Link, Network, play, rounds, virtual
@@ -84,6 +84,21 @@ def test_proximal_term_shortens_the_step_and_fine_tuning_changes_no_message():
     plain, tuned = (gaussians(Exchange("fedavg", proximal=3.0, fine_tune=share)) for share in (0.0, 1.0))
     merged, own = last_means(plain, 5, mode="synchronous"), private_means(plain)
     np.testing.assert_allclose(last_means(tuned, 5, mode="synchronous"), merged + (own - merged) / 4)
+
+
+def test_automatic_fine_tuning_follows_the_own_rows_only_if_they_differ_from_the_others():
+    graph, rng = attach_alpha(generate_graph("ring", n=40), 0.5), np.random.default_rng(0)
+    exchange = Exchange("fedavg", fine_tune="auto")
+    specs = {
+        i: PlayerSpec(Gaussian((30,)), data=rng.normal(5 * (i == 0), 1, (10, 30)), exchange=exchange) for i in graph
+    }
+    game = Game(graph, specs)
+    own, means = private_means(game), last_means(game, 1, mode="synchronous")
+    shares = ((means - own.mean(axis=0)) / (own - own.mean(axis=0)))[:, 0]
+    assert shares[0] > 0.9
+    assert shares[1:].mean() < 0.5
+    with pytest.raises(ValueError, match="fine_tune is auto, which player 0 cannot use"):
+        play(gaussians(exchange, personal="mlp"), moves=1)
 
 
 @pytest.mark.parametrize("method", ["d-psgd", "fedavg"])

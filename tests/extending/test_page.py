@@ -47,7 +47,7 @@ def test_each_script_has_at_most_thirty_lines():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", [*METHODS, "mine_study"])
+@pytest.mark.parametrize("name", [*METHODS, "median", "mine_study"])
 def test_script_runs(name, folder):
     done = subprocess.run([sys.executable, f"{name}.py"], cwd=folder, capture_output=True, text=True, timeout=300)
     assert (done.returncode, bool(done.stdout)) == (0, True), done.stderr

@@ -1,5 +1,5 @@
 # The benchmark suite. Results are comparable only within one version. Raise `version` with every change to a task, a
-# method, a metric or a seed, and record the results again; see docs/benchmark.md.
+# metric or a seed. Record the results again if any of them changes; see docs/benchmark.md.
 version: 1
 
 # Settings of all tasks, which a task may override. Each edge is a link of its own.

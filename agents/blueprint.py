@@ -161,7 +161,7 @@ def _around_server(clients: list[Blueprint], name: str) -> list[Blueprint]:
     server = Blueprint(
         name, len(clients), first.seed, empty, 0.0, senders, dict.fromkeys(senders, space), plan=first.plan
     )
-    edges = {name: Neighbour(1.0, space)}
+    edges: dict[Hashable, Neighbour] = {name: Neighbour(1.0, space)}
     return [*(replace(one, self_weight=0.0, neighbours=edges, listeners={name: space}) for one in clients), server]
 
 

@@ -134,7 +134,7 @@ class Player:
         if spec.gossip.sampling == "stratified" and getattr(model, "stratifies", False):
             self.streams["generate"] = Stratified(self.streams["generate"])
         self._place = seed, index
-        self.party = plan and Party(name, model, spec, plan, self._place, self.mailbox, self.streams)
+        self.party = None if plan is None else Party(name, model, spec, plan, self._place, self.mailbox, self.streams)
         self.speaker: Speaker = (
             self.party.speaker if self.party else Speaker(name, model.space, spec, self.mailbox, self.streams)
         )

@@ -62,9 +62,9 @@ class Learner(ABC):
             return "finite"
         if not isinstance(self.model, ExponentialFamilyModel):
             return None
-        family = self.model.family
+        family, mean = self.model.family, np.asarray(parameters, np.float64)
         try:
-            (family.require_member if isinstance(family, PartialFamily) else family.require_interior)(parameters)
+            (family.require_member if isinstance(family, PartialFamily) else family.require_interior)(mean)
         except ValueError:
             return "range"
         return None

@@ -105,8 +105,10 @@ def require_exchange(game: Game) -> None:
                 f"fine_tune is auto, which player {player} cannot use, because it needs an exponential family without "
                 "a privacy budget or a personal model; give a share from 0 to 1"
             )
-        key = (id(network.personal.kind), repr(network.personal.options), *network[1:]) if network else spec.model
-        if (key := key or spec.family) not in known:
+        key: object = spec.model or spec.family
+        if network is not None:
+            key = id(network.personal.kind), repr(network.personal.options), network.space, network.label
+        if key not in known:
             with building_on_cpu():
                 known[key] = _shapes(player, spec, network, plan.settings)
         first = first or (player, known[key])

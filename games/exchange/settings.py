@@ -1,7 +1,7 @@
 """The settings of an exchange of parameters: the method, and the local training between two messages."""
 
 import math
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import KW_ONLY, dataclass, field, fields
 from functools import cached_property
 from typing import Any, Literal
@@ -15,6 +15,14 @@ SERVER = "server"
 """The name by which a network refers to the server of a federated method."""
 
 _ROLE = "exchange method"
+
+_RANGES: tuple[tuple[str, Callable[[float], bool], str], ...] = (
+    ("horizon epochs", lambda x: 0 < x < math.inf, "a finite number above 0"),
+    ("rate weight_decay proximal", lambda x: 0 <= x < math.inf, "a finite number of at least 0"),
+    ("momentum", lambda x: 0 <= x < 1, "a number of at least 0 and below 1"),
+    ("fine_tune", lambda x: 0 <= x <= 1, "a share from 0 to 1, or auto"),
+)
+"""The names of numeric settings, with a test of their values and its description."""
 
 
 class ExchangeError(ValueError):
@@ -83,12 +91,7 @@ class Exchange:
             require_count("steps of the exchange are", self.steps, error=ExchangeError)
             if self.epochs is not None:
                 raise ExchangeError("the exchange has both steps and epochs; leave one out")
-        for names, holds, expected in (
-            ("horizon epochs", lambda x: 0 < x < math.inf, "a finite number above 0"),
-            ("rate weight_decay proximal", lambda x: 0 <= x < math.inf, "a finite number of at least 0"),
-            ("momentum", lambda x: 0 <= x < 1, "a number of at least 0 and below 1"),
-            ("fine_tune", lambda x: 0 <= x <= 1, "a share from 0 to 1, or auto"),
-        ):
+        for names, holds, expected in _RANGES:
             for name in names.split():
                 value = getattr(self, name)
                 optional = (value is None and getattr(Exchange, name) is None) or (name, value) == ("fine_tune", "auto")

@@ -153,7 +153,7 @@ def require_support(
     """
     if game is not None and not isinstance(game, Game):
         setup = replace(setup, graph="arrays")
-    warnings = []
+    warnings: list[str] = []
     if isinstance(game, Game) and (exchange := game.exchange) is not None:
         setup = replace(setup, exchange=exchange.name, has_server=exchange.has_server)
         if setup.lacks_rounds:

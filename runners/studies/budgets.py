@@ -41,7 +41,7 @@ class Budget:
     def share(self, curve: _Curve, k: int) -> float:
         """Returns the fraction of the tighter limit that a trial had used at point `k` of its curve."""
         seconds = _elapsed(curve, k) if self.seconds < math.inf else 0.0
-        return max(curve["bytes"][k] / self.bytes, math.inf if seconds is None else seconds / self.seconds)
+        return max(float(curve["bytes"][k]) / self.bytes, math.inf if seconds is None else seconds / self.seconds)
 
     def last_within(self, curve: _Curve) -> int | None:
         """Returns the index of the last measurement of a curve that fits the budget, or None if none does."""

@@ -109,7 +109,9 @@ class ModelLearner(Learner):
     def _horizon(self) -> float | None:
         settings = self._settings
         forgets = isinstance(self.model, ExponentialFamilyModel) and self.model.step == StepSize()
-        adapted = settings.rate is None and not settings.is_plain and not settings.has_server
+        # A server that hears from all players needs no memory of earlier rounds.
+        remembers = getattr(settings.loaded, "fraction", 1) < 1 if settings.has_server else not settings.is_plain
+        adapted = settings.rate is None and remembers
         return settings.horizon or (1.0 if forgets and adapted else None)
 
 

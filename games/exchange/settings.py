@@ -48,7 +48,7 @@ class Exchange:
             towards the result of `learn` that a move goes, by default 1. With 0 there is no local training.
         horizon: the number of moves after which the rate has halved, as in `StepSize`. By default the rate is constant,
             except for an exponential family whose step size is 1, which would forget all that it has received. It gets
-            the horizon 1, unless the method has a server, is `parameters`, or has a `rate`.
+            the horizon 1, unless a `rate` is given, the method is `parameters`, or a server samples all players.
         steps: the number of gradient steps of a personal network in each move, by default 20.
         epochs: the number of passes over the private rows in each move, in place of `steps`.
         batch, momentum, weight_decay: the settings of SGD. The momentum starts at 0 in each move.
@@ -138,7 +138,7 @@ class Exchange:
     def is_plain(self) -> bool:
         """Whether the method is `parameters` or `fedavg`, which adapt none of the players' other settings.
 
-        The models then keep their own step sizes and initial weights, and every player sends in every move.
+        The models then keep their own initial weights, and gossip settings have no effect.
         """
         return self.name in ("parameters", "fedavg")
 

@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 from rich.filesize import decimal
 
-from ...games import Gossip
+from ...games import Exchange, Gossip
 from ...games.game import titles_of
 from ...topology._support.characters import escaped
 from ...topology._support.plugins import split_reference
@@ -136,17 +136,21 @@ def _played(view: Run) -> list[str]:
     if plan.alpha.rule is not None:
         scheme += f", with weights from the rule {split_reference('weighting rule', plan.alpha.rule)[0]}"
     model = plan.model.family if plan.model.kind == "family" else plan.model.kind
+    learns = f"Each player weights its own data and its neighbours' rows{scheme}, and its model is {model}."
+    if (exchange := Exchange.of(plan.play.exchange)) is not None:
+        route = "with a server, and not along the graph" if exchange.name == "fedavg" else "instead of rows"
+        learns = f"The players exchange parameters {route} ({exchange.name})."
     return [
         plan.description or f"The experiment {plan.name}.",
-        f"{count} players {played}. Each player weights its own data and its neighbours' rows{scheme}, and its model "
-        f"is {model}.",
+        f"{count} players {played}. {learns}",
         f"Played on the runner {plan.play.runner} with seed {plan.seed}, for {view.clock.count(plan.play.moves)}.",
         *(
             [_PERSONAL]
-            if plan.model.personal.kind or any(own.get("personal") for own in plan.model.players.values())
+            if exchange is None
+            and (plan.model.personal.kind or any(own.get("personal") for own in plan.model.players.values()))
             else []
         ),
-        *_messages(plan.gossip, plan.play.samples),
+        *(_messages(plan.gossip, plan.play.samples) if exchange is None else []),
     ]
 
 

@@ -31,7 +31,7 @@ def run_summary(outcome: Outcome) -> Group:
     if outcome.outcome != "converged":
         lines.add_row("reason", outcome.diagnosis.reasons[0])
     # With Byzantine players, the headline already reports the error.
-    if error["rms"] is not None and outcome.honest_error is None:
+    if error["rms"] is not None and outcome.honest_error is None and not outcome.diagnosis.by_quality:
         floor = "0 in the long run" if predicted["noise_floor_rms"] == 0 else number(predicted["noise_floor_rms"])
         method = outcome.prediction.long_run
         reference, by = reference_name(method), "" if method is None else f" by {method}"

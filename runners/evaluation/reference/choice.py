@@ -139,7 +139,8 @@ def _of_quality(reference: Reference, exchange: Exchange) -> Reference:
     reason = f"the players exchanged parameters by the method {exchange.name!r}, so their models are judged by quality"
     withdrawn = replace(_withdrawn(reference, reason), kind="quality")
     game = cast("Game", reference.game)
-    if not exchange.is_plain or reference.changing or any(one.conduct or one.personal for one in game.specs.values()):
+    released = exchange.is_plain and exchange == Exchange(exchange.name) and not reference.changing
+    if not released or any(one.conduct or one.personal for one in game.specs.values()):
         return withdrawn
     specs = {player: replace(spec, exchange=None) for player, spec in game.specs.items()}
     return replace(withdrawn, closed_forms=[closed_form_or_none(Game(game.graph, specs, anchored=game.anchored))])

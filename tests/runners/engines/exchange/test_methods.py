@@ -69,7 +69,7 @@ def test_gossip_learning_sends_one_message_per_move_and_merges_models_of_equal_a
 
 
 def test_fedavg_samples_clients_and_only_they_communicate():
-    game = gaussians(Exchange("fedavg", {"fraction": 0.5}))
+    game = gaussians(Exchange("fedavg", {"fraction": 0.5}, rate=1.0))
     _, first, second, *_, last = rounds(game, seed=0, moves=20)
     own, rows = private_means(game), np.array([game.specs[i].rows for i in game.players])
     sampled = (first.means != own).all(axis=1)
@@ -78,6 +78,14 @@ def test_fedavg_samples_clients_and_only_they_communicate():
     expected = np.average(own[sampled], axis=0, weights=rows[sampled])
     np.testing.assert_allclose(second.means[updated], np.tile(expected, (3, 1)))
     assert last.messages == 6 + 3 + 19 * (3 + 3)  # All upload in the first round.
+
+
+def test_sampled_fedavg_remembers_earlier_rounds_by_default():
+    def spread(**settings):
+        game = gaussians(Exchange("fedavg", {"fraction": 0.5}, **settings))
+        return np.ptp([observed.means for observed in rounds(game, seed=0, moves=100)][50:])
+
+    assert spread() < spread(rate=1.0) / 4
 
 
 def test_proximal_term_shortens_the_step_and_fine_tuning_changes_no_message():

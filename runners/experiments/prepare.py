@@ -16,6 +16,7 @@ from ...agents.personal.building import require_personal
 from ...games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space
 from ...games.fleet.game import as_arrays
 from ...games.fleet.prediction import FleetSchedule
+from ...games.game import with_exchange
 from ...games.space import is_text
 from ...topology import named, require_name
 from ...topology._support.ignored import warn_ignored
@@ -148,6 +149,8 @@ def _prepare(plan: Experiment, read: SpecReader | None, game: Game | FleetGame |
         game, parts = game_and_parts(plan)
         notes = data_notes(plan, game.players, parts)
         del parts  # The players have copies of their rows, so the whole data set is freed before test rows are loaded.
+    elif isinstance(game, Game):
+        game = with_exchange(game, plan.play.exchange)
     metric_names(game)
     timeline = read_timeline(plan)
     engine = build_engine(plan, game, timeline)

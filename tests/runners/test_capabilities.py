@@ -261,6 +261,8 @@ def test_no_feature_of_a_player_is_ignored_in_silence(setup):
         assert (error is not None) == bool(setup.having("refused", features_of(game))), (name, error)
         assert error or warned or result != plain or name in ("play.metrics", "model.personal", "play.exchange"), name
         for key, value in re.findall(r"use the (runner|exchange) '(\w+)'", " ".join([error or "", *warned])):
+            if (name, key) == ("play.exchange", "exchange"):
+                continue  # This advice changes the players, and not the engine.
             advised = ENGINES[Setup(value) if key == "runner" else replace(setup, exchange=value)]
             assert attempt(lambda game=game, advised=advised: result_of(advised, game))[1:] == (None, [])
 

@@ -12,7 +12,7 @@ from nashgossip.runners import Link, Network, play, rounds, virtual
 from nashgossip.runners.network.durations import Duration
 from nashgossip.topology import attach_alpha, generate_graph, mixing_matrix, random_graphs
 
-from .games import gaussians, private_means
+from .games import classifiers, gaussians, private_means
 
 DIRECTED = nx.DiGraph([(0, 1), (1, 2), (2, 3), (3, 4), (4, 5), (5, 0), (0, 2), (0, 3), (0, 4), (2, 0)])
 LOSSY = Network(Duration("exponential", 1.0), link=Link(Duration("exponential", 2.0), loss=0.3, duplication=0.2))
@@ -106,7 +106,7 @@ def test_automatic_fine_tuning_follows_the_own_rows_only_if_they_differ_from_the
     assert shares[0] > 0.9
     assert shares[1:].mean() < 0.5
     with pytest.raises(ValueError, match="fine_tune is auto, which player 0 cannot use"):
-        play(gaussians(exchange, personal="mlp"), moves=1)
+        play(classifiers(exchange), moves=1)
 
 
 @pytest.mark.parametrize("method", ["d-psgd", "fedavg"])

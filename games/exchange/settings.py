@@ -1,10 +1,10 @@
 """The settings of an exchange of parameters: the method, and the local training between two messages."""
 
 import math
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import KW_ONLY, dataclass, field, fields
 from functools import cached_property
-from typing import Any
+from typing import Any, Literal
 
 from ...topology._support.plugins import check_reference, load_plugin, plugin_name, split_reference
 from ..space import require_count
@@ -15,6 +15,14 @@ SERVER = "server"
 """The name by which a network refers to the server of a federated method."""
 
 _ROLE = "exchange method"
+
+_RANGES: tuple[tuple[str, Callable[[float], bool], str], ...] = (
+    ("horizon epochs", lambda x: 0 < x < math.inf, "a finite number above 0"),
+    ("rate weight_decay proximal", lambda x: 0 <= x < math.inf, "a finite number of at least 0"),
+    ("momentum", lambda x: 0 <= x < 1, "a number of at least 0 and below 1"),
+    ("fine_tune", lambda x: 0 <= x <= 1, "a share from 0 to 1, or auto"),
+)
+"""The names of numeric settings, with a test of their values and its description."""
 
 
 class ExchangeError(ValueError):
@@ -40,14 +48,15 @@ class Exchange:
             towards the result of `learn` that a move goes, by default 1. With 0 there is no local training.
         horizon: the number of moves after which the rate has halved, as in `StepSize`. By default the rate is constant,
             except for an exponential family whose step size is 1, which would forget all that it has received. It gets
-            the horizon 1, unless the method has a server, is `parameters`, or has a `rate`.
+            the horizon 1, unless a `rate` is given, the method is `parameters`, or a server samples all players.
         steps: the number of gradient steps of a personal network in each move, by default 20.
         epochs: the number of passes over the private rows in each move, in place of `steps`.
         batch, momentum, weight_decay: the settings of SGD. The momentum starts at 0 in each move.
         proximal: the weight μ of FedProx's term, μ ‖θ − θ_merged‖² / 2. An exponential family uses the KL divergence
             in place of the squared distance, which divides its step by 1 + μ.
         fine_tune: the share of the next local update that a player keeps in the model that it uses. With 1 it uses the
-            fine-tuned model. Messages do not depend on this setting.
+            fine-tuned model. With `auto`, an exponential family is mixed with its private statistics, by a share that
+            each player chooses by cross-validation. Messages do not depend on this setting.
 
     Raises:
         ExchangeError: a number is out of range, or both `steps` and `epochs` are given.
@@ -70,7 +79,7 @@ class Exchange:
     momentum: float = 0.9
     weight_decay: float = 0.0
     proximal: float = 0.0
-    fine_tune: float = 0.0
+    fine_tune: float | Literal["auto"] = 0.0
 
     def __post_init__(self) -> None:
         if self._reference is not None:
@@ -82,15 +91,10 @@ class Exchange:
             require_count("steps of the exchange are", self.steps, error=ExchangeError)
             if self.epochs is not None:
                 raise ExchangeError("the exchange has both steps and epochs; leave one out")
-        for names, holds, expected in (
-            ("horizon epochs", lambda x: 0 < x < math.inf, "a finite number above 0"),
-            ("rate weight_decay proximal", lambda x: 0 <= x < math.inf, "a finite number of at least 0"),
-            ("momentum", lambda x: 0 <= x < 1, "a number of at least 0 and below 1"),
-            ("fine_tune", lambda x: 0 <= x <= 1, "a share from 0 to 1"),
-        ):
+        for names, holds, expected in _RANGES:
             for name in names.split():
                 value = getattr(self, name)
-                optional = value is None and getattr(Exchange, name) is None
+                optional = (value is None and getattr(Exchange, name) is None) or (name, value) == ("fine_tune", "auto")
                 if not (optional or (isinstance(value, int | float) and holds(value))):
                     raise ExchangeError(f"{name} of the exchange is {value!r}, expected {expected}")
 
@@ -134,7 +138,7 @@ class Exchange:
     def is_plain(self) -> bool:
         """Whether the method is `parameters` or `fedavg`, which adapt none of the players' other settings.
 
-        The models then keep their own step sizes and initial weights, and every player sends in every move.
+        The models then keep their own initial weights, and gossip settings have no effect.
         """
         return self.name in ("parameters", "fedavg")
 

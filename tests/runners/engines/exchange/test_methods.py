@@ -5,14 +5,14 @@ import numpy as np
 import pytest
 
 from nashgossip.agents.plugins import PluginError
-from nashgossip.games import Bernoulli, Exchange, Game, GameError, Gossip, PlayerSpec
+from nashgossip.games import Bernoulli, Exchange, Game, GameError, Gaussian, Gossip, PlayerSpec
 from nashgossip.games.adversaries import Flooder, Poisoner, SignFlipper
 from nashgossip.games.exchange.aggregation import geometric_median
 from nashgossip.runners import Link, Network, play, rounds, virtual
 from nashgossip.runners.network.durations import Duration
 from nashgossip.topology import attach_alpha, generate_graph, mixing_matrix, random_graphs
 
-from .games import gaussians, private_means
+from .games import classifiers, gaussians, private_means
 
 DIRECTED = nx.DiGraph([(0, 1), (1, 2), (2, 3), (3, 4), (4, 5), (5, 0), (0, 2), (0, 3), (0, 4), (2, 0)])
 LOSSY = Network(Duration("exponential", 1.0), link=Link(Duration("exponential", 2.0), loss=0.3, duplication=0.2))
@@ -69,7 +69,7 @@ def test_gossip_learning_sends_one_message_per_move_and_merges_models_of_equal_a
 
 
 def test_fedavg_samples_clients_and_only_they_communicate():
-    game = gaussians(Exchange("fedavg", {"fraction": 0.5}))
+    game = gaussians(Exchange("fedavg", {"fraction": 0.5}, rate=1.0))
     _, first, second, *_, last = rounds(game, seed=0, moves=20)
     own, rows = private_means(game), np.array([game.specs[i].rows for i in game.players])
     sampled = (first.means != own).all(axis=1)
@@ -80,10 +80,33 @@ def test_fedavg_samples_clients_and_only_they_communicate():
     assert last.messages == 6 + 3 + 19 * (3 + 3)  # All upload in the first round.
 
 
+def test_sampled_fedavg_remembers_earlier_rounds_by_default():
+    def spread(**settings):
+        game = gaussians(Exchange("fedavg", {"fraction": 0.5}, **settings))
+        return np.ptp([observed.means for observed in rounds(game, seed=0, moves=100)][50:])
+
+    assert spread() < spread(rate=1.0) / 4
+
+
 def test_proximal_term_shortens_the_step_and_fine_tuning_changes_no_message():
     plain, tuned = (gaussians(Exchange("fedavg", proximal=3.0, fine_tune=share)) for share in (0.0, 1.0))
     merged, own = last_means(plain, 5, mode="synchronous"), private_means(plain)
     np.testing.assert_allclose(last_means(tuned, 5, mode="synchronous"), merged + (own - merged) / 4)
+
+
+def test_automatic_fine_tuning_follows_the_own_rows_only_if_they_differ_from_the_others():
+    graph, rng = attach_alpha(generate_graph("ring", n=40), 0.5), np.random.default_rng(0)
+    exchange = Exchange("fedavg", fine_tune="auto")
+    specs = {
+        i: PlayerSpec(Gaussian((30,)), data=rng.normal(5 * (i == 0), 1, (10, 30)), exchange=exchange) for i in graph
+    }
+    game = Game(graph, specs)
+    own, means = private_means(game), last_means(game, 1, mode="synchronous")
+    shares = ((means - own.mean(axis=0)) / (own - own.mean(axis=0)))[:, 0]
+    assert shares[0] > 0.9
+    assert shares[1:].mean() < 0.5
+    with pytest.raises(ValueError, match="fine_tune is auto, which player 0 cannot use"):
+        play(classifiers(exchange), moves=1)
 
 
 @pytest.mark.parametrize("method", ["d-psgd", "fedavg"])

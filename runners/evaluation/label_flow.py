@@ -82,7 +82,8 @@ def label_flow(game: Game) -> LabelFlow | None:
     label = labels.pop() if len(labels) == 1 else None
     if not any(label in space for space in spaces):
         label = None
-    edges = {(j, i): game.edge_space(j, i).names for j, i, alpha in game.graph.edges(data="alpha") if j != i and alpha}
+    weighted = ((j, i) for j, i, edge in game.graph.edges(data=True) if j != i and edge["alpha"])
+    edges = {(j, i): game.edge_space(j, i).names for j, i in weighted}
     linked = _linked(patterns, edges)
 
     def reached(player: Hashable) -> bool:

@@ -68,21 +68,21 @@ def classify(
         raise ValueError(f"player {player} has learned nothing; choose another one, or play more moves")
     else:
         model = chosen.model()
-    label = chosen.label
-    if label is None or label not in model.space or not isinstance(model, HasClasses):
+    label, space = chosen.label, model.space
+    if label is None or label not in space or not isinstance(model, HasClasses):
         raise ValueError(
             f"the model of player {player} does not classify; play with labels and the default model, or set "
             "model.personal"
         )
-    inputs = Space(tuple(v for v in chosen.space if v.name in model.space and v.name != label and v.gap_of is None))
+    inputs = Space(tuple(v for v in chosen.space if v.name in space and v.name != label and v.gap_of is None))
     entries = [own or {} for _, own in entries_of("data.players", plan.data.players, names)]
     own = entries[chosen.position]
     identities = {name: text for one in players for name, text in one.encoders.items() if name in inputs}
     encoders = _encoders(plan, [own, *entries], identities)
     reader = NewRows(inputs, columns, encoders, options_of(plan, own), variable, own.get("variable"))
     groups = reader.read(paths)
-    count = model.space[label].categories or 0
-    words = class_names(columns, model.space[label])
+    count = space[label].categories or 0
+    words = class_names(columns, space[label])
     classes = list(map(str, range(count)) if isinstance(words, int) else words)
     probabilities = np.concatenate([_probabilities(model, rows, count) for rows in groups])[:, : len(classes)]
     return pd.DataFrame(probabilities, [name for rows in groups for name in rows[0]], classes)

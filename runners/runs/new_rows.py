@@ -106,7 +106,8 @@ class NewRows:
     def _converted(self, variable: Variable, raw: RawValues, missing: Any) -> Values:
         encoder = self.encoders.get(variable.name)
         if raw.medium == "image":
-            raw = replace(raw, **{key: self.options.get(key) for key in ("size", "binarize", "colour")})
+            options: dict[str, Any] = {key: self.options.get(key) for key in ("size", "binarize", "colour")}
+            raw = replace(raw, **options)
         if raw.medium == "image" and encoder is None and len(variable.shape) > 1:
             square = variable.shape[-1] == variable.shape[-2]
             threshold = None if variable.kind != "binary" else 0.5 if raw.binarize is None else raw.binarize

@@ -205,7 +205,7 @@ def _groups(
         x, y = (np.concatenate([arrays[k] for k in chosen]) for arrays in (matrices, labels))
         weights = np.concatenate([np.full(len(labels[k]), sources[k].weight / len(labels[k])) for k in chosen])
         held = columns.mask(names)
-        seen = basis[:, held].any(axis=1)
+        seen = np.asarray(basis[:, held].any(axis=1))
         member = (y[:, None] == classes).astype(np.float64) if y[0] in classes else None
         ridge = (len(basis) / (len(basis) + private)) ** 2 if own else 0.0
         groups.append(_Group(x, held, x @ basis[seen].T, seen, weights, member, ridge))

@@ -66,7 +66,7 @@ def load_paired_table(
     dataset = dataset_of(ordinary, label, columns=columns, drop=sorted(dropped), **options)
     dataset = _in_own_units(dataset, {table.find(name) for name in options.get("kinds") or ()})
     parts = [part for part in values_of(dataset) if part.variable.name != _FILLER]
-    notes, identities = [note for note in dataset.notes if not note.startswith(_FILLER)], {}
+    notes, identities = [note for note in dataset.notes if not note.startswith(_FILLER)], dict[str, str]()
     for name, medium in media.items():
         raw, missing = column_values(table, name, medium, Path(file).parent)
         raw = replace(raw, size=size, binarize=binarize, colour=colour) if medium == "image" else raw

@@ -155,7 +155,7 @@ def test_shares_and_accuracy_of_players_with_labels() -> None:
     first, last = outcome.measurements[0], outcome.measurements[-1]
     assert max(v for v in last.total_variations if v is not None) < 0.1
     assert min(v for v in first.total_variations if v is not None) > 0.25
-    assert outcome.summary()["accuracy"] == {"max": 0.75, "mean": 0.75}
+    assert outcome.summary()["accuracy"] == {"max": 0.75, "mean": 0.75, "min": 0.75}
 
 
 @pytest.mark.slow

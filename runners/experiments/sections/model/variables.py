@@ -27,8 +27,9 @@ class Offer:
 def offers_of(experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part]) -> dict[int, Offer]:
     """Returns the `Offer` of each player in `parts`, by position.
 
-    By default a player models and publishes the variables that it has, and the label. With `data.pool` it models the
-    variables of all players, since labels reach its own variables only through them.
+    By default a player models and publishes the variables that it has, and the label. With `data.pool` it models all
+    variables of its data set, since labels reach its own variables only through them. The default model of arrays then
+    also takes those of other data sets.
 
     Raises:
         ValueError: `publish` is not a list of variables of the data.
@@ -46,7 +47,8 @@ def offers_of(experiment: Experiment, players: Sequence[Hashable], parts: Mappin
         own, label, variables = overrides.get(players[k], {}), part.dataset.label, list(part.dataset.batch.space)
         held = holdings[k]
         if experiment.data.pool:
-            variables += [v for name, v in everyone.items() if name not in part.dataset.batch.space]
+            if own.get("kind", model.kind) == "low-rank-mixture":  # Other kinds may take only one image or one text.
+                variables += [v for name, v in everyone.items() if name not in part.dataset.batch.space]
             held = set[str]().union(*holdings.values())
         if held - {label} and not _names_variables(model.options, own.get("options")):
             variables = [v for v in variables if _name(v) in held or v.name == label]

@@ -433,6 +433,8 @@ def observe(settings):
         network = Network(compute=Duration("constant" if plan.play.mode == "synchronous" else "exponential"))
         handed_over = repr({**options, "graphs": None})
         runner, options = "virtual", {"network": network, "graphs": options.get("graphs")}
+        if plan.play.exchange == "fedavg":  # Its server needs rounds.
+            options["mode"] = "synchronous"
     game = ready.game
     if plan.data.where == "players":
         game = build_game(experiment_of(BASE, settings=[*settings, "data.where=driver"]))

@@ -423,7 +423,7 @@ def test_a_trial_whose_process_dies_is_a_row_and_is_played_again_when_the_study_
 
 @pytest.mark.slow
 def test_a_study_that_is_interrupted_before_its_first_trial_says_so(monkeypatch: pytest.MonkeyPatch) -> None:
-    def interrupt(*_: Any) -> None:
+    def interrupt(*_: Any, **__: Any) -> None:
         raise KeyboardInterrupt
 
     monkeypatch.setattr("nashgossip.runners.studies.run.plan_trials", interrupt)

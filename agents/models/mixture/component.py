@@ -1,6 +1,6 @@
 """One component of a mixture: a low-rank Gaussian, and a quantile map for each column."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 import numpy as np
@@ -118,6 +118,15 @@ class Component:
         gains, coupling = _copula(loadings, variance, quantiles)
         coupling *= directions[gains > 0].any(axis=0)
         return Component(label, weight, rows, centre, noise, directions, lengths, gains, coupling, codes, low, step)
+
+    def within(self, lowest: Array, highest: Array, columns: Columns) -> "Component":
+        """Returns the component with the values of continuous variables clipped to standardised bounds `[d]`."""
+        quantiles = (self.low[:, None] + self.step[:, None] * self.codes).clip(lowest[:, None], highest[:, None])
+        low, step = quantiles[:, 0], (quantiles[:, -1] - quantiles[:, 0]) / (CODES - 1)
+        codes = np.rint((quantiles - low[:, None]) / step[:, None].clip(min=1e-20)).clip(0, CODES - 1).astype(np.uint8)
+        discrete = columns.mask([v.name for v, scale, _ in columns if len(scale.levels)])
+        codes[discrete] = self.codes[discrete]
+        return replace(self, codes=codes, low=low.astype(np.float32), step=step.astype(np.float32))
 
     @property
     def rank(self) -> int:

@@ -1,5 +1,6 @@
 """A fitted mixture: its fit to complete rows, its density and its samples."""
 
+import copy
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 from typing import Any
@@ -8,10 +9,10 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.special import softmax
 
-from ....games import Batch
+from ....games import Batch, Space, Variable
 from ..protocol import Array, Source, State
 from .clustering import effective_rows, partition
-from .columns import Columns, Indices
+from .columns import Columns, Indices, Scale
 from .component import Component
 from .copies import Fingerprints, fingerprints, identifying
 from .pooling import pooled_components
@@ -189,6 +190,18 @@ class Mixture:
             "components": [asdict(component) for component in self.components],
             "known": {name: prints.copy() for name, prints in self.known.items()},
         }
+
+    @staticmethod
+    def load(variables: tuple[Variable, ...], state: State) -> "Mixture":
+        """Returns the mixture over these variables that a result of `state()` describes."""
+        saved = copy.deepcopy(state)
+        columns = Columns(variables, tuple(Scale(**scale) for scale in saved["scales"]))
+        return Mixture(columns, tuple(Component(**c) for c in saved["components"]), dict(saved["known"]))
+
+
+def no_variables(n: int) -> Batch:
+    """Returns n rows that have none of a model's variables."""
+    return Space((Variable("", "binary"),)).batch({"": np.zeros(n, np.uint8)})
 
 
 def _blocks(rows: Indices) -> list[Indices]:

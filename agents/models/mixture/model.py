@@ -1,19 +1,19 @@
 """The model `low-rank-mixture`."""
 
-import copy
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, Literal, final
 
 import numpy as np
 from numpy.typing import NDArray
 from scipy.special import logsumexp, softmax
 
-from ....games import Batch, Space, SpaceError, Variable
+from ....games import Batch, Privacy, Space, SpaceError, Variable
 from ....games.space import require_count
+from ..accounting import PrivacyPlan
 from ..protocol import Array, Source, State, not_learned, require_at_least, require_choice
 from .columns import Columns, Indices, Scale
-from .component import Component
-from .mixture import ANY_CLASS, Mixture
+from .mixture import ANY_CLASS, Mixture, no_variables
+from .private_rows import PrivateRows
 
 _IMPUTATIONS = 3
 """The number of times that missing variables are drawn from the model before it is refitted (stochastic EM)."""
@@ -41,6 +41,9 @@ class LowRankMixtureModel:
     covariances, repeated rows count once, and a class with only one such row is left out. This is not a privacy
     guarantee.
 
+    With a privacy budget, the private rows are read once, through noisy counts and moments of clusters. The model is
+    then this release, or is fitted to rows drawn from it and to received rows. docs/mixture-model.md has the details.
+
     Arguments:
         space: real-valued and binary variables of any shape, and at most one scalar categorical variable, which is the
             class. The values of a discrete variable or an image share one scale, and other values have their own.
@@ -51,8 +54,13 @@ class LowRankMixtureModel:
         covariance: `separate` fits the clusters, and `pooled` one Gaussian per class. `auto` pools if there are fewer
             than `rows_per_cluster` private rows per class, except for complete rows of one variable with several axes,
             such as labelled images.
+        privacy: a differential privacy budget. Its `clip` bounds the norm of each real variable without bounds.
+        plan: the privacy plan, which gives the public number of private rows. If None, the private rows are counted.
+        bounds: public bounds `[low, high]` by variable, to which a model with a budget clips its private values. The
+            default is the bounds that the variables declare.
 
     Raises:
+        PrivacyError: there is a budget, and a real variable has neither bounds nor `privacy.clip`.
         SpaceError: the space has other variables.
         ValueError: `rank` is not a positive integer, `rows_per_cluster` is not an integer of at least 10, or
             `covariance` is unknown.
@@ -77,6 +85,9 @@ class LowRankMixtureModel:
         rows_per_cluster: int = 300,
         rank: int = 20,
         covariance: Literal["auto", "pooled", "separate"] = "auto",
+        privacy: Privacy | None = None,
+        plan: PrivacyPlan | None = None,
+        bounds: Mapping[str, Sequence[float]] | None = None,
     ) -> None:
         require_choice("covariance", covariance, ("auto", "pooled", "separate"))
         require_count("rows_per_cluster is", rows_per_cluster)
@@ -92,6 +103,10 @@ class LowRankMixtureModel:
         self._label = next((v for v in space if v.kind == "categorical"), None)
         self._covariance = covariance
         self._mixture: Mixture | None = None
+        self._private = None
+        if privacy is not None and privacy.finite:
+            self._private = PrivateRows(self._values, self._label, privacy, plan, bounds)
+        self.accountant = None if self._private is None else self._private.accountant
 
     @staticmethod
     def supports(space: Space) -> bool:
@@ -109,37 +124,20 @@ class LowRankMixtureModel:
             ValueError: no class has two different rows.
         """
         sources = [s for s in sources if len(s.batch) and s.weight > 0 and self.space.intersection(s.batch.space)]
-        if not sources:
-            return
-        labels = [self._labels(s.batch) for s in sources]
-        alike = len({frozenset(self.space.names) & frozenset(s.batch.space.names) for s in sources}) == 1
-        images = alike and len(self._values) == 1 and len(self._values[0].shape) > 1
-        batches = [s.batch for s in sources]
-        columns = Columns(self._values, tuple(Scale.of(v, batches, by_value=not images) for v in self._values))
-        pooled = (
-            not images and self._has_few_rows(sources) if self._covariance == "auto" else self._covariance == "pooled"
-        )
-        if alike and not pooled:
-            self._mixture = Mixture.fit(columns, sources, labels, rng, **self._options)
-            return
-        mixture = Mixture.fit_pooled(columns, sources, labels, rng)
-        observed = [v for v in self._values if any(v.name in s.batch.space for s in sources)]
-        for _ in range(0 if pooled else _IMPUTATIONS):
-            filled, guessed = [], []
-            for source, y in zip(sources, labels, strict=True):
-                rows = np.flatnonzero(np.isin(y, [ANY_CLASS, *mixture.labels]))
-                if len(rows):
-                    batch = source.batch.select(rows)
-                    values, drawn = mixture.draw(batch, y[rows], rng)
-                    whole = _joined(observed, {**batch.arrays, **values})
-                    filled.append(Source(whole, source.weight * len(rows) / len(y), source.own))
-                    guessed.append(drawn)
-            mixture = Mixture.fit(columns, filled, guessed, rng, **self._options)
-        self._mixture = mixture
+        own, received = [s for s in sources if s.own], [s for s in sources if not s.own]
+        if self._private is not None and own:
+            released = self._private.released(own)
+            whole = released.columns.variables == self._values and len(set(released.labels == ANY_CLASS)) == 1
+            if whole and not received:
+                self._mixture = released
+                return
+            sources = [*self._private.stand_ins(own, rng), *received]
+        if sources:
+            self._fit(sources, rng)
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
         """Draws n rows."""
-        return self._draw(_nothing(n), rng)
+        return self._draw(no_variables(n), rng)
 
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
         """Draws the variables that the rows lack. Given only the label, it draws rows of these classes.
@@ -185,15 +183,45 @@ class LowRankMixtureModel:
         return np.asarray(np.logaddexp(np.log1p(-_BACKGROUND) + density, np.log(_BACKGROUND) + background) - jacobian)
 
     def state(self) -> State:
-        """Returns the parameters. Factors and quantiles take one byte per number."""
-        return {"mixture": None if self._mixture is None else self._mixture.state()}
+        """Returns the parameters. Factors and quantiles take one byte per number.
+
+        With a privacy budget, the state also has the release.
+        """
+        state = {"mixture": None if self._mixture is None else self._mixture.state()}
+        return state if self._private is None else {**state, "privacy": self._private.state()}
 
     def load(self, state: State) -> None:
         """Restores the parameters from a result of `state()`."""
-        saved, self._mixture = copy.deepcopy(state["mixture"]), None
-        if saved is not None:
-            columns = Columns(self._values, tuple(Scale(**scale) for scale in saved["scales"]))
-            self._mixture = Mixture(columns, tuple(Component(**c) for c in saved["components"]), dict(saved["known"]))
+        self._mixture = None if state["mixture"] is None else Mixture.load(self._values, state["mixture"])
+        if self._private is not None:
+            self._private.load(state["privacy"])
+
+    def _fit(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
+        labels = [self._labels(s.batch) for s in sources]
+        alike = len({frozenset(self.space.names) & frozenset(s.batch.space.names) for s in sources}) == 1
+        images = alike and len(self._values) == 1 and len(self._values[0].shape) > 1
+        batches = [s.batch for s in sources]
+        columns = Columns(self._values, tuple(Scale.of(v, batches, by_value=not images) for v in self._values))
+        pooled = (
+            not images and self._has_few_rows(sources) if self._covariance == "auto" else self._covariance == "pooled"
+        )
+        if alike and not pooled:
+            self._mixture = Mixture.fit(columns, sources, labels, rng, **self._options)
+            return
+        mixture = Mixture.fit_pooled(columns, sources, labels, rng)
+        observed = [v for v in self._values if any(v.name in s.batch.space for s in sources)]
+        for _ in range(0 if pooled else _IMPUTATIONS):
+            filled, guessed = [], []
+            for source, y in zip(sources, labels, strict=True):
+                rows = np.flatnonzero(np.isin(y, [ANY_CLASS, *mixture.labels]))
+                if len(rows):
+                    batch = source.batch.select(rows)
+                    values, drawn = mixture.draw(batch, y[rows], rng)
+                    whole = _joined(observed, {**batch.arrays, **values})
+                    filled.append(Source(whole, source.weight * len(rows) / len(y), source.own))
+                    guessed.append(drawn)
+            mixture = Mixture.fit(columns, filled, guessed, rng, **self._options)
+        self._mixture = mixture
 
     @property
     def _fitted(self) -> Mixture:
@@ -240,8 +268,3 @@ class LowRankMixtureModel:
 
 def _joined(variables: Sequence[Variable], arrays: dict[str, NDArray[Any]]) -> Batch:
     return Space(tuple(variables)).batch({v.name: arrays[v.name] for v in variables})
-
-
-def _nothing(n: int) -> Batch:
-    """Returns n rows that have none of a model's variables."""
-    return Space((Variable("", "binary"),)).batch({"": np.zeros(n, np.uint8)})

@@ -112,6 +112,8 @@ def black_box(
                 "one of them, or set privacy.epsilon of the player to .inf"
             )
         arguments.update(private)
+        if "bounds" in accepted and isinstance(given := arguments.get("bounds") or {}, Mapping):
+            arguments["bounds"] = {**_declared_bounds(dataset, space), **given}
     if lacking := [name for name in chosen.required() if name not in arguments]:
         raise ExperimentError(
             f"model {kind!r} needs {' and '.join(f'{key}.{name}' for name in lacking)}, which "
@@ -133,6 +135,12 @@ def device_of(kind: str, options: Mapping[str, Any]) -> str | None:
     parameter = _parameters(chosen.load() if isinstance(chosen, _Kind) else chosen).get("device")
     device = options.get("device", None if parameter is None else parameter.default)
     return device if isinstance(device, str) else None
+
+
+def _declared_bounds(dataset: Dataset, space: Space) -> dict[str, tuple[float, float]]:
+    """Returns the bounds that the data set declares for the variables of a model, whose own space has none."""
+    real = (v for v in dataset.batch.space if v.kind == "real" and v.name in space)
+    return {v.name: v.bounds for v in real if v.low is not None and v.high is not None}
 
 
 def _step_size(step: Any, kind: str) -> StepSize:
@@ -343,7 +351,7 @@ _KINDS: dict[str, Any] = {
     "gaussian-mixture": _Kind(_mixture_class, partial(_estimator, _mixture_class), whole=True),
     "hvae": _Kind(partial(neural, "HVAE"), _hvae, seeded=True, switched=True, private=True),
     "kernel-density": _Kind(_kernel_class, partial(_estimator, _kernel_class), whole=True),
-    "low-rank-mixture": _Kind(lambda: LowRankMixtureModel, labelled=True),
+    "low-rank-mixture": _Kind(lambda: LowRankMixtureModel, labelled=True, private=True),
     "naive-bayes": _Kind(lambda: NaiveBayesModel, labelled=True),
     "ngram": _Kind(lambda: NgramModel),
     "ppca": _Kind(lambda: PPCAModel, labelled=True),

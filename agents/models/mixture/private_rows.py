@@ -1,0 +1,97 @@
+"""The state of a model that reads its private rows once, and then trains on rows drawn from that release."""
+
+import math
+from collections.abc import Mapping, Sequence
+from typing import final
+
+import numpy as np
+
+from ....games import Batch, Privacy, Space, Variable
+from ....games.privacy import PrivacyError, noise_generator, noise_multiplier
+from ..accounting import PrivacyPlan, ReleaseAccountant
+from ..protocol import Source, State
+from .domain import Domain
+from .mixture import ANY_CLASS, Mixture, no_variables
+from .queries import Queries, gaussian_mechanism
+from .release import released_mixture
+
+_DRAWN_ROWS = 2000, 10_000
+"""The least and the largest number of rows that stand in for the private ones."""
+
+
+@final
+class PrivateRows:
+    """Replaces a player's private rows by a differentially private mixture; see `released_mixture`.
+
+    Arguments:
+        values: the real-valued and binary variables.
+        label: the class variable, or None.
+        budget: ε, δ, the secret seed, and `clip` for variables without bounds.
+        plan: gives the public number of private rows. If None, the private rows are counted.
+        bounds: public bounds by variable, which override those that the variables declare.
+
+    Raises:
+        PrivacyError: the budget has a noise multiplier, or see `Domain.of`.
+    """
+
+    def __init__(
+        self,
+        values: Sequence[Variable],
+        label: Variable | None,
+        budget: Privacy,
+        plan: PrivacyPlan | None,
+        bounds: Mapping[str, Sequence[float]] | None,
+    ) -> None:
+        if budget.noise is not None:
+            raise PrivacyError(
+                "privacy.noise does not apply to noisy moments, which take the least noise; leave it out"
+            )
+        self.accountant = ReleaseAccountant(budget)
+        self._label, self._domain = label, Domain.of(values, {} if bounds is None else bounds, budget.clip)
+        self._rows = None if plan is None else plan.rows
+        self._released: Mixture | None = None
+
+    def released(self, own: Sequence[Source]) -> Mixture:
+        """Returns the release. Only the first call reads the private rows."""
+        if self._released is None:
+            budget, batches = self.accountant.budget, [source.batch for source in own]
+            self._rows = self._rows or sum(map(len, batches))
+            words = [word for batch in batches for word in np.frombuffer(batch.digest(), "<u8").tolist()]
+            rng = noise_generator(budget, words, (budget.epsilon, budget.delta, self._rows, self._label, self._domain))
+            queries = Queries(noise_multiplier(budget.epsilon, budget.delta), gaussian_mechanism(rng))
+            self._released = released_mixture(batches, self._rows, self._label, self._domain, queries, rng)
+        self.accountant.looked = True
+        return self._released
+
+    def stand_ins(self, own: Sequence[Source], rng: np.random.Generator) -> list[Source]:
+        """Returns rows drawn from the release, with the total weight of the private sources.
+
+        The rows have only the variables of the release, and those of its components without a class have no label.
+        """
+        mixture, n = self.released(own), int(np.clip(self._rows or 0, *_DRAWN_ROWS))
+        values, labels = mixture.draw(no_variables(n), np.full(n, ANY_CLASS), rng)
+        # The last bits of the sum depend on how missing values divide the private rows into sources.
+        weight = float(f"{math.fsum(source.weight for source in own):.10g}")
+        batches: list[Batch] = []
+        if (unlabelled := labels == ANY_CLASS).any():
+            batches.append(Space(mixture.columns.variables).batch({name: x[unlabelled] for name, x in values.items()}))
+        if self._label is not None and not unlabelled.all():
+            arrays = {name: x[~unlabelled] for name, x in {self._label.name: labels, **values}.items()}
+            batches.append(Space((self._label, *mixture.columns.variables)).batch(arrays))
+        return [Source(batch, weight * len(batch) / n) for batch in batches]
+
+    def state(self) -> State:
+        """Returns the state of the accountant, and the release if it has been drawn."""
+        released = None
+        if self._released is not None:
+            names = [v.name for v in self._released.columns.variables]
+            released = {"rows": self._rows, "variables": names, "mixture": self._released.state()}
+        return {**self.accountant.state(), "released": released}
+
+    def load(self, state: State) -> None:
+        """Restores a result of `state()`."""
+        self.accountant.load(state)
+        saved, self._released = state["released"], None
+        if saved is not None:
+            variables = tuple(one.variable for one in self._domain.ranges if one.variable.name in saved["variables"])
+            self._rows, self._released = int(saved["rows"]), Mixture.load(variables, saved["mixture"])

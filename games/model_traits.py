@@ -76,6 +76,7 @@ class ModelTraits:
         lacks_parameters: whether the model is known to lack the methods of `agents.HasParameters`.
         class_variable: the variable by which the model can balance its messages, or None; see `class_variable_of`.
         forgets: whether the model is an exponential family with a constant step size of 1.
+        rows_needed: the number of private rows below which the model's privacy noise exceeds the signal; 0 if unknown.
     """
 
     name: str
@@ -88,6 +89,7 @@ class ModelTraits:
     lacks_parameters: bool = False
     class_variable: str | None = None
     forgets: bool = False
+    rows_needed: int = 0
 
     @staticmethod
     def of(model: Any) -> "ModelTraits":
@@ -103,6 +105,7 @@ class ModelTraits:
             lacks_parameters=not (hasattr(model, "get_parameters") and hasattr(model, "set_parameters")),
             class_variable=class_variable_of(model),
             forgets=isinstance(step := getattr(model, "step", None), StepSize) and step == StepSize(),
+            rows_needed=getattr(model, "rows_needed", 0),
         )
 
 

@@ -1,5 +1,6 @@
 """Differential privacy: the privacy budget, and the release of mean statistics by the Gaussian mechanism."""
 
+import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, fields, is_dataclass
 from functools import lru_cache
@@ -30,6 +31,13 @@ class PrivacyError(ValueError):
             f"{what} needs the extra 'privacy', and {error.name} is not installed: pip install '.[privacy]', "
             "or make install-dev in a checkout"
         )
+
+
+class PrivacyWarning(UserWarning):
+    """A warning that a release says little about the private rows, because there are too few or they are clipped.
+
+    Unlike with `PrivacyError`, the guarantee holds.
+    """
 
 
 @dataclass(frozen=True)
@@ -227,6 +235,19 @@ def release_noise(family: ExponentialFamily, rows: int, privacy: Privacy) -> flo
     return noise_multiplier(privacy.epsilon, privacy.delta) * row_bound(family, privacy) / rows
 
 
+def rows_needed(privacy: Privacy, size: int) -> int:
+    """Returns the number of rows below which the noise of a released mean of `size` statistics exceeds any signal.
+
+    The mean of n rows is at most C from the reference, and its noise has the RMS norm σC √size / n. The two are equal
+    at n = σ √size. A run warns once of all players with fewer rows. To be included in that warning, a black-box model
+    has the attribute `rows_needed`, which must not depend on the private rows.
+
+    >>> rows_needed(Privacy(epsilon=1.0), 16)
+    15
+    """
+    return math.ceil(noise_multiplier(privacy.epsilon, privacy.delta) * math.sqrt(size))
+
+
 @lru_cache(maxsize=1024)
 def noise_multiplier(epsilon: float, delta: float) -> float:
     """Returns the smallest noise level σ for which the Gaussian mechanism with sensitivity 1 is (ε, δ)-private.
@@ -265,3 +286,15 @@ def clipped_mean(family: ExponentialFamily, batch: Batch, clip: float) -> Array:
         norms = np.linalg.norm(away, axis=1)
         total += away.T @ (clip / np.maximum(norms, clip / peak[:, 0]))
     return family.reference + total / len(batch)
+
+
+def clipped_rows(family: ExponentialFamily, batch: Batch, clip: float) -> int:
+    """Returns the number of rows whose statistics `clipped_mean` changes. The number is not private."""
+    if clip >= family.bound(family.reference):
+        return 0
+    within = 0
+    for first in range(0, len(batch), _BLOCK):
+        with np.errstate(over="ignore", invalid="ignore"):
+            away = family.statistics(batch.select(slice(first, first + _BLOCK))) - family.reference
+            within += int((np.linalg.norm(away, axis=1) <= clip).sum())
+    return len(batch) - within

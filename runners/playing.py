@@ -9,6 +9,7 @@ from typing import Any, final
 from ..games import Batch, FleetGame, Game, Prediction, Space, Variable
 from ..games.game import sampling_warning
 from ..games.phases import Change
+from ..games.privacy_warning import warn_of_privacy
 from ..games.rounding_warning import warn_of_rounding
 from ..topology._support.ignored import warn_ignored
 from .engines.base import BaseEngine
@@ -164,6 +165,7 @@ class Playthrough:
         self._monitor = monitor_of(engine, game, examiner=self._examiner)
         if isinstance(game, Game):
             warn_of_rounding(game.specs.values())
+            warn_of_privacy(game.specs)
         phases = self._monitor.reference.phases
         if phases is not None and phases.starts[-1] >= moves:
             raise ValueError(

@@ -38,10 +38,11 @@ def _showing_ignored(term: "Terminal") -> Iterator[None]:
     show_other = warnings.showwarning
 
     def show(message: Warning | str, category: type[Warning], *where: Any, **more: Any) -> None:
+        from ...games.privacy import PrivacyWarning
         from ...games.rounding_warning import RoundingWarning
         from ..storage.credentials import without_credentials
 
-        if not issubclass(category, IgnoredSettingWarning | RoundingWarning):
+        if not issubclass(category, IgnoredSettingWarning | RoundingWarning | PrivacyWarning):
             show_other(message, category, *where, **more)
         elif str(message) not in shown:
             shown.add(str(message))

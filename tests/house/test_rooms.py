@@ -30,6 +30,7 @@ ORDER = {
         "player_spec",
         "stream_noise",
         "rounding_warning",
+        "privacy_warning",
         "balancing",
         "game",
         "spreading",

@@ -17,10 +17,15 @@ class IgnoredSettingWarning(UserWarning):
 
 def warn_ignored(message: str) -> None:
     """Issues an `IgnoredSettingWarning`, attributed to the nearest caller outside this package."""
+    warn_caller(message, IgnoredSettingWarning)
+
+
+def warn_caller(message: str, category: type[Warning]) -> None:
+    """Issues a warning, attributed to the nearest caller outside this package."""
     level, frame = 1, sys._getframe()
     while frame.f_back is not None and frame.f_globals.get("__name__", "").startswith(_INTERNAL):
         level, frame = level + 1, frame.f_back
-    warnings.warn(message, IgnoredSettingWarning, stacklevel=level)
+    warnings.warn(message, category, stacklevel=level)
 
 
 def warn_unknown(name: str, value: object, choices: Sequence[str], *, treated_as: str) -> None:

@@ -7,13 +7,14 @@ from typing import TypeAlias
 
 from ..games import Game, GameError, Gossip, PlayerSpec, Space
 from ..games.game import heard_by
-from ..games.player_spec import without_rows
+from ..games.player_spec import with_release, without_rows
 from ..topology._support.machine_limits import usable_cpus
 from .exchange.plan import ExchangePlan, plan_of
 from .models.estimators import Commons
 from .models.exponential_family import ExponentialFamilyModel
 from .models.protocol import GenerativeModel
 from .player import Neighbour, Player
+from .releases import release_of, releases_of, with_own_release
 
 Reader: TypeAlias = Callable[[], PlayerSpec]
 
@@ -53,7 +54,8 @@ class Blueprint:
     def build(self, graph: int = 0) -> Player:
         """Builds the player with a new model.
 
-        If the player has a privacy budget, its noisy statistics are computed (released) during this call.
+        If the player has a privacy budget, its noisy statistics are computed (released) during this call. With secret
+        noise, the player gets the release of `spec` instead, however often it is built.
 
         Arguments:
             graph: the index of the blueprint's graph, if the graph changes during the run.
@@ -73,6 +75,12 @@ class Blueprint:
                 f"the source of player {self.name} read {spec.rows} rows, expected the {self.spec.rows} that the game "
                 "was made for; start a new run, or restore the original data"
             )
+        if (spec.release is None) != (self.spec.release is None):
+            raise GameError(
+                f"the game and the source of player {self.name} differ in privacy.secret; give both the same budget"
+            )
+        if self.source is not None and spec.release is not None:
+            spec = with_release(spec, release_of(self.spec))
         model = model_of(spec)
         if spec.space is not None and model.space != spec.space:
             raise GameError(
@@ -97,8 +105,7 @@ def model_of(spec: PlayerSpec) -> GenerativeModel:
     if spec.commons:
         return Commons(spec.variables, spec.family)
     if spec.model is not None:
-        model: GenerativeModel = spec.model()
-        return model
+        return with_own_release(spec.model(), spec)
     assert spec.family is not None  # PlayerSpec has one of the two
     return ExponentialFamilyModel(
         spec.family,
@@ -120,6 +127,7 @@ def blueprints(game: Game, seed: int, source: Callable[[Hashable], Reader] | Non
         source: a function that returns the loader of a given player's rows (`Blueprint.source`). The blueprints then
             hold no rows. Pass None if the game contains the rows.
     """
+    releases_of(game)  # They are drawn here, so that all copies of a blueprint have the same release.
     graph, plan = game.graph, plan_of(game)
     position = {player: index for index, player in enumerate(graph)}
     result = []

@@ -486,6 +486,8 @@ def _require_private(specs: Mapping[Any, PlayerSpec]) -> None:
         assert spec.family is not None  # a player without a model has a family
         with _naming_player(player, PrivacyError):
             row_bound(spec.family, privacy)
+        if privacy.secret:
+            continue
         if privacy.seed in seeds:
             raise PrivacyError(
                 f"players {seeds[privacy.seed]} and {player} release their statistics with the same noise, which "
@@ -509,6 +511,11 @@ def _require_accounting(player: Hashable, traits: ModelTraits, privacy: Privacy)
         raise PrivacyError(
             f"player {player} has a budget of epsilon {privacy.epsilon:g} and delta {privacy.delta:g}, but its model "
             f"{traits.name} was made with epsilon {own.epsilon:g} and delta {own.delta:g}; give both the same budget"
+        )
+    if own.secret != privacy.secret:
+        raise PrivacyError(
+            f"player {player} has a budget with secret={privacy.secret}, but its model {traits.name} was made with "
+            f"secret={own.secret}; give both the same budget"
         )
 
 

@@ -20,7 +20,8 @@ from .learned_weights import NOT_PRIVATE, LearnedWeights
 from .messages.encoding import is_lossy
 from .model_traits import ModelFactory, ModelTraits, Tabulated
 from .personal import Personal
-from .privacy import Privacy, released_mean
+from .privacy import Privacy, PrivacyError, released_mean
+from .release import Query, Release
 from .space import Batch, Space, require_count
 from .step_size import StepSize
 
@@ -106,6 +107,9 @@ class PlayerSpec:
             Players that share a variable need the same encoder for it.
         awaits: the names of variables that the private rows lack, such as the label. The player sends nothing until it
             has trained on each of them, because it could only send random values.
+        release: holds the player's one release if its privacy noise is secret, and is None otherwise. It is set
+            automatically. A copy by `dataclasses.replace` shares it, unless the copy has other rows, another model or
+            another budget.
     """
 
     family: ExponentialFamily | None = None
@@ -136,6 +140,7 @@ class PlayerSpec:
     exchange: Exchange | Any = None
     encoders: Mapping[str, str] = field(default_factory=dict)
     awaits: tuple[str, ...] = ()
+    release: Release | None = field(default=None, kw_only=True)
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         vars(self).update({"metrics": {}, "encoders": {}, **state})  # pickles of released versions lack these fields
@@ -211,6 +216,17 @@ class PlayerSpec:
                     f"the summary of a player of the {self.family.name} family has statistics of shape {shape}, "
                     f"expected {(self.family.size,)}; make it by without_rows"
                 )
+        object.__setattr__(self, "release", self._own_release())
+
+    def _own_release(self) -> Release | None:
+        """Returns the release for this player's rows, model and budget, or None unless its noise is secret."""
+        if self.privacy is None or not self.privacy.secret or self.private is None:
+            return None
+        if self.family is not None and self.model is not None:
+            raise PrivacyError(
+                "a player with privacy.secret has a family and a model, which would each make a release; leave one out"
+            )
+        return (self.release or Release()).for_query(Query(self.model or self.family, self.privacy, self.parts))
 
     def _prepare_learned_weights(self) -> None:
         """Checks the settings for the rule `learned`, and switches a player with a neighbour limit to pull gossip."""
@@ -354,9 +370,13 @@ class PlayerSpec:
             raise GameError("only players with an exponential family and rows have mean statistics")
         if self.summary is not None:
             return np.asarray(self.summary.statistics, np.float64)
-        if self.private is not None:
+        if self.private is None:
+            return self.family.mean_statistics(self.parts[0])
+        if self.release is None:
             return released_mean(self.family, self.parts[0], self.private)
-        return self.family.mean_statistics(self.parts[0])
+        if self.release.value is None:
+            self.release.value = released_mean(self.family, self.parts[0], self.private)
+        return np.array(self.release.value, np.float64)
 
     def private_mean(self) -> NDArray[np.float64]:
         """Returns μ̂, the smoothed mean statistics of the private rows, `[size]`.
@@ -445,7 +465,16 @@ def without_rows(spec: PlayerSpec) -> PlayerSpec:
         label=label,
         variables=(spec.variables,) if secret else row_spaces(spec),  # the pattern of gaps is private too
     )
-    return replace(lean, summary=summary)
+    release = None if spec.release is None else Release(spec.release.value)  # the original refers to the rows
+    return replace(lean, summary=summary, release=release)
+
+
+def with_release(spec: PlayerSpec, value: Any) -> PlayerSpec:
+    """Returns the specification of a player with secret noise, with a release that was drawn earlier or elsewhere."""
+    summary = spec.summary
+    if summary is not None and spec.family is not None:
+        summary = replace(summary, statistics=value)
+    return replace(spec, summary=summary, release=Release(value))
 
 
 def row_spaces(spec: PlayerSpec) -> tuple[Space, ...]:

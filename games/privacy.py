@@ -11,6 +11,7 @@ import numpy as np
 from .data.errors import abridged
 from .data.tables.columns import Column
 from .families.base import Array, ExponentialFamily
+from .secret_noise import SecretGenerator
 from .space import Batch
 
 
@@ -60,6 +61,9 @@ class Privacy:
         exclusions: sentences that state what ε does not cover, such as categories inferred from the private rows.
         noise_version: 2 seeds the noise with the whole query; see `noise_generator`. 1 repeats the noise of runs that
             were stored without this setting, so that they resume without a second release. Do not use it otherwise.
+        secret: whether the noise comes from the operating system instead of `seed`. It cannot be drawn again, so a
+            `PlayerSpec` keeps its one release, and every game that is played with it uses that release. Neural networks
+            refuse this setting.
 
     Source: Dwork & Roth, *The Algorithmic Foundations of Differential Privacy*, 2014.
     """
@@ -71,8 +75,12 @@ class Privacy:
     seed: int = 0
     exclusions: tuple[str, ...] = field(default=(), repr=False, compare=False)
     noise_version: int = field(default=2, repr=False, kw_only=True)
+    secret: bool = field(default=False, kw_only=True)
 
     def __post_init__(self) -> None:
+        if self.secret and (self.seed or self.noise_version == 1):
+            given = f"seed {self.seed}" if self.seed else "noise_version 1"
+            raise PrivacyError(f"secret noise has no seed, but got {given}; leave one of them out")
         if self.noise_version not in (1, 2):
             raise PrivacyError(f"noise_version is {self.noise_version}, expected 1 or 2")
         if self.seed < 0:
@@ -130,6 +138,9 @@ def noise_generator(privacy: Privacy, words: Sequence[int], query: object) -> np
     therefore seeded from everything that determines the query, as well as from the secret `privacy.seed`. Repeating a
     query gives the same answer, which reveals nothing new.
 
+    With `privacy.secret` the result is a `SecretGenerator`, and each call gives new noise. A mechanism must then keep
+    its answer, and must draw its noise with `standard_normal` or `normal`.
+
     Arguments:
         words: non-negative integers that identify the budget and the private rows.
         query: everything else that determines the answer without noise, such as the declared bounds or the weights of a
@@ -140,6 +151,8 @@ def noise_generator(privacy: Privacy, words: Sequence[int], query: object) -> np
     >>> first == other
     False
     """
+    if privacy.secret:
+        return SecretGenerator()
     entropy = [privacy.seed, *words]
     if privacy.noise_version > 1:
         digest = blake2b(digest_size=32)
@@ -177,7 +190,7 @@ def released_mean(family: ExponentialFamily, batch: Batch, privacy: Privacy) -> 
     The result is project(r + mean_k clip_C(φ(x_k) − r) + N(0, (σC/n)² I)), where r is the family's reference mean, C =
     `row_bound` and σ = `noise_multiplier`. Replacing a row by a null row (φ = r) moves the mean by at most C/n. The
     result, and anything computed from it, is therefore (ε, δ)-differentially private. The same arguments give the same
-    result in every process.
+    result in every process, unless `privacy.secret` is set: then each call is a new release, and spends the budget.
 
     Arguments:
         batch: the private rows, at least 1.

@@ -6,6 +6,7 @@ from functools import partial
 from itertools import islice
 from typing import Any, final
 
+from ..agents.releases import releases_of
 from ..games import Batch, FleetGame, Game, Prediction, Space, Variable
 from ..games.game import sampling_warning
 from ..games.phases import Change
@@ -166,6 +167,7 @@ class Playthrough:
         if isinstance(game, Game):
             warn_of_rounding(game.specs.values())
             warn_of_privacy(game.specs)
+            releases_of(game)  # An engine may copy the game to other processes, which must not draw their own.
         phases = self._monitor.reference.phases
         if phases is not None and phases.starts[-1] >= moves:
             raise ValueError(

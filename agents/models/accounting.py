@@ -126,8 +126,8 @@ class GradientAccountant:
             may be None if σ is given.
 
     Raises:
-        PrivacyError: neither σ nor a schedule is given, no σ keeps the schedule within the budget, or the extra
-            `privacy` is not installed.
+        PrivacyError: neither σ nor a schedule is given, no σ keeps the schedule within the budget, the budget
+            has `secret`, or the extra `privacy` is not installed.
 
     Sources: Mironov, Talwar & Zhang, *Rényi Differential Privacy of the Sampled Gaussian Mechanism*, 2019; Canonne,
     Kamath & Steinke, *The Discrete Gaussian for Differential Privacy*, 2020, for ε; Feldman & Zrnic, *Individual
@@ -141,6 +141,12 @@ class GradientAccountant:
     """
 
     def __init__(self, budget: Privacy, schedule: Sequence[tuple[float, int]] | None = None) -> None:
+        if budget.secret:
+            raise PrivacyError(
+                "privacy.secret needs a model with one release, but a neural network draws new noise at each step, and "
+                "a resumed run would repeat steps without charging them; use an exponential family or `trees`, or "
+                "leave privacy.secret out"
+            )
         if budget.noise is None and not schedule:
             raise PrivacyError(
                 f"privacy with epsilon {budget.epsilon:g} was given without noise and without a plan; give `noise`, or "

@@ -56,9 +56,11 @@ def play_run(
     from ..storage.paths import StorageError
 
     def how_to_resume() -> str:
-        if not directory.has_records:
+        if not directory.resumable:
             return " before its first record"
         command = " ".join(["nashgossip resume", str(directory.path), *(f"--trust {name}" for name in trusted())])
+        if not directory.has_records:
+            return f"; a new run would spend ε again, so resume with: {command}"
         return f"; the records so far are in {directory.path}; resume with: {command}"
 
     def abandon() -> None:
@@ -90,7 +92,7 @@ def play_run(
             if isinstance(error, ValueError) and not directory.has_records:  # e.g. a model that cannot be built
                 term.fail(str(error), 2)
             logging.getLogger(__name__).debug("the run failed", exc_info=True)
-            when, then = ("", how_to_resume()) if directory.has_records else (how_to_resume(), "")
+            when, then = ("", how_to_resume()) if directory.resumable else (how_to_resume(), "")
             term.fail(f"the run failed{when}: {type(error).__name__}: {error}{then}", 1)
     show_run(outcome, ready, directory, term)
 

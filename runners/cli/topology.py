@@ -222,6 +222,11 @@ def _game_to_optimise(plan: Experiment) -> Game:
         raise ExperimentError(
             f"play.exchange is {plan.play.exchange!r}, but --optimise is for generated data; set play.exchange=data"
         )
+    if plan.privacy.secret and plan.privacy.has_budget:
+        raise ExperimentError(
+            "privacy.secret allows one release, but --optimise would put one into the graph, and the run would make "
+            "another; optimise the graph on public data"
+        )
     with reading(plan) as reader:
         game = prepare(plan, reader, examined=False).game
     if isinstance(game, FleetGame):

@@ -9,8 +9,10 @@ from ...games import FleetGame, Game, PlayerSpec
 from ...games.fleet.game import synthetic_fleet
 from ...games.fleet.graphs import ARRAY_GRAPHS, array_graph
 from ...games.game import ROWS_OF
+from ...games.player_spec import with_release
+from ..storage.releases import read_releases
 from .conditions import require_game
-from .experiment import Experiment, ExperimentError, inputs_of
+from .experiment import Experiment, ExperimentError, inputs_of, releases_folder
 from .players import specs_and_parts
 from .sections.data.loading import Part, Purpose, spawned_rng
 from .sections.data.private_rows import family_of_synthetic
@@ -50,7 +52,16 @@ def game_and_parts(experiment: Experiment) -> tuple[Game | FleetGame, dict[int, 
 
 
 def game_of(experiment: Experiment, graph: Any, specs: Mapping[Any, PlayerSpec]) -> Game:
-    """Builds the game of an experiment from the players' specifications and a graph that has no weights yet."""
+    """Builds the game of an experiment from the players' specifications and a graph that has no weights yet.
+
+    Raises:
+        PrivacyError: the experiment is that of a run with `privacy.secret`, whose releases cannot be read.
+    """
+    if (folder := releases_folder(experiment)) is not None:
+        stored = read_releases(folder, specs)
+        specs = {
+            player: with_release(spec, stored[player]) if player in stored else spec for player, spec in specs.items()
+        }
     sizes = {player: spec.rows for player, spec in specs.items()}
     graph = designed_graph(experiment, specs) if data_inputs(experiment.topology) else graph.copy()
     for player, spec in specs.items():

@@ -5,6 +5,7 @@ from typing import Any
 from pydantic import PrivateAttr, model_validator
 
 from ...games import Gossip
+from ..storage.paths import RunPath
 from .files.inputs import Inputs
 from .files.quantities import without_units
 from .sections.audit.keys import AuditSection
@@ -74,10 +75,11 @@ class Experiment(Section):
     chosen: dict[str, str] = key({}, "The selected variants, as recorded by a run.")
 
     _inputs: Inputs = PrivateAttr(default_factory=Inputs)
+    _releases: RunPath | None = PrivateAttr(default=None)
 
     def __setstate__(self, state: dict[Any, Any]) -> None:
         private = state.get("__pydantic_private__") or {"_inputs": Inputs()}  # Pickles of released versions have none.
-        super().__setstate__({**state, "__pydantic_private__": private})
+        super().__setstate__({**state, "__pydantic_private__": {"_releases": None, **private}})
 
     @model_validator(mode="before")
     @classmethod
@@ -126,3 +128,17 @@ def _exchange_of(content: Any) -> Any:
 def inputs_of(experiment: Experiment) -> Inputs:
     """Returns the `Inputs` of an experiment: the folders searched for its input files, and where each was found."""
     return experiment._inputs
+
+
+def bound_to_run(experiment: Experiment, folder: RunPath) -> Experiment:
+    """Returns the experiment of a stored run. With `privacy.secret`, its games use the releases in the run's folder."""
+    if not experiment.privacy.secret:
+        return experiment
+    bound = experiment.model_copy()
+    bound._releases = folder.absolute()
+    return bound
+
+
+def releases_folder(experiment: Experiment) -> RunPath | None:
+    """Returns the folder of the run whose releases an experiment must use, or None if it draws its own."""
+    return experiment._releases

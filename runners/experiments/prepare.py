@@ -204,11 +204,12 @@ def reading(plan: Experiment) -> Iterator[SpecReader | None]:
     require_game(plan, warn=False)  # `prepare` warns
     deployment = deployment_of(plan)
 
-    def read(experiment_yaml: str, players: list[Hashable] | None) -> list[PlayerSpec]:
+    def read(experiment_yaml: str, players: list[Hashable] | None, draws: bool = True) -> list[PlayerSpec]:
         if players is None:
-            specs: list[PlayerSpec] = call_where_players_live(summaries, {None: [experiment_yaml]}, deployment)[0]
+            arguments = [experiment_yaml, draws]
+            specs: list[PlayerSpec] = call_where_players_live(summaries, {None: arguments}, deployment)[0]
             return specs
-        return call_where_players_live(summary_here, {p: [experiment_yaml, p] for p in players}, deployment)
+        return call_where_players_live(summary_here, {p: [experiment_yaml, p, draws] for p in players}, deployment)
 
     with ray_session(deployment):
         yield read

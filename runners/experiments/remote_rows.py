@@ -8,12 +8,13 @@ from functools import lru_cache, partial
 from threading import Lock
 from typing import TypeAlias
 
+from ...agents.releases import release_of
 from ...games import Game, PlayerSpec
-from ...games.player_spec import without_rows
+from ...games.player_spec import with_release, without_rows
 from ...topology.graph import first_names
 from .building import game_of
 from .conditions import require_game
-from .experiment import Experiment, ExperimentError
+from .experiment import Experiment, ExperimentError, releases_folder
 from .files.loading import parse_experiment, reloadable_content
 from .files.plain_yaml import dump_yaml
 from .players import player_specs
@@ -22,13 +23,16 @@ from .sections.data.loading import groups_of, reads_separately
 from .sections.player_names import players_named
 from .sections.topology.graph import topology_graph
 
-SpecReader: TypeAlias = Callable[[str, list[Hashable] | None], list[PlayerSpec]]
+SpecReader: TypeAlias = Callable[..., list[PlayerSpec]]
 """A function that reads an experiment's data in other processes, and returns specifications without rows.
 
 The function receives the experiment as YAML text, and either a list of players or None. If it receives None, one
 process reads all data (`summaries`), and the result covers all players in the order of the graph. If it receives a
 list, each listed player has its own data set, which is read where it is stored (`summary_here`). The result is then in
 the order of the list.
+
+For an experiment with `privacy.secret`, the function also receives the keyword `draws`. If it is False, no release may
+be drawn, and the specifications lack it or have a placeholder.
 """
 
 _READING = Lock()
@@ -58,12 +62,15 @@ def lean_plan_and_game(experiment: Experiment, read: SpecReader) -> tuple[Experi
     require_game(experiment)
     players = list(topology_graph(experiment))
     several = players if len(groups_of(experiment, players)) > 1 else None
-    specs = read(dump_yaml(reloadable_content(experiment)), several)
+    # Secret releases are drawn only in the last reading, and not at all if a run has stored them.
+    secret = experiment.privacy.secret
+    draws = secret and releases_folder(experiment) is None
+    specs = read(dump_yaml(reloadable_content(experiment)), several, **({"draws": False} if secret else {}))
     classes, again = agreed_classes(experiment, dict(zip(players, specs, strict=False)))
     if classes is not None:
         experiment = experiment.model_copy(update={"data": experiment.data.model_copy(update={"classes": classes})})
-    if again:
-        specs = read(dump_yaml(reloadable_content(experiment)), several)
+    if again or draws:
+        specs = read(dump_yaml(reloadable_content(experiment)), several, **({"draws": draws} if secret else {}))
     if reads_separately(experiment):
         require_summaries_agree(experiment, dict(zip(players, specs, strict=False)))
     return experiment, lean_game(experiment, specs)
@@ -89,35 +96,37 @@ def lean_game(experiment: Experiment, specs: Sequence[PlayerSpec]) -> Game:
     return game_of(experiment, graph, dict(zip(graph, specs, strict=True)))
 
 
-def answer_here(experiment_yaml: str, players: list[Hashable] | None) -> list[PlayerSpec]:
+def answer_here(experiment_yaml: str, players: list[Hashable] | None, draws: bool = True) -> list[PlayerSpec]:
     """Reads the data in the current process, and returns the players' specifications without their rows.
 
     This function implements `SpecReader`. If `players` is None, the result covers all players.
     """
     if players is None:
-        return summaries(experiment_yaml)
-    return [summary_here(experiment_yaml, player) for player in players]
+        return summaries(experiment_yaml, draws)
+    return [summary_here(experiment_yaml, player, draws) for player in players]
 
 
-def summaries(experiment_yaml: str) -> list[PlayerSpec]:
+def summaries(experiment_yaml: str, draws: bool = True) -> list[PlayerSpec]:
     """Reads all data in this process, and returns all specifications without rows, in the order of the graph.
+
+    `draws` is as for `SpecReader`.
 
     Raises:
         ValueError: the experiment, a loader, the split or a model rejects a setting.
     """
     plan, players, _ = _read_plan(experiment_yaml)
-    return [without_rows(spec) for spec in player_specs(plan, players).values()]
+    return [_summary(spec, draws) for spec in player_specs(plan, players).values()]
 
 
-def summary_here(experiment_yaml: str, player: Hashable) -> PlayerSpec:
+def summary_here(experiment_yaml: str, player: Hashable, draws: bool = True) -> PlayerSpec:
     """Reads one player's data set in this process, and returns the player's specification without its rows.
 
-    The rows are not cached.
+    The rows are not cached. `draws` is as for `SpecReader`.
 
     Raises:
         ValueError: the experiment, a loader, the split or a model rejects a setting, or no player has this name.
     """
-    return without_rows(_read_spec(experiment_yaml, player, {}))
+    return _summary(_read_spec(experiment_yaml, player, {}), draws)
 
 
 def spec_sources(experiment: Experiment) -> Callable[[Hashable], Callable[[], PlayerSpec]]:
@@ -151,6 +160,16 @@ def spec_here(experiment_yaml: str, player: Hashable) -> PlayerSpec:
 def forget_specs() -> None:
     """Clears the rows that `spec_here` has cached in this process."""
     _spec_cache.cache_clear()
+
+
+def _summary(spec: PlayerSpec, draws: bool) -> PlayerSpec:
+    """Returns a specification without its rows. Secret noise is drawn here, so only the release reaches the driver."""
+    if draws:
+        release_of(spec)
+    elif spec.release is not None and spec.family is not None:
+        # A summary needs statistics. The reference stands in for them until the driver has the release.
+        spec = with_release(spec, spec.family.reference)
+    return without_rows(spec)
 
 
 @lru_cache(maxsize=1)

@@ -21,6 +21,7 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 from numpy.typing import NDArray
 
+from ...agents.releases import releases_of
 from ...games import Batch, FleetGame, Game, Prediction
 from ...games.theory.replay import Replay
 from ...topology import read_graph, write_graph
@@ -31,7 +32,7 @@ from ..evaluation.outcome import Outcome, short_html
 from ..evaluation.quality.examiner import Examiner, Measurement, Resemblance, resemblance_of
 from ..evaluation.quality.table_quality import TableQuality
 from ..evaluation.shares import weights_frame
-from ..experiments.experiment import Experiment
+from ..experiments.experiment import Experiment, bound_to_run
 from ..experiments.files.loading import as_written, load_experiment
 from ..plain_values import finite, flat
 from ..storage.atomic import write_whole
@@ -41,6 +42,7 @@ from ..storage.file_names import readable
 from ..storage.growing_table import read_table
 from ..storage.journal import append_line, read_journal
 from ..storage.paths import RunPath, StorageError, listing, new_folder, reaching, remove_folder, run_path, set_aside
+from ..storage.releases import RELEASES, write_releases
 from .private_copy import PrivateCopy
 from .records import (
     DISTANCE_SCHEMA,
@@ -226,8 +228,11 @@ class Run:
                 raise StorageError(f"{error}; the local copy of the run is in {self._mirror.keep()}") from error
 
     def discard(self) -> None:
-        """Removes a run that ended before its first record, so that its path can be used again."""
-        if not self.has_records:
+        """Removes a run that ended before its first record, so that its path can be used again.
+
+        A run with secret releases is kept, because messages may have been sent, and a new run would release again.
+        """
+        if not self.resumable:
             remove_folder(self.folder)
             with suppress(StorageError):  # a storage failure may be what ended the run
                 self.save()
@@ -307,7 +312,12 @@ class Run:
         `experiment` is YAML text. `ignored` holds the warnings about settings without effect, which `Run.notes` later
         returns. `clock` holds the time units. For a `FleetGame` with more than 10,000 players, the graph is omitted,
         since it can be regenerated from the experiment.
+
+        The releases of players with secret noise are stored first, so that every run that can be resumed has them.
         """
+        if isinstance(game, Game) and (releases := releases_of(game)):
+            write_releases(self.folder, game.specs, releases)
+            self.save()
         self._write("experiment.yaml", experiment)
         self._begun = True
         units = {} if clock is None else asdict(clock)
@@ -406,10 +416,16 @@ class Run:
         self._require_directory()
         return read_table(self.records, "run", RUN_SCHEMA)[0] is not None
 
+    @property
+    def resumable(self) -> bool:
+        """Whether the run has something to continue from: a record, or releases with secret noise."""
+        return self.has_records or (self.folder / RELEASES).exists()
+
     @cached_property
     def experiment(self) -> Experiment:
         """The experiment, with all defaults filled in."""
-        return as_written(load_experiment(self._require_directory() / "experiment.yaml", to_play=False))
+        folder = self._require_directory()
+        return bound_to_run(as_written(load_experiment(folder / "experiment.yaml", to_play=False)), folder)
 
     @cached_property
     def about(self) -> dict[str, Any]:

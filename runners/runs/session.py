@@ -6,8 +6,10 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from ...agents.releases import releases_of
 from ...agents.saved_rows import sharing_rows
 from ...games import Game, Prediction
+from ...games.privacy import PrivacyError
 from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
 from .._compat.upgrade import upgrade_run
 from ..engines.base import BaseEngine
@@ -22,7 +24,7 @@ from ..evaluation.reference.costs import has_hostile, has_private
 from ..evaluation.reference.prediction import simulate_run
 from ..evaluation.trace import Record
 from ..experiments.data_view import data_lines
-from ..experiments.experiment import Experiment, inputs_of
+from ..experiments.experiment import Experiment, inputs_of, releases_folder
 from ..experiments.files.input_record import record_inputs
 from ..experiments.files.item_files import with_item_files
 from ..experiments.files.loading import (
@@ -105,8 +107,10 @@ def new_run(ready: Prepared, out: str | None) -> Iterator[Run]:
     """Creates and locks a run directory, and writes the description of the experiment into it.
 
     The directory is `out`. If `out` is None, a new directory is created in `runs`. The directory is removed if the run
-    fails before its first record.
+    fails before its first record, unless it holds releases with secret noise.
     """
+    if isinstance(ready.game, Game):
+        releases_of(ready.game)  # A model that cannot make its release fails before there is a directory.
     run = Run(out) if out is not None else Run.fresh(ready.plan.name)
     with run.writing():
         text = without_credentials(dump_experiment(ready.plan))
@@ -154,7 +158,9 @@ class Session:
 
         Raises:
             CheckpointError: the checkpoint does not fit the experiment.
+            PrivacyError: the noise is secret, and the experiment was not loaded from the run.
         """
+        self._require_stored_releases()
         if self._traits.in_process:
             require_devices(self._plan)
         folder = self._run.folder
@@ -245,6 +251,7 @@ class Session:
         Raises:
             RecordsError: the records end before the run does.
         """
+        self._require_stored_releases()
         steps = self._playthrough(self._ready.engine, resumed=True)
         if not steps.ended:
             where = self._run.path
@@ -254,6 +261,13 @@ class Session:
         outcome = self._write_results(steps)
         self._run.save()
         return outcome
+
+    def _require_stored_releases(self) -> None:
+        if self._plan.privacy.secret and releases_folder(self._plan) != self._run.folder.absolute():
+            raise PrivacyError(
+                f"the run in {self._run.path} has privacy.secret, but its experiment was prepared with new releases; "
+                "prepare `Run.experiment` instead"
+            )
 
     def _introduce(self) -> None:
         """Prints the name and description of the experiment, and notes on how its graph and data were interpreted."""

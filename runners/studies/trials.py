@@ -164,6 +164,11 @@ def _checked_experiment(study: StudyFile, base: Mapping[str, Any], settings: Seq
         )
     if plan.data.where != "driver":
         raise StudyError("data.where is 'players', but each trial reads all its data in one process; leave it out")
+    if plan.privacy.secret and plan.privacy.has_budget:
+        raise StudyError(
+            "privacy.secret allows one release, but each trial of a study would make its own and spend ε again; study "
+            "public data without privacy.secret, and play the private data once with `nashgossip run`"
+        )
     watching = [name for name, section in plan.observe if section.enabled]
     if watching:
         raise StudyError(f"observe.{watching[0]} tracks single runs, not the trials of a study; leave it out")

@@ -7,7 +7,8 @@ import networkx as nx
 import numpy as np
 import pytest
 
-from nashgossip.games import Bernoulli, Game, Gaussian, GaussianDiagonal, PlayerSpec, Privacy
+from nashgossip.games import Bernoulli, Game, Gaussian, PlayerSpec, Privacy
+from nashgossip.games.families import GaussianDiagonal
 from nashgossip.games.privacy import PrivacyWarning, release_noise, row_bound, rows_needed
 from nashgossip.games.privacy_warning import warn_of_privacy
 from nashgossip.runners import play

@@ -22,7 +22,7 @@ from ...engines.capabilities import ENGINE_KEYS, runner_uses
 from ...network.durations import Duration
 from ...storage.directory import format_of, has_consent, require_readable
 from ...storage.paths import RunPath, run_path
-from ..experiment import Experiment, ExperimentError, inputs_of
+from ..experiment import Experiment, ExperimentError, bound_to_run, inputs_of
 from ..sections.cluster import ClusterSection
 from ..sections.observe import ObserveSection
 from ..sections.section import given
@@ -74,7 +74,7 @@ def load_experiment(source: str | RunPath, settings: list[str] | None = None, *,
 def load_stored(
     directory: RunPath, settings: Sequence[str] = (), *, to_play: bool = False, needs: tuple[str, ...] = ("",)
 ) -> Experiment:
-    """Loads the experiment of a run, with the input files that the run was played with.
+    """Loads the experiment of a run, with the input files and the secret releases that the run was played with.
 
     Arguments:
         directory: the run.
@@ -91,9 +91,9 @@ def load_stored(
     search, problem = verified_search(directory, search, names)
     if problem is not None:
         raise ExperimentError(problem)
-    if not search.pinned:
-        return experiment
-    return _load_file(where, list(settings), search, to_play=to_play, source=str(where))
+    if search.pinned:
+        experiment = _load_file(where, list(settings), search, to_play=to_play, source=str(where))
+    return bound_to_run(experiment, directory)
 
 
 def _load_file(where: RunPath, settings: list[str] | None, search: Search, *, to_play: bool, source: str) -> Experiment:

@@ -250,6 +250,7 @@ PROBES = {
     "privacy.delta": ("0.001", *PRIVATE),
     "privacy.clip": ("2", *PRIVATE),
     "privacy.noise": ("2", *PRIVATE),
+    "privacy.secret": ("true", *PRIVATE),
     "privacy.noise_version": ("1", *PRIVATE),
     "privacy.players": ("{0: {epsilon: 1, clip: 3}}",),
     "play.runner": ("fleet", "play.runner=rounds"),

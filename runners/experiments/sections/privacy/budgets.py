@@ -21,15 +21,15 @@ from ..topology.graph import graph_with_alpha, topology_graph
 def budgets_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashable, Privacy]:
     """Returns the privacy budget of each player that has a finite ε.
 
-    The seed of the privacy noise depends on both the player and the seed of the experiment.
+    The seed of the privacy noise depends on both the player and the seed of the experiment. Secret noise has none.
     """
     sections = by_player(experiment.privacy.players, players, "privacy.players")
-    budgets = {}
+    budgets, common = {}, experiment.privacy.model_dump(include={"noise_version", "secret"})
     for k, player in enumerate(players):
         section = sections.get(player, experiment.privacy)
         if section.epsilon < float("inf"):
-            settings = section.model_dump(exclude={"players"}) | {"noise_version": experiment.privacy.noise_version}
-            budgets[player] = Privacy(**settings, seed=_noise_seed(experiment.seed, k))
+            settings = section.model_dump(exclude={"players"}) | common
+            budgets[player] = Privacy(**settings, seed=0 if common["secret"] else _noise_seed(experiment.seed, k))
     if budgets:
         require_budgets(experiment)
         _require_whole_rows(experiment)
@@ -71,11 +71,14 @@ def private_learning(
 def with_new_noise(specs: Mapping[Any, PlayerSpec], seed: int) -> dict[Any, PlayerSpec]:
     """Returns the player specifications with a new seed for their differential privacy noise.
 
-    If a player has no privacy budget, its specification is unchanged.
+    If a player has no privacy budget, its specification is unchanged. A player with secret noise draws a new release,
+    so the result is only for simulations whose messages stay with the owner of the rows.
     """
     renewed = dict(specs)
     for k, (player, spec) in enumerate(specs.items()):
-        if spec.privacy is not None:
+        if spec.release is not None:
+            renewed[player] = replace(spec, release=None)
+        elif spec.privacy is not None and not spec.privacy.secret:
             renewed[player] = replace(spec, privacy=replace(spec.privacy, seed=_noise_seed(seed, k)))
     return renewed
 

@@ -2,11 +2,12 @@
 
 from typing import Literal
 
-from ..section import REPLACED_FOR_ALL, NoEffect, Section, key
+from ..section import REPLACED_FOR_ALL, Conflict, NoEffect, Section, key
 
 _NEEDS_BUDGET = NoEffect(
     lambda s, e: s.epsilon == float("inf"), "{at}epsilon is not finite, so there is no privacy", "set {at}epsilon"
 )
+_NEEDS_ANY_BUDGET = NoEffect(lambda s, e: not s.has_budget, "there is no privacy budget", "set privacy.epsilon")
 
 
 class OnePrivacySection(Section):
@@ -42,12 +43,20 @@ class PrivacySection(OnePrivacySection):
     """The privacy budget of all players. `players` overrides it for individual players."""
 
     players: dict[str, OnePrivacySection] = key({}, "Overrides by player.")
-    noise_version: Literal[1, 2] = key(
-        2,
-        "1 for the runs that earlier versions stored; see `games.Privacy`.",
-        NoEffect(
-            lambda s, e: s.epsilon == float("inf") and not s.players,
-            "there is no privacy budget",
-            "set privacy.epsilon",
+    secret: bool = key(
+        False,
+        "Whether the noise comes from the operating system instead of `seed`.",
+        Conflict(
+            lambda s, e: s.noise_version == 1,
+            "{key} has no seed, so privacy.noise_version=1 cannot apply; leave one out",
         ),
+        _NEEDS_ANY_BUDGET,
     )
+    noise_version: Literal[1, 2] = key(
+        2, "1 for the runs that earlier versions stored; see `games.Privacy`.", _NEEDS_ANY_BUDGET
+    )
+
+    @property
+    def has_budget(self) -> bool:
+        """Whether the common ε or that of any player is finite."""
+        return any(one.epsilon < float("inf") for one in (self, *self.players.values()))

@@ -43,10 +43,10 @@ def exclusions(experiment: Experiment, spec: PlayerSpec) -> tuple[str, ...]:
             "ε does not cover other runs with this seed and another schema or model, which have the same noise under "
             "privacy.noise_version 1; give each new run a new seed."
         )
-    if experiment.seed < _GUESSABLE:
+    if experiment.seed < _GUESSABLE and not experiment.privacy.secret:
         sentences.append(
-            "ε assumes that the seed of the noise is secret, and this one can be guessed; for real data set seed to a "
-            "random number of 18 digits, and do not share the run's folder."
+            "ε assumes that the seed of the noise is secret, and this one can be guessed; for real data set "
+            "privacy.secret=true, and do not share the run's folder."
         )
     return tuple(sentences)
 

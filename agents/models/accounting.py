@@ -77,6 +77,9 @@ def sampling_rate(weight: float, batch: int, rows: int) -> float:
 class ReleaseAccountant:
     """The privacy accountant for statistics that are released once. Their first use spends the whole budget.
 
+    To support `Privacy.secret`, a black-box model keeps its release in `state()["privacy"]["released"]`, which is None
+    before training. After `load` has restored a release, the model must draw no other; see `agents.releases`.
+
     Arguments:
         budget: the privacy budget with which the statistics were released.
     """

@@ -49,7 +49,7 @@ def release_of(spec: PlayerSpec) -> Any:
     if spec.release.value is None:
         raise PrivacyError(
             f"privacy.secret needs a model that keeps its one release in state()['privacy']['released'], but "
-            f"{type(model).__name__} does not; use an exponential family or `trees`, or leave privacy.secret out"
+            f"{type(model).__name__} does not; keep it there, or leave privacy.secret out"
         )
     return spec.release.value
 

@@ -147,8 +147,8 @@ class GradientAccountant:
         if budget.secret:
             raise PrivacyError(
                 "privacy.secret needs a model with one release, but a neural network draws new noise at each step, and "
-                "a resumed run would repeat steps without charging them; use an exponential family or `trees`, or "
-                "leave privacy.secret out"
+                "a resumed run would repeat steps without charging them; use an exponential family, `trees` or "
+                "`low-rank-mixture`, or leave privacy.secret out"
             )
         if budget.noise is None and not schedule:
             raise PrivacyError(

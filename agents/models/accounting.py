@@ -77,6 +77,9 @@ def sampling_rate(weight: float, batch: int, rows: int) -> float:
 class ReleaseAccountant:
     """The privacy accountant for statistics that are released once. Their first use spends the whole budget.
 
+    To support `Privacy.secret`, a black-box model keeps its release in `state()["privacy"]["released"]`, which is None
+    before training. After `load` has restored a release, the model must draw no other; see `agents.releases`.
+
     Arguments:
         budget: the privacy budget with which the statistics were released.
     """
@@ -126,8 +129,8 @@ class GradientAccountant:
             may be None if σ is given.
 
     Raises:
-        PrivacyError: neither σ nor a schedule is given, no σ keeps the schedule within the budget, or the extra
-            `privacy` is not installed.
+        PrivacyError: neither σ nor a schedule is given, no σ keeps the schedule within the budget, the budget
+            has `secret`, or the extra `privacy` is not installed.
 
     Sources: Mironov, Talwar & Zhang, *Rényi Differential Privacy of the Sampled Gaussian Mechanism*, 2019; Canonne,
     Kamath & Steinke, *The Discrete Gaussian for Differential Privacy*, 2020, for ε; Feldman & Zrnic, *Individual
@@ -141,6 +144,12 @@ class GradientAccountant:
     """
 
     def __init__(self, budget: Privacy, schedule: Sequence[tuple[float, int]] | None = None) -> None:
+        if budget.secret:
+            raise PrivacyError(
+                "privacy.secret needs a model with one release, but a neural network draws new noise at each step, and "
+                "a resumed run would repeat steps without charging them; use an exponential family, `trees` or "
+                "`low-rank-mixture`, or leave privacy.secret out"
+            )
         if budget.noise is None and not schedule:
             raise PrivacyError(
                 f"privacy with epsilon {budget.epsilon:g} was given without noise and without a plan; give `noise`, or "

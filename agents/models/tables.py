@@ -1,6 +1,6 @@
 """Models of tabular data with missing values: a joint probability table, naive Bayes and conditional Gaussians."""
 
-from collections.abc import Hashable, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal, final
 
@@ -9,12 +9,15 @@ from numpy.typing import NDArray
 from scipy.linalg import eigh
 from scipy.special import logsumexp, softmax
 
-from ...games import Batch, BoundaryError, Space, SpaceError, StepSize, Variable, family_for, stratify_by
+from ...games import Batch, BoundaryError, Privacy, Space, SpaceError, StepSize, Variable, family_for, stratify_by
 from ...games.families.composite import ClassConditional, Product
 from ...games.families.discrete import Cells, completed
+from ...games.privacy import PrivacyError
 from ...games.space import from_matrix, require_real
+from .accounting import PrivacyPlan
 from .exponential_family import ExponentialFamilyModel, PartialFamily
-from .protocol import Array, require_choice
+from .mixture.private_rows import PrivateRows
+from .protocol import Array, Source, State, require_choice
 
 # --- a joint table ----------------------------------------------------------------------------------------------------
 
@@ -185,8 +188,12 @@ class NaiveBayesModel(ExponentialFamilyModel):
         label: the name of the categorical class variable; None for a single class.
         smoothing: the pseudo-count λ of the prior on the private rows.
         step: the step size η_t. The first call of `learn` uses the step size 1, and does not count towards t.
+        privacy, plan, bounds: as for `LowRankMixtureModel`. With a budget, rows drawn from that model's release replace
+            the private rows.
 
     Raises:
+        PrivacyError: there is a budget, and a variable other than the label is categorical or a count, or has neither
+            bounds nor `privacy.clip`.
         SpaceError: `label` is not a scalar categorical variable of the space.
 
     Without smoothing, `learn` raises `BoundaryError` if a class or a value never occurs.
@@ -204,11 +211,48 @@ class NaiveBayesModel(ExponentialFamilyModel):
     family: "IndependentColumns"
 
     def __init__(
-        self, space: Space, *, label: str | None = None, smoothing: float = 1.0, step: StepSize | None = None
+        self,
+        space: Space,
+        *,
+        label: str | None = None,
+        smoothing: float = 1.0,
+        step: StepSize | None = None,
+        privacy: Privacy | None = None,
+        plan: PrivacyPlan | None = None,
+        bounds: Mapping[str, Sequence[float]] | None = None,
     ) -> None:
         super().__init__(IndependentColumns(space, label), smoothing=smoothing, step=step)
         if label is not None:
             self._offer_classes(label)
+        self._private: PrivateRows | None = None
+        if privacy is not None and privacy.finite:
+            values = [v for v in space if v.name != label]
+            if not values or any(v.kind not in ("real", "binary") for v in values):
+                raise PrivacyError(
+                    "naive Bayes with a privacy budget needs real-valued or binary variables beside the label, and no "
+                    "others; for categories and counts use `trees`, or the family class-conditional-product"
+                )
+            self._private = PrivateRows(values, None if label is None else space[label], privacy, plan, bounds)
+            self.accountant, self.rows_needed = self._private.accountant, self._private.rows_needed
+
+    def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
+        """Takes one step towards the best response. `rng` is used only to draw rows from a private release."""
+        if self._private is not None and self.accountant is not None and (own := [s for s in sources if s.own]):
+            drawn = [source._replace(own=True) for source in self._private.stand_ins(own, rng)]  # to be smoothed
+            sources = [*drawn, *(s for s in sources if not s.own)]
+        super().learn(sources, rng)
+
+    def state(self) -> State:
+        """Returns the mean parameters μ and the number of steps taken, and with a privacy budget also the release."""
+        if self._private is None or self.accountant is None:
+            return super().state()
+        return {**super().state(), "privacy": self._private.state()}
+
+    def load(self, state: State) -> None:
+        """Restores the model from a result of `state()`."""
+        super().load(state)
+        if self._private is not None and self.accountant is not None:
+            self._private.load(state["privacy"])
 
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
         """Imputes the missing variables of each row with one sample from p(missing | observed)."""

@@ -31,7 +31,7 @@ class Range:
     """The public range of one variable, in which a value is `centre` + `width` × u.
 
     Arguments:
-        bounded: whether each u is in [−½, ½]. Otherwise only the norm of the variable is bounded, by the same √size / 2.
+        bounded: whether each u is in [−½, ½]. Otherwise only the norm of u is bounded, by the same √size / 2.
     """
 
     variable: Variable

@@ -107,6 +107,7 @@ class LowRankMixtureModel:
         if privacy is not None and privacy.finite:
             self._private = PrivateRows(self._values, self._label, privacy, plan, bounds)
         self.accountant = None if self._private is None else self._private.accountant
+        self.rows_needed = 0 if self._private is None else self._private.rows_needed
 
     @staticmethod
     def supports(space: Space) -> bool:
@@ -125,7 +126,7 @@ class LowRankMixtureModel:
         """
         sources = [s for s in sources if len(s.batch) and s.weight > 0 and self.space.intersection(s.batch.space)]
         own, received = [s for s in sources if s.own], [s for s in sources if not s.own]
-        if self._private is not None and own:
+        if self._private is not None and self.accountant is not None and own:
             released = self._private.released(own)
             whole = released.columns.variables == self._values and len(set(released.labels == ANY_CLASS)) == 1
             if whole and not received:
@@ -188,12 +189,14 @@ class LowRankMixtureModel:
         With a privacy budget, the state also has the release.
         """
         state = {"mixture": None if self._mixture is None else self._mixture.state()}
-        return state if self._private is None else {**state, "privacy": self._private.state()}
+        if self._private is None or self.accountant is None:
+            return state
+        return {**state, "privacy": self._private.state()}
 
     def load(self, state: State) -> None:
         """Restores the parameters from a result of `state()`."""
         self._mixture = None if state["mixture"] is None else Mixture.load(self._values, state["mixture"])
-        if self._private is not None:
+        if self._private is not None and self.accountant is not None:
             self._private.load(state["privacy"])
 
     def _fit(self, sources: Sequence[Source], rng: np.random.Generator) -> None:

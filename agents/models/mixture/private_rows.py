@@ -13,7 +13,7 @@ from ..protocol import Source, State
 from .domain import Domain
 from .mixture import ANY_CLASS, Mixture, no_variables
 from .queries import Queries, gaussian_mechanism
-from .release import released_mixture
+from .release import released_mixture, rows_per_class
 
 _DRAWN_ROWS = 2000, 10_000
 """The least and the largest number of rows that stand in for the private ones."""
@@ -30,6 +30,9 @@ class PrivateRows:
         plan: gives the public number of private rows. If None, the private rows are counted.
         bounds: public bounds by variable, which override those that the variables declare.
 
+    Attributes:
+        rows_needed: the number of rows of one class below which the release is mostly noise.
+
     Raises:
         PrivacyError: the budget has a noise multiplier, or see `Domain.of`.
     """
@@ -43,11 +46,11 @@ class PrivateRows:
         bounds: Mapping[str, Sequence[float]] | None,
     ) -> None:
         if budget.noise is not None:
-            raise PrivacyError(
-                "privacy.noise does not apply to noisy moments, which take the least noise; leave it out"
-            )
+            raise PrivacyError("privacy.noise applies to neural networks, not to noisy moments; leave it out")
         self.accountant = ReleaseAccountant(budget)
         self._label, self._domain = label, Domain.of(values, {} if bounds is None else bounds, budget.clip)
+        self._sigma = noise_multiplier(budget.epsilon, budget.delta)
+        self.rows_needed = rows_per_class(self._domain, self._sigma)
         self._rows = None if plan is None else plan.rows
         self._released: Mixture | None = None
 
@@ -58,7 +61,7 @@ class PrivateRows:
             self._rows = self._rows or sum(map(len, batches))
             words = [word for batch in batches for word in np.frombuffer(batch.digest(), "<u8").tolist()]
             rng = noise_generator(budget, words, (budget.epsilon, budget.delta, self._rows, self._label, self._domain))
-            queries = Queries(noise_multiplier(budget.epsilon, budget.delta), gaussian_mechanism(rng))
+            queries = Queries(self._sigma, gaussian_mechanism(rng))
             self._released = released_mixture(batches, self._rows, self._label, self._domain, queries, rng)
         self.accountant.looked = True
         return self._released
@@ -71,7 +74,7 @@ class PrivateRows:
         mixture, n = self.released(own), int(np.clip(self._rows or 0, *_DRAWN_ROWS))
         values, labels = mixture.draw(no_variables(n), np.full(n, ANY_CLASS), rng)
         # The last bits of the sum depend on how missing values divide the private rows into sources.
-        weight = float(f"{math.fsum(source.weight for source in own):.10g}")
+        weight = float(f"{math.fsum(source.weight for source in own):.12g}")
         batches: list[Batch] = []
         if (unlabelled := labels == ANY_CLASS).any():
             batches.append(Space(mixture.columns.variables).batch({name: x[unlabelled] for name, x in values.items()}))

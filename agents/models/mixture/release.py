@@ -1,12 +1,14 @@
 """The differentially private release of a mixture: the only place where a model with a budget reads private rows."""
 
-import warnings
+import math
 from collections.abc import Sequence
 from dataclasses import replace
 
 import numpy as np
 
 from ....games import Batch, Variable
+from ....games.privacy import PrivacyWarning
+from ....topology._support.ignored import warn_caller
 from ..protocol import Array
 from .columns import CODES, Columns, Indices, Scale
 from .component import Component
@@ -68,16 +70,19 @@ def released_mixture(
         found = private_clusters(x[groups == group], fractions, float(counts[group]), domain, rest, rng)
         clusters += [(ANY_CLASS if group == classes else group, _feasible(one, domain)) for one in found]
 
-    # With fewer rows, the noise of a class mean is longer than the distance of a row from that mean.
-    needed = max(least, 2 * np.sqrt(domain.size) * rest.sigma, 20 * rest.sigma)
     left_out = rows - counts[kept].sum() > max(rows / 10, least * np.sqrt(len(kept)))
-    if not significant or left_out or counts[kept].min() < needed:
-        warnings.warn(
-            f"{rows} private rows are too few for the privacy budget, expected at least about {needed:.0f} of each "
-            "class; smaller classes are left out or are mostly noise, so use more rows or a larger epsilon",
-            stacklevel=2,
+    if not significant or left_out or counts[kept].min() < rows_per_class(domain, queries.sigma):
+        warn_caller(
+            "some classes have too few private rows for the privacy budget, and are left out or are mostly noise; add "
+            "rows, or raise privacy.epsilon",
+            PrivacyWarning,
         )
     return _mixture(clusters, domain)
+
+
+def rows_per_class(domain: Domain, sigma: float) -> int:
+    """Returns the number of rows below which the noise of a class's mean or variance rivals its spread."""
+    return math.ceil(sigma * max(2 * math.sqrt(domain.size), 20))
 
 
 def _matrix(batches: Sequence[Batch], domain: Domain) -> Array:
@@ -90,17 +95,18 @@ def _matrix(batches: Sequence[Batch], domain: Domain) -> Array:
                 outside |= {one.variable.name} if clipped else set()
         start += len(batch)
     if outside:
-        warnings.warn(
+        warn_caller(
             f"private values of {', '.join(sorted(outside))} exceed the declared bounds or privacy.clip, and were "
             "clipped to them; check the declaration. This warning depends on the private rows, so do not share it",
-            stacklevel=3,
+            PrivacyWarning,
         )
     return x
 
 
 def _groups(batch: Batch, label: Variable | None, classes: int) -> Indices:
-    labelled = label is not None and label.name in batch.space
-    return batch[label.name].astype(np.int64) if label and labelled else np.full(len(batch), classes)
+    if label is None or label.name not in batch.space:
+        return np.full(len(batch), classes)
+    return batch[label.name].astype(np.int64)
 
 
 def _present(x: Array, rows: int, domain: Domain, queries: Queries, share: float) -> Array:

@@ -352,7 +352,7 @@ _KINDS: dict[str, Any] = {
     "hvae": _Kind(partial(neural, "HVAE"), _hvae, seeded=True, switched=True, private=True),
     "kernel-density": _Kind(_kernel_class, partial(_estimator, _kernel_class), whole=True),
     "low-rank-mixture": _Kind(lambda: LowRankMixtureModel, labelled=True, private=True),
-    "naive-bayes": _Kind(lambda: NaiveBayesModel, labelled=True),
+    "naive-bayes": _Kind(lambda: NaiveBayesModel, labelled=True, private=True),
     "ngram": _Kind(lambda: NgramModel),
     "ppca": _Kind(lambda: PPCAModel, labelled=True),
     "synthesizer": _Kind(lambda: SynthesizerModel, _synthesizer, labelled=True),

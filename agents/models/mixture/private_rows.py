@@ -60,7 +60,9 @@ class PrivateRows:
             budget, batches = self.accountant.budget, [source.batch for source in own]
             self._rows = self._rows or sum(map(len, batches))
             words = [word for batch in batches for word in np.frombuffer(batch.digest(), "<u8").tolist()]
-            rng = noise_generator(budget, words, (budget.epsilon, budget.delta, self._rows, self._label, self._domain))
+            label = None if self._label is None else (self._label.name, self._label.categories)
+            ranges = [(r.variable.name, r.variable.shape, r.centre, r.width, r.bounded) for r in self._domain.ranges]
+            rng = noise_generator(budget, words, (budget.epsilon, budget.delta, self._rows, label, ranges))
             queries = Queries(self._sigma, gaussian_mechanism(rng))
             self._released = released_mixture(batches, self._rows, self._label, self._domain, queries, rng)
         self.accountant.looked = True

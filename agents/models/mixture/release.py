@@ -26,7 +26,7 @@ _COUNT_SHARES = 0.005, 0.25
 _GAP_SHARE = 0.2
 """The share of the budget for the counts of missing variables, as a fraction of that for the class counts."""
 
-_INDEPENDENT = 0.3
+_INDEPENDENT = 0.15
 """The fraction of a pixel's unexplained variance that is drawn independently. The rest follows its factors."""
 
 

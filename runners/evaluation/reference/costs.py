@@ -143,10 +143,10 @@ def _floors(game: Game, prediction: Prediction, shares: Any) -> Any:
 def _learns_by_steps(spec: PlayerSpec) -> bool:
     """Returns whether a player's model reads the private rows at every move.
 
-    Exponential families and tree models read the private rows only once.
+    Exponential families, trees, mixtures and naive Bayes read the private rows only once.
     """
     model = spec.traits
-    return model is not None and model.name != "TreeModel"
+    return model is not None and model.name not in ("TreeModel", "LowRankMixtureModel", "NaiveBayesModel")
 
 
 _PRIVACY_FIGURES = (

@@ -1,0 +1,52 @@
+"""Experiments in which the models of arrays have a privacy budget."""
+
+import numpy as np
+import pytest
+
+from nashgossip.games.privacy import PrivacyError, PrivacyWarning
+from nashgossip.games.privacy_warning import warn_of_privacy
+from nashgossip.runners import build_game, generate, load_experiment, run_experiment
+
+pytest.importorskip("dp_accounting")
+
+DIGITS = [
+    "data={source: digits, test_share: 0.2, holdout: 0.0, split: {kind: label, options: {classes_per_player: 1}}}",
+    "model.personal.options={steps: 150}",
+    "play.samples=300",
+]
+
+
+@pytest.mark.slow
+def test_a_cnn_learns_all_digits_from_private_images_on_a_ring(tmp_path):
+    pytest.importorskip("torch")
+    experiment = load_experiment("private-images", [*DIGITS, "budget=loose", "graph=ring"])
+    run = run_experiment(experiment, out=tmp_path / "run")
+    assert (run.summary["privacy"]["epsilon_max"], run.summary["privacy"]["exhausted_networks"]) == (10.0, 0)
+    assert run.summary["accuracy"]["mean"] > 0.7
+    assert set(generate(tmp_path / "run", 0, rows=500).batch["label"]) == set(range(10))
+
+
+@pytest.mark.parametrize("secret", [False, True])
+@pytest.mark.parametrize("kind", ["low-rank-mixture", "naive-bayes"])
+def test_own_arrays_need_public_bounds_or_a_clip(kind, secret, tmp_path):
+    rng = np.random.default_rng(0)
+    y = rng.integers(2, size=1000)
+    np.savez(tmp_path / "own.npz", x=rng.normal(size=(1000, 3)) + 4 * y[:, None] - 2, y=y)
+    content = {
+        "topology": {"generator": "complete", "arguments": {"n": 2}},
+        "data": {"source": "npz", "file": tmp_path / "own.npz", "label": "y", "test_share": 0.2},
+        "model": {"kind": kind},
+        "privacy": {"epsilon": 8.0, "secret": secret},
+        "play": {"runner": "rounds", "moves": 1, "samples": 200, "measure": 0},
+    }
+    with pytest.raises(PrivacyError, match="variable 'x' has no bounds"):
+        run_experiment(content)
+    bounded = content | {"model": {"kind": kind, "options": {"bounds": {"x": [-8, 8]}}}}
+    for declared in (bounded, content | {"privacy": {**content["privacy"], "clip": 12.0}}):
+        assert run_experiment(declared).summary["accuracy"]["mean"] > 0.9
+
+
+def test_the_owner_is_warned_before_play_if_images_are_too_few():
+    game = build_game(load_experiment("private-images", [DIGITS[0], "model.personal={}", "privacy.epsilon=0.1"]))
+    with pytest.warns(PrivacyWarning, match="privacy noise exceeds the signal of 10 players with fewer than"):
+        warn_of_privacy(game.specs)

@@ -216,41 +216,7 @@ class Player:
         Arguments:
             commit: whether a move will train on the result. If False, the call changes no state.
         """
-        heard = self._heard(commit=commit)
-        if commit:
-            self._log_move(heard)
-
-        own = self.self_weight
-        weighted: Mapping[Hashable, tuple[float, Sequence[Received]]]
-        weighted = {j: (self._senders[j].alpha, received) for j, received in heard.items()}
-        if self._former and self.spec.gossip.weights != "rows" and not self._former.keys().isdisjoint(heard):
-            former_own = min(self._former[j].self_weight for j in heard if j in self._former)
-            own, factor = map(float, weights_with_former(own, former_own, sum(a for a, _ in weighted.values())))
-            weighted = {j: (alpha * factor, received) for j, (alpha, received) in weighted.items()}
-        if self.weighting is not None:
-            chosen = self.weighting.weigh(Weights(own, weighted), commit=commit)
-            own, weighted = chosen.own, chosen.heard
-            if commit and chosen.refused:
-                self.rejected["screened"] += chosen.refused
-        elif self.spec.gossip.weights == "rows":
-            own = float(self.spec.rows if self.spec.stream is None else self.spec.stream.rows) * (own > 0)
-            weighted = {j: (float(sum(len(one.batch) for one in received)), received) for j, received in heard.items()}
-
-        sources: list[tuple[Batch, float, bool]]
-        if self.spec.stream is None or not commit:
-            sources = [*self._own_sources(own)]
-        else:
-            sources = [*own_sources(new_rows(self.data, self.spec.stream, *self._place, self.moves + 1), own)]
-        for alpha_ij, received in weighted.values():
-            if len(received) == 1 and received[0].weights is None:  # the usual case, which needs no count of rows
-                sources.append((received[0].batch, alpha_ij, False))
-                continue
-            rows = sum([len(message.batch) for message in received])
-            for message in received:  # the messages of a neighbour are weighted by their numbers of rows
-                weight = alpha_ij * (len(message.batch) / rows)
-                sources += [(part, weight * share, False) for part, share in message.parts()]
-        total = sum([weight for _, weight, _ in sources])
-        return [Source(batch, weight / total, own) for batch, weight, own in sources] if total > 0 else []
+        return self._sources(self._weights(commit=commit), commit=commit)
 
     def receive(self, message: Message, in_transit: int = 0) -> str | None:
         """Validates a message and stores it in the mailbox. An invalid message is rejected and never stops the player.
@@ -381,6 +347,48 @@ class Player:
         self.mailbox.resize(self.neighbours, former)
         if self.weighting is not None:
             self.weighting.resize(self._senders)
+
+    def _weights(self, *, commit: bool) -> Weights:
+        """Returns the weights of the private rows and of each sender in the next move; see `mixture`."""
+        heard = self._heard(commit=commit)
+        if commit:
+            self._log_move(heard)
+
+        own = self.self_weight
+        weighted: Mapping[Hashable, tuple[float, Sequence[Received]]]
+        weighted = {j: (self._senders[j].alpha, received) for j, received in heard.items()}
+        if self._former and self.spec.gossip.weights != "rows" and not self._former.keys().isdisjoint(heard):
+            former_own = min(self._former[j].self_weight for j in heard if j in self._former)
+            own, factor = map(float, weights_with_former(own, former_own, sum(a for a, _ in weighted.values())))
+            weighted = {j: (alpha * factor, received) for j, (alpha, received) in weighted.items()}
+        if self.weighting is not None:
+            chosen = self.weighting.weigh(Weights(own, weighted), commit=commit)
+            own, weighted = chosen.own, chosen.heard
+            if commit and chosen.refused:
+                self.rejected["screened"] += chosen.refused
+        elif self.spec.gossip.weights == "rows":
+            own = float(self.spec.rows if self.spec.stream is None else self.spec.stream.rows) * (own > 0)
+            weighted = {j: (float(sum(len(one.batch) for one in received)), received) for j, received in heard.items()}
+        return Weights(own, weighted)
+
+    def _sources(self, weights: Weights, *, commit: bool) -> list[Source]:
+        """Returns the private rows and the given messages as training sources, with weights that sum to 1."""
+        own, weighted = weights.own, weights.heard
+        sources: list[tuple[Batch, float, bool]]
+        if self.spec.stream is None or not commit:
+            sources = [*self._own_sources(own)]
+        else:
+            sources = [*own_sources(new_rows(self.data, self.spec.stream, *self._place, self.moves + 1), own)]
+        for alpha_ij, received in weighted.values():
+            if len(received) == 1 and received[0].weights is None:  # the usual case, which needs no count of rows
+                sources.append((received[0].batch, alpha_ij, False))
+                continue
+            rows = sum([len(message.batch) for message in received])
+            for message in received:  # the messages of a neighbour are weighted by their numbers of rows
+                weight = alpha_ij * (len(message.batch) / rows)
+                sources += [(part, weight * share, False) for part, share in message.parts()]
+        total = sum([weight for _, weight, _ in sources])
+        return [Source(batch, weight / total, own) for batch, weight, own in sources] if total > 0 else []
 
     def _heard(self, *, commit: bool) -> Mapping[Hashable, Sequence[Received]]:
         """Returns the stored messages of each neighbour, newest first, without the rows that the verifier drops."""

@@ -6,8 +6,9 @@ from numbers import Real
 from .space import require_count
 
 NOT_PRIVATE = (
-    "learned weights depend on the private rows, which a privacy budget does not cover; leave the rule or the budget "
-    "out, or for an exponential family choose weights from its released statistics with nashgossip topology --optimise"
+    "learned weights depend on the private rows, which a privacy budget does not cover; learn them in a personal model "
+    "(model.personal.kind=same), or for an exponential family choose weights from its released statistics with "
+    "nashgossip topology --optimise"
 )
 
 

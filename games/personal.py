@@ -10,25 +10,34 @@ from .model_traits import ModelFactory
 
 ClassWeights: TypeAlias = Literal["auto", "equal", "unchanged"]
 OwnRows: TypeAlias = Literal["auto", "private", "generated"]
+SourceWeights: TypeAlias = Literal["auto", "learned", "unchanged"]
 
 NETWORKS = ("cnn", "mlp")
 """The names of the built-in personal networks."""
+
+SAME = "same"
+"""The kind of a personal model that is a new model like the player's generator, without its privacy budget."""
 
 
 @dataclass(frozen=True, eq=False)
 class Personal:
     """A player's personal model, and how it is trained.
 
-    The model is trained from scratch on the player's private rows and stored messages, with the weights of a move. The
-    game does not depend on it. Test scores and gains refer to it, and all other metrics to the generator that plays.
+    The model is trained from scratch on the player's exact private rows and stored messages. The game does not depend
+    on it, so it needs no privacy noise. Test scores and gains refer to it, and all other metrics to the generator that
+    plays.
 
     Arguments:
-        kind: `cnn` for the network of NIID-Bench, `mlp` for one hidden layer of `width` units, a `torch.nn.Module` that
-            returns one logit per class, a scikit-learn classifier, or a generative model.
+        kind: `same` for a new model like the player's generator but without its privacy budget, `cnn` for the network
+            of NIID-Bench, `mlp` for one hidden layer of `width` units, a `torch.nn.Module` that returns one logit per
+            class, a scikit-learn classifier, or a generative model.
             A class or function is called, and an object is copied. Parameters with the names `classes`, `shape`,
             `space`, `label` and `seed` are filled in, unless `options` has them.
         options: keyword arguments of the class or function. The remaining options configure training: `steps`, `batch`,
             `rate`, `weight_decay`, `label_smoothing` and `device` for a network, and `rows` for scikit-learn.
+        source_weights: `learned` weights the private rows and each sender by cross-validation on the private rows, as
+            `LearnedWeights` does. `unchanged` keeps the weights of a move. `auto` is `learned` for the kind `same`, and
+            `unchanged` otherwise.
         class_weights: `equal` gives each class the same total weight, and `unchanged` keeps the weights of the sources.
             `auto` is `equal` for a classifier of images, and `unchanged` otherwise.
         own_rows: `private` trains on the private rows. `generated` replaces them by rows of the player's generator, so
@@ -40,7 +49,8 @@ class Personal:
             them if the player has no rows. The default is the variables of the generator.
 
     Raises:
-        GameError: `kind`, `class_weights` or `own_rows` has an unknown value.
+        GameError: `kind`, `source_weights`, `class_weights` or `own_rows` has an unknown value, or the kind `same` has
+            options.
 
     >>> Personal("cnn", {"steps": 500}, own_rows="private").name
     'cnn'
@@ -49,6 +59,7 @@ class Personal:
     kind: Any
     options: Mapping[str, Any] = field(default_factory=dict)
     _: KW_ONLY
+    source_weights: SourceWeights = "auto"
     class_weights: ClassWeights = "auto"
     own_rows: OwnRows = "auto"
     curve: bool = False
@@ -56,14 +67,24 @@ class Personal:
     variables: tuple[str, ...] | None = None
 
     def __post_init__(self) -> None:
-        if isinstance(self.kind, str | Mapping) and self.kind not in NETWORKS:
+        if isinstance(self.kind, str | Mapping) and self.kind not in (SAME, *NETWORKS):
             raise GameError(
-                f"the personal model is {self.kind!r:.60}, expected 'cnn', 'mlp', a torch.nn.Module, a scikit-learn "
-                "classifier or a generative model; give the object or its class"
+                f"the personal model is {self.kind!r:.60}, expected 'same', 'cnn', 'mlp', a torch.nn.Module, a "
+                "scikit-learn classifier or a generative model; give the object or its class"
             )
-        for name, choices in (("class_weights", get_args(ClassWeights)), ("own_rows", get_args(OwnRows))):
-            if getattr(self, name) not in choices:
-                raise GameError(f"{name} is {getattr(self, name)!r}, expected {', '.join(choices)}")
+        if self.like_generator and (self.options or self.variables):
+            raise GameError(
+                "the personal model 'same' has options, but takes its settings and variables from the generator; leave "
+                "them out, or name the kind of the model"
+            )
+        for name, kind in {"source_weights": SourceWeights, "class_weights": ClassWeights, "own_rows": OwnRows}.items():
+            if getattr(self, name) not in get_args(kind):
+                raise GameError(f"{name} is {getattr(self, name)!r}, expected {', '.join(get_args(kind))}")
+
+    @property
+    def like_generator(self) -> bool:
+        """Whether the kind is `same`."""
+        return isinstance(self.kind, str) and self.kind == SAME
 
     @property
     def device(self) -> str | None:

@@ -23,8 +23,11 @@ class SharedNetwork(NamedTuple):
 
     @staticmethod
     def of(spec: PlayerSpec) -> "SharedNetwork | None":
-        """Returns the personal model of a player, or None if it has none."""
-        if spec.personal is None:
+        """Returns the personal model of a player, or None if it has none or one of the kind `same`.
+
+        The parameters of a personal model of the kind `same` are not exchanged. Those of the generator are.
+        """
+        if spec.personal is None or spec.personal.like_generator:
             return None
         from ..personal.building import personal_variables  # It imports SciPy, which other players do not need.
 
@@ -95,15 +98,20 @@ def require_exchange(game: Game) -> None:
     for player in game.graph:
         spec = game.specs[player]
         network = SharedNetwork.of(spec) or plan.network
+        if network is not None and spec.personal is not None and spec.personal.like_generator:
+            raise ExchangeError(
+                f"player {player} has the personal model 'same', but others exchange the parameters of a personal "
+                "network; give all players the same kind"
+            )
         if network is not None and spec.private is not None:
             raise PrivacyError(
                 f"player {player} has a privacy budget, but would send the parameters of a personal model, which is "
-                "trained without noise; leave out the personal model or the budget, or set play.exchange=data"
+                "trained without noise; set model.personal.kind=same, leave out the budget, or set play.exchange=data"
             )
         if plan.settings.fine_tune == "auto" and (network or spec.model or spec.private):
             raise ExchangeError(
                 f"fine_tune is auto, which player {player} cannot use, because it needs an exponential family without "
-                "a privacy budget or a personal model; give a share from 0 to 1"
+                "a privacy budget or a personal network; give a share from 0 to 1, or set model.personal.kind=same"
             )
         key: object = spec.model or spec.family
         if network is not None:

@@ -57,9 +57,10 @@ def measure_personal(
     personal = player.spec.personal
     if not isinstance(personal, Personal):
         return _noted("no personal model")
-    if not (last or ((personal.curve or player.party is not None) and test is not None)):
+    trained = player.party is not None and player.party.network is not None
+    if not (last or ((personal.curve or trained) and test is not None)):
         return _noted("the personal model is trained at the end")
-    if not player.ready and player.party is None:
+    if not player.ready and not trained:
         return _noted("the personal model has no rows to learn from")
     try:
         model = cast("GenerativeModel", train_personal(player))

@@ -16,6 +16,7 @@ from ...games.personal import Personal
 from ...games.player_spec import label_of, row_spaces
 from ...topology import require_name
 from ..models.classifiers import Inputs, SklearnClassifier
+from ..models.exponential_family import ExponentialFamilyModel
 from ..models.protocol import HasClasses, HasCompletion, HasLogDensity, Source, State
 
 
@@ -38,6 +39,25 @@ class PersonalModel(Protocol):
     def load(self, state: State) -> None:
         """Restores a result of `state()`."""
         ...
+
+
+def personal_model_of(spec: PlayerSpec, seed: int) -> PersonalModel:
+    """Returns a player's personal model, untrained. `seed` is the seed of its initial weights.
+
+    A model of the kind `same` may still have the generator's privacy budget. The caller lifts it, once it has checked
+    that the model is not the generator itself.
+
+    Raises:
+        ValueError: see `build_personal`.
+    """
+    assert isinstance(spec.personal, Personal)
+    if not spec.personal.like_generator:
+        return build_personal(spec.personal, *personal_variables(spec), seed)
+    if spec.model is None:
+        assert spec.family is not None
+        return ExponentialFamilyModel(spec.family, smoothing=spec.smoothing)
+    model: PersonalModel = spec.model()
+    return model
 
 
 def build_personal(personal: Personal, space: Space, label: str | None, seed: int) -> PersonalModel:
@@ -101,9 +121,10 @@ def require_personal(game: Game) -> None:
             continue
         try:
             space, label = personal_variables(spec)
-            if (key := (id(personal.kind), repr(personal.options), space, label)) not in models:
+            kind = (spec.model or spec.family) if personal.like_generator else personal.kind
+            if (key := (id(kind), repr(personal.options), space, label)) not in models:
                 with building_on_cpu():
-                    models[key] = build_personal(personal, space, label, 0)
+                    models[key] = personal_model_of(spec, 0)
             senders = [j for j, edge in game.graph.pred[player].items() if j != player and edge["alpha"] > 0]
             _require_trainable(models[key], spec, [game.edge_space(j, player) for j in senders], label)
         except Exception as error:

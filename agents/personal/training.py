@@ -10,10 +10,12 @@ from ...games import Batch, Space
 from ...games.personal import Personal
 from ...games.player_spec import class_histogram
 from ..deferred_calls import flush
-from ..models.protocol import Array, Source, WaitingFor, limited_threads
+from ..models.exponential_family import ExponentialFamilyModel
+from ..models.protocol import Array, HasParameters, Source, WaitingFor, lift_budget, limited_threads
 from ..player import Player, own_sources
 from ..streams import PURPOSES, keyed_stream
-from .building import PersonalModel, build_personal, inputs_of, personal_variables
+from .building import PersonalModel, inputs_of, personal_model_of, personal_variables
+from .sources import weighted_sources
 
 _SKEW = 0.2
 """Label skew begins at this total variation distance between the class shares of private and received rows."""
@@ -23,11 +25,11 @@ _REFITS = 10
 
 
 def train_personal(player: Player, *, alone: bool = False) -> PersonalModel:
-    """Returns a new personal model that is trained on the sources of the player's next move.
+    """Returns a new personal model that is trained on the exact private rows and the stored messages.
 
     The result depends only on the seed, the private rows, the stored messages and their weights, and the generator. Its
-    random numbers come from a stream of its own, and nothing of it is kept in the player. If the player exchanges
-    parameters, the result is the network that it has trained during play.
+    random numbers come from a stream of its own, and nothing of it is kept in the player. If the player exchanges the
+    parameters of a network, the result is the network that it has trained during play.
 
     Arguments:
         player: a player with a personal model.
@@ -36,19 +38,21 @@ def train_personal(player: Player, *, alone: bool = False) -> PersonalModel:
     Raises:
         ValueError: there are no rows to learn from.
     """
-    if player.party is not None and not alone:
+    if player.party is not None and player.party.network is not None and not alone:
         return cast("PersonalModel", player.party.network)
     personal = player.spec.personal
     assert isinstance(personal, Personal)
     space, label = personal_variables(player.spec)
     rng = keyed_stream(*player._place, PURPOSES.index("personal"))
-    model = build_personal(personal, space, label, int(rng.integers(2**31)))
+    model = personal_model_of(player.spec, int(rng.integers(2**31)))
     if model is player.model:
         raise ValueError("it is the player's generator, expected a new model at each call")
+    if personal.like_generator:
+        lift_budget(model)
     inputs = inputs_of(model)
     of_images = inputs is not None and len(inputs.shape) == 3
     with nullcontext() if player.threads is None else limited_threads(player.threads):
-        sources = own_sources(player.data, 1.0) if alone else player.mixture()
+        sources = own_sources(player.data, 1.0) if alone else weighted_sources(player, model, rng)
         chosen = personal.own_rows == "auto" and of_images and _is_skewed(sources, str(label))
         if not alone and (chosen or personal.own_rows == "generated"):
             sources = _with_generated_rows(sources, player, label, rng)
@@ -61,7 +65,7 @@ def train_personal(player: Player, *, alone: bool = False) -> PersonalModel:
         observed = [name for name in space.names if name in model.space]
         imputes = inputs is None and any(name not in s.batch.space for s in sources for name in observed)
         with WaitingFor(lambda: [player.name], model):
-            for _ in range(_REFITS if imputes else 1):
+            for _ in range(max(_REFITS if imputes else 1, _calls(player, model))):
                 model.learn(sources, rng)
     return model
 
@@ -74,6 +78,12 @@ def rows_over(space: Space, batch: Batch) -> Batch | None:
     if all(v == batch.space[v.name] for v in shared):
         return batch.restrict(Space(shared))
     return Space(shared).batch({v.name: batch[v.name] for v in shared})  # the generator may have other bounds
+
+
+def _calls(player: Player, model: PersonalModel) -> int:
+    """Returns the number of calls of `learn`. A network like the generator gets as many as the generator has had."""
+    descends = isinstance(model, HasParameters) and not isinstance(model, ExponentialFamilyModel)
+    return player.moves + 1 if descends and cast("Personal", player.spec.personal).like_generator else 1
 
 
 def _is_skewed(sources: Sequence[Source], label: str) -> bool:

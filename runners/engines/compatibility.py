@@ -161,7 +161,7 @@ def require_support(
                 f"the exchange {exchange.name!r} has a server, which needs rounds, but the runner {setup.runner!r} is "
                 "asynchronous; set the mode to synchronous, or use the exchange 'gossip-learning'"
             )
-        if all(spec.personal is None for spec in game.specs.values()):
+        if all(spec.personal is None or spec.personal.like_generator for spec in game.specs.values()):
             traits = (spec.traits for spec in game.specs.values())  # This may build a model, so it is done only here.
             settings = [*settings, *["no parameters"] * any(one and one.lacks_parameters for one in traits)]
         warnings += filter(None, [spreading_warning(game)])

@@ -20,10 +20,10 @@ from ..experiments.sections.data.loading import entries_of
 from ..experiments.sections.data.sources import options_of
 from ..experiments.sections.model.personal import personal_sections
 from ..storage.paths import RunPath
-from .generate import stored_players
 from .new_rows import NewRows, Rows
 from .personal import load_personal
 from .run import Run
+from .stored_models import stored_players
 
 
 def classify(

@@ -1,49 +1,27 @@
-"""Storing the final models of a run, and generating synthetic rows from them in the columns of a user's table."""
+"""Generating synthetic rows from the models of a run, in the columns of a user's table."""
 
-import json
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import asdict, dataclass, replace
+import copy
+from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
 import numpy as np
 
-from ...agents import Commons, ExponentialFamilyModel, GenerativeModel
-from ...agents.blueprint import model_of
-from ...games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space, Variable, family_for
+from ...games import Batch, Space
 from ...games.data.tables.columns import Column
-from ...games.data.tables.gap_variables import without_gaps
 from ...topology import require_name
-from ...topology._support.json_text import load_json
-from .._compat.upgrade import upgraded_checkpoint
-from ..engines.observation import Observation
+from ...topology.graph import first_names
 from ..evaluation.outcome import Outcome
 from ..evaluation.quality.examiner import table_columns
-from ..experiments.building import build_game
-from ..experiments.experiment import Experiment
-from ..experiments.files.inputs import GAME_INPUTS
-from ..experiments.files.loading import load_stored
-from ..experiments.players import model_factories
 from ..experiments.sections.data.loading import lexicon_of
-from ..experiments.sections.model.devices import on_present_devices
-from ..experiments.sections.player_names import by_player
-from ..storage.atomic import write_whole
-from ..storage.checkpoints import CheckpointStore, stores_in
 from ..storage.paths import RunPath
 from .conditions import condition_of, rows_given
-from .records import MOST_PLAYERS, evenly_spaced
-from .run import Run, RunDirectoryError
+from .personal import load_personal, personal_owners
+from .records import evenly_spaced
+from .run import Run
+from .stored_models import StoredPlayer, players_of, stored_players
 from .synthetic import IN_MEMORY, DeferredBatches, GenerationError, Synthetic
-
-_COLUMNS = "columns.json"
-
-_MODELS = "models"
-
-_GENERATE = 1041
-"""The key of the random stream for generated rows."""
-
-_AT_ONCE = 10_000
-"""The number of rows that a model generates in one call."""
 
 _MANY_TOO_LOW = 0.01
 """The user gets a note if more than this fraction of a column's generated values is clipped at its lower bound."""
@@ -58,50 +36,6 @@ If the output is streamed, this sample is used to estimate how many generated va
 """
 
 
-# --- storing models --------------------------------------------------------------------------------------------------
-
-
-def keep_columns(run: RunPath, game: Game | FleetGame) -> None:
-    """Writes the column descriptions of a user's table to `columns.json`. No rows are written.
-
-    Nothing is written if the data do not come from such a table.
-    """
-    if columns := table_columns(game):
-        text = json.dumps([column.as_json() for column in columns], ensure_ascii=False, indent=2)
-        write_whole(run / _COLUMNS, f"{text}\n".encode())
-
-
-def keep_models(run: RunPath, game: Game | FleetGame, last: Observation) -> None:
-    """Writes the model of each player, and its variables, to `models/`.
-
-    `last` is the last observation. It must hold the players' states or, for a fleet, their mean parameters.
-    """
-    spaces: dict[Space, int] = {}
-    players = []
-    for k, player in enumerate(game.players[:MOST_PLAYERS] if isinstance(game, FleetGame) else game.players):
-        spec = PlayerSpec(game.family) if isinstance(game, FleetGame) else game.specs[player]
-        if last.mean_parameters is not None:
-            state: Any = {"mean": np.asarray(last.mean_parameters[k], np.float64), "steps": 0}
-        else:
-            state = _model_state(last.states.get(player))
-        players.append(
-            {
-                "name": str(player),
-                "owner": spec.owner,
-                "space": spaces.setdefault(spec.variables, len(spaces)),
-                "label": getattr(spec.family, "label", spec.label),
-                "commons": spec.commons,
-                "encoders": dict(spec.encoders),
-                "state": state,
-            }
-        )
-    described = [[asdict(variable) for variable in space] for space in spaces]
-    CheckpointStore(run, _MODELS, kept=1).save({"spaces": described, "players": players}, 0)
-
-
-# --- generating rows -------------------------------------------------------------------------------------------------
-
-
 def generate(
     run: "RunPath | str | Outcome",
     player: Hashable | None = None,
@@ -110,11 +44,12 @@ def generate(
     seed: int = 0,
     given: Mapping[str, Any] | None = None,
     fill_gaps: bool = False,
+    personal: bool = False,
 ) -> Synthetic:
     """Generates synthetic rows from the models of a run. The rows contain only the variables that players publish.
 
-    Neither the private rows nor their source file are needed. Models that were trained with differential privacy stay
-    within their budget, however many rows are generated.
+    Neither the private rows nor their source file are needed. By default the rows come from the generators that
+    played, which stay within their privacy budgets however many rows are generated.
 
     An output of up to 1,000,000 values is sampled immediately. Larger outputs are sampled lazily, so that
     `Synthetic.write` needs constant memory. The rows are the same in both cases.
@@ -127,10 +62,12 @@ def generate(
         given: the cells that every row must have, by column, such as `{"diagnosis": "flu"}`. A cell value of None
             requests a missing value. If a player's model cannot generate such rows, the player is left out with a note.
         fill_gaps: whether missing values are filled in. Censored values such as `<5` are kept.
+        personal: whether the rows come from the players' personal models instead. No privacy budget covers these rows.
 
     Raises:
-        GenerationError: the run has stored no models, the player has learned nothing, no model can satisfy the
-            condition, or more than 100,000,000 rows or 10,000,000,000 values are requested in total.
+        GenerationError: the run has stored no models, the player has learned nothing, no personal model generates
+            rows, no model can satisfy the condition, or more than 100,000,000 rows or 10,000,000,000 values are
+            requested in total.
         UnknownNameError: no player has the given name. The message suggests the most similar name.
         ValueError: `rows` is below 1.
     """
@@ -144,11 +81,17 @@ def generate(
                 "this outcome holds no models; play with keep_states=True, on a runner other than fleet"
             )
         game, alphabets = run.examiner.game, run.examiner.alphabets
-        players, columns = _players_of(game, map(run.states.get, game.players)), table_columns(game)
+        players, columns = players_of(game, map(run.states.get, game.players)), table_columns(game)
     else:
         plan, players, columns, notes = stored_players(Run.existing(run))
         alphabets = lexicon_of(plan).alphabets if plan.data.source == "words" else {}
 
+    owners = personal_owners(run)
+    if personal:
+        players = _with_personal_models(run, players, owners, player)
+        notes.append("the rows come from personal models, which no privacy budget covers; keep them private")
+    elif owners:
+        notes.append("the rows come from the generators that played, and not from the personal models")
     if player is None:
         chosen = [one for one in players if one.state is not None]
         if not chosen:
@@ -189,24 +132,30 @@ def generate(
     return Synthetic(deferred, columns, alphabets, tuple(notes), label, encoders)
 
 
-def stored_players(
-    run: Run, needs: tuple[str, ...] = ("model.",)
-) -> tuple[Experiment, list["_Player"], tuple[Column, ...], list[str]]:
-    """Returns a run's experiment, its trained players, its table columns, and notes for the user.
-
-    `needs` lists the prefixes of the keys whose input files must be present.
-    """
-    models = CheckpointStore(run.folder, _MODELS)
-    plan, notes = on_present_devices(load_stored(run.folder, needs=needs))
-    if models.numbers():
-        return plan, *_from_models(run, plan, models.load(0)), notes
-    notes.append("the models are those of the newest checkpoint, a little before the last move")
-    return plan, *_from_checkpoints(run), notes
+def _with_personal_models(
+    run: "RunPath | str | Outcome", players: Sequence[StoredPlayer], owners: Collection[str], wanted: Hashable | None
+) -> list[StoredPlayer]:
+    """Returns the players that have a personal model, or the wanted one, with that model in place of the generator."""
+    if not owners:
+        raise GenerationError("this run holds no personal model; play it with model.personal.kind=same")
+    named = [one for one in players if wanted is not None and str(wanted) in (one.name, one.title)]
+    if named and named[0].name not in owners:
+        raise GenerationError(f"player {wanted} has no personal model; choose one of {first_names([*owners], 10)}")
+    replaced = []
+    for one in named or [one for one in players if one.name in owners]:
+        model = load_personal(run, one.name)
+        if not hasattr(model, "generate"):
+            raise GenerationError(
+                f"the personal model of player {one.title} is a classifier, which generates no rows; use the generator"
+            )
+        space = Space(tuple(v for v in one.space if v.name in model.space))
+        replaced.append(replace(one, space=space, new_model=partial(copy.deepcopy, model), state=model.state()))
+    return replaced
 
 
 def _conditioned(
-    players: Sequence["_Player"], given: Mapping[str, Any], columns: Sequence[Column], notes: list[str]
-) -> list["_Player"]:
+    players: Sequence[StoredPlayer], given: Mapping[str, Any], columns: Sequence[Column], notes: list[str]
+) -> list[StoredPlayer]:
     """Returns the players that can generate rows with the given cells, each with its `condition` set.
 
     If some players are left out, the function appends a note to `notes`. The note names up to ten of them.
@@ -240,164 +189,3 @@ def _clipping_notes(columns: Sequence[Column], drawn: Mapping[str, Batch]) -> It
                 f"few real values are large; --set data.options.kinds='{{{column.name}: log}}' lets players learn its "
                 "logarithm"
             )
-
-
-@dataclass(frozen=True)
-class _Player:
-    """A player of a stored run, with everything that is needed to generate rows from its model.
-
-    It holds the player's position and name in the graph, the owner of its rows, and its model.
-
-    `state` is None if the model has learned nothing. `latents` are the model's latent variables. `condition` holds the
-    values that generated rows must have, and `filled` holds the columns whose missing values are filled in.
-    """
-
-    position: int
-    name: str
-    owner: str | None
-    space: Space
-    new_model: Callable[[], GenerativeModel]
-    state: Mapping[str, Any] | None
-    label: str | None
-    encoders: Mapping[str, str]
-    latents: frozenset[str] = frozenset()
-    condition: Mapping[str, Any] | None = None
-    filled: tuple[Column, ...] = ()
-
-    @property
-    def title(self) -> str:
-        return self.name if self.owner is None else self.owner
-
-    def published(self) -> Space:
-        """Returns the variables that the player publishes, or raises `GenerationError` if it cannot generate rows."""
-        if self.state is None:
-            raise GenerationError(
-                f"player {self.title} has learned nothing that it could generate from; choose another one"
-            )
-        if (published := self.space.publishable()) is None:
-            raise GenerationError(f"player {self.title} publishes none of its variables; choose another one")
-        return published
-
-    def generate(self, rows: int, seed: int) -> Batch:
-        return Batch.concatenate(list(self.chunks(rows, seed)))
-
-    def model(self) -> GenerativeModel:
-        model, state = self.new_model(), dict(self.state or {})
-        if getattr(model, "accountant", None) is None:
-            state.pop("privacy", None)  # The model is not trained further, so it needs no privacy accountant.
-        model.load(state)
-        return model
-
-    def chunks(self, rows: int, seed: int) -> Iterator[Batch]:
-        model = self.model()
-        published = Space(tuple(v for v in model.space if v.publish and v.name not in self.latents))
-        rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(_GENERATE, self.position)))
-        for begun in range(0, rows, _AT_ONCE):
-            count = min(_AT_ONCE, rows - begun)
-            batch = rows_given(model, self.condition, count, rng) if self.condition else model.generate(count, rng)
-            yield without_gaps(batch, self.filled).restrict(published)
-
-
-def _players_of(game: Game, states: Iterable[Any]) -> list[_Player]:
-    """Returns the players of a game, given their states in the order of the graph."""
-    specs = [game.specs[player] for player in game.players]
-    return [
-        _Player(
-            k,
-            str(player),
-            spec.owner,
-            spec.variables,
-            partial(model_of, spec),
-            _model_state(state),
-            spec.label,
-            spec.encoders,
-        )
-        for k, (player, spec, state) in enumerate(zip(game.players, specs, states, strict=True))
-    ]
-
-
-def _model_state(player_state: Mapping[str, Any] | None) -> Any:
-    """Returns the state of a player's model, or None if the player is absent or has learned nothing."""
-    return player_state["model"] if player_state is not None and player_state["ready"] else None
-
-
-def _from_models(run: Run, plan: Experiment, tree: Mapping[str, Any]) -> tuple[list[_Player], tuple[Column, ...]]:
-    """Restores the players and the table columns of a run from its stored models.
-
-    `tree` is the data that `keep_models` wrote. The columns are read from `columns.json`, and are empty if the run has
-    no such file.
-    """
-    spaces = [[Variable(**{**v, "shape": tuple(v["shape"])}) for v in space] for space in tree["spaces"]]
-    names, players = [entry["name"] for entry in tree["players"]], []
-    for k, entry in enumerate(tree["players"]):
-        latents = _latents(plan, names, k)
-        space = Space(tuple(v for v in spaces[entry["space"]] if v.name not in latents))  # the model adds these itself
-        new_model = partial(_new_model, plan, names, k, space, entry)
-        described = entry["state"], entry["label"], entry.get("encoders", {})  # released versions had no encoders
-        players.append(_Player(k, entry["name"], entry["owner"], space, new_model, *described, latents))
-    file = run.folder / _COLUMNS
-    try:
-        return players, tuple(map(Column.from_json, load_json(file, list) if file.is_file() else []))
-    except (ValueError, LookupError, TypeError) as error:
-        raise RunDirectoryError(f"{file} is damaged ({error}); restore it, or play the run again") from None
-
-
-def _latents(plan: Experiment, names: list[str], k: int) -> frozenset[str]:
-    """Returns the names of the latent variables of player number k.
-
-    They are read from the options of the player's model. If the option `generator` names a second model that generates
-    the rows, the latent variables of that model are included too.
-    """
-    own = by_player(plan.model.players, names, "model.players").get(names[k], {})
-    options = {**plan.model.options, **own.get("options", {})}
-    beside = (options.get("generator") or {}).get("options") or {}
-    return frozenset((*(options.get("latents") or ()), *(beside.get("latents") or ())))
-
-
-def _new_model(plan: Experiment, names: list[str], k: int, space: Space, entry: Mapping[str, Any]) -> GenerativeModel:
-    """Creates an untrained model of the kind that player number k had in the run.
-
-    The model is built from the player's variables, so the player's data are not needed.
-    """
-    if entry["commons"]:
-        return Commons(space)
-    family = plan.model.family
-    if family is not None:
-        label = entry["label"] if family.startswith("class-conditional-") else None
-        return ExponentialFamilyModel(family_for(family, space, label=label, **plan.model.options))
-    label = entry["label"] if entry["label"] in space else None
-    model: GenerativeModel = model_factories(plan, names, {k: Dataset("the run", space.empty(), label)})[0]()
-    return model
-
-
-def _from_checkpoints(run: Run) -> tuple[list[_Player], tuple[Column, ...]]:
-    """Restores the players and the table columns from the newest checkpoints of a run.
-
-    This is used for a run that is unfinished, or that an earlier version wrote.
-
-    The models are built as at the start of the run, so the experiment's data must be available.
-    """
-    if run.experiment.data.where == "players":
-        raise GenerationError(
-            f"the models of {run.path} stayed with their players (data.where=players); play with data.where=driver to "
-            "generate rows afterwards"
-        )
-    states: dict[int, Any] = {}  # by the position of the player
-    for store in stores_in(run.folder / "checkpoints"):
-        newest = store.latest()
-        tree = {} if newest is None else upgraded_checkpoint(newest[1])
-        if "play" in tree:
-            states.update(enumerate(tree["play"]["players"]))
-        if "ensemble" in tree:
-            states.update(tree["ensemble"]["players"])
-    if not states:
-        remedy = f"run {run.path / 'experiment.yaml'}" if run.ended else f"resume {run.path}"
-        raise GenerationError(f"{run.path} keeps no models; to create them, run: nashgossip {remedy}")
-    try:
-        game = build_game(on_present_devices(load_stored(run.folder, needs=GAME_INPUTS))[0])
-    except (OSError, ValueError) as error:
-        raise GenerationError(
-            f"{run.path} keeps its models only in checkpoints, which need the data of the experiment: {error}"
-        ) from error
-    assert isinstance(game, Game)  # no game of arrays has checkpoints
-    return _players_of(game, map(states.get, range(len(game.players)))), table_columns(game)

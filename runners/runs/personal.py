@@ -1,13 +1,14 @@
 """Storing the trained personal models of a run, and loading them."""
 
-from collections.abc import Hashable
+from collections.abc import Callable, Hashable
 from dataclasses import asdict
+from functools import partial
 from typing import Any
 
-from ...agents.personal.building import build_personal, personal_variables
+from ...agents.models.protocol import lift_budget
+from ...agents.personal.building import build_personal, personal_model_of, personal_variables
 from ...games import FleetGame, Game, Space, Variable
 from ...games.model_traits import building_on_cpu
-from ...games.personal import Personal
 from ...topology.graph import first_names
 from ..engines.observation import Observation
 from ..evaluation.outcome import Outcome
@@ -16,6 +17,7 @@ from ..experiments.sections.model.personal import personal_of, personal_sections
 from ..storage.checkpoints import CheckpointStore
 from ..storage.paths import RunPath
 from .run import PERSONAL_MODELS, Run, RunDirectoryError
+from .stored_models import stored_players
 
 
 def load_personal(run: "RunPath | str | Outcome", player: Hashable) -> Any:
@@ -38,7 +40,7 @@ def load_personal(run: "RunPath | str | Outcome", player: Hashable) -> Any:
         _require_trained(player, list(trained), "this outcome")
         assert run.examiner is not None
         spec, state = run.examiner.game.specs[trained[str(player)]], run.personal_states[trained[str(player)]]
-        personal, (space, label) = spec.personal, personal_variables(spec)
+        new_model: Callable[[], Any] = partial(personal_model_of, spec, 0)
     else:
         stored = Run.existing(run)
         store = CheckpointStore(stored.folder, PERSONAL_MODELS)
@@ -57,11 +59,22 @@ def load_personal(run: "RunPath | str | Outcome", player: Hashable) -> Any:
         _require_trained(player, list(trained), str(stored.path))
         plan = load_stored(stored.folder, needs=("model.",))
         personal = personal_of(plan, personal_sections(plan, names)[str(player)], position, space, label)
-    assert isinstance(personal, Personal)
+        new_model = partial(build_personal, personal, space, label, 0)
+        if personal.like_generator:
+            new_model = stored_players(stored)[1][position].new_model
     with building_on_cpu():
-        model = build_personal(personal, space, label, 0)
+        model = new_model()
+    lift_budget(model)
     model.load(state)
     return model
+
+
+def personal_owners(run: "RunPath | str | Outcome") -> list[str]:
+    """Returns the names of the players whose trained personal models a run or an outcome holds."""
+    if isinstance(run, Outcome):
+        return [str(name) for name in run.personal_states]
+    store = CheckpointStore(Run.existing(run).folder, PERSONAL_MODELS)
+    return list(store.load(0)["players"]) if store.numbers() else []
 
 
 def keep_personal(run: RunPath, game: Game | FleetGame, last: Observation) -> None:

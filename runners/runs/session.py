@@ -42,13 +42,13 @@ from ..storage.credentials import without_credentials
 from ..storage.directory import write_consent
 from ..storage.growing_table import RecordsError
 from .checkpointing import checkpointing_of
-from .generate import keep_columns, keep_models
 from .interruption import interruptible
 from .personal import keep_personal
 from .progress import Progress, optional_display, showing_play
 from .records import RecordWriter, read_measurements, read_trace
 from .run import Run
 from .samples import Story, draw_sheet, write_sheet
+from .stored_models import keep_columns, keep_models
 from .trackers import Observer, PlayerMetrics, open_observers
 
 _FEW = 20

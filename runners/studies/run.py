@@ -16,7 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 from threadpoolctl import threadpool_limits
 
-from ...agents.personal.building import build_personal, personal_variables
+from ...agents.personal.building import personal_model_of
 from ...games import Game
 from ...games.model_traits import building_on_cpu
 from ...topology._support.ignored import IgnoredSettingWarning, warn_ignored
@@ -506,4 +506,4 @@ def _curve(played: Played) -> dict[str, list[Any]]:
 def _personal_model(played: Played, player: Hashable) -> Any:
     spec = played.require_players().specs[player]
     with building_on_cpu():
-        return build_personal(spec.personal, *personal_variables(spec), 0)
+        return personal_model_of(spec, 0)

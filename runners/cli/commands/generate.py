@@ -28,6 +28,9 @@ def generate(
     fill_gaps: Annotated[
         bool, typer.Option("--fill-gaps", help="Fill in cells that would otherwise be missing values.")
     ] = False,
+    personal: Annotated[
+        bool, typer.Option("--personal", help="Use the personal models, which no privacy budget covers.")
+    ] = False,
 ) -> None:
     """Generate synthetic data from the trained models of a run.
 
@@ -40,7 +43,9 @@ def generate(
             cells = dict(one.split("=", 1) for one in given or () if "=" in one)
             if len(cells) < len(given or ()):
                 raise ValueError(f"--given is {' '.join(given or ())!r}, expected COLUMN=VALUE, once for each column")
-            synthetic = rows_of(directory, player, rows=rows, seed=seed, given=cells, fill_gaps=fill_gaps)
+            synthetic = rows_of(
+                directory, player, rows=rows, seed=seed, given=cells, fill_gaps=fill_gaps, personal=personal
+            )
             synthetic.write(out)
         for note in synthetic.notes:
             term.say(note)

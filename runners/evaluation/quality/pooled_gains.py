@@ -12,7 +12,7 @@ from ....agents.metrics.baseline import BaselineResult
 from ....agents.metrics.gains import Gains, class_variable, compare
 from ....agents.metrics.scores import most_densities, thinned
 from ....agents.models.protocol import GenerativeModel, HasLogDensity, State, lift_budget
-from ....agents.personal.building import build_personal, personal_variables
+from ....agents.personal.building import personal_model_of, personal_variables
 from ....agents.personal.training import rows_over
 from ....games import Batch, Game, PlayerSpec
 from ....games.model_traits import building_on_cpu
@@ -45,10 +45,11 @@ def _on_pool(spec: PlayerSpec, states: tuple[State, State], noisy_state: State |
         with building_on_cpu():
             played, alone = _scored_model(spec), _scored_model(spec)
             noisy = None if noisy_state is None else model_of(spec)
-        lift_budget(alone)
-        for model, state in zip((played, alone, noisy), (*states, noisy_state), strict=True):
-            if model is not None and state is not None:
-                model.load(state)
+        for model in (alone,) if spec.personal is None else (played, alone):
+            lift_budget(model)
+        for one, state in zip((played, alone, noisy), (*states, noisy_state), strict=True):
+            if one is not None and state is not None:
+                one.load(state)
         label = class_variable(played, spec)
         if spec.personal is not None:
             pool = [rows for part in pool if (rows := rows_over(played.space, part))]
@@ -65,7 +66,7 @@ def _scored_model(spec: PlayerSpec) -> GenerativeModel:
     """Returns a new model of the kind to which a player's gains refer: its personal model, or else its generator."""
     if spec.personal is None:
         return model_of(spec)
-    return cast("GenerativeModel", build_personal(spec.personal, *personal_variables(spec), 0))
+    return cast("GenerativeModel", personal_model_of(spec, 0))
 
 
 def _pooled_rows(game: Game) -> list[Batch]:

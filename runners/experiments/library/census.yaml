@@ -13,6 +13,8 @@ variants:
     game: {}
     learned: {alpha.rule: learned}
     four-neighbours: {alpha.rule: {kind: learned, options: {neighbours: 4}}, play.samples: 200}
+    personal:  # One exchange, because first messages differ most between senders.
+      {model.personal.kind: same, gossip.every: null, play.moves: 1}
     alone: {alpha.self_weight: 1.0}
   region:
     national: {}

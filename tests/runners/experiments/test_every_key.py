@@ -147,6 +147,7 @@ PROBES = {
     "model.personal.kind": ("conditional-gaussian", *BOX),
     "model.personal.options": ("{smoothing: 9}", *PERSONAL),
     "model.personal.sample": ("1", *PERSONAL),
+    "model.personal.source_weights": ("learned", *PERSONAL),
     "model.personal.class_weights": ("equal", *PERSONAL),
     "model.personal.own_rows": ("generated", *PERSONAL),
     "model.personal.curve": ("true", *PERSONAL, "play.measurements=4"),

@@ -4,7 +4,7 @@ from typing import Any, Literal
 
 from pydantic import model_validator
 
-from .....games.personal import ClassWeights, OwnRows
+from .....games.personal import ClassWeights, OwnRows, SourceWeights
 from .....games.step_size import StepSize
 from ..data.keys import NO_DATA_SET, NOT_WITH_FAMILY
 from ..section import Conflict, Key, NoEffect, Section, key, means_nothing
@@ -29,8 +29,9 @@ class PersonalSection(Section):
 
     kind: str | None = key(
         None,
-        "A [personal model](personal-models.md), to which scores and gains then refer: `cnn`, `mlp`, a black box "
-        "of `model.kind`, or `my_module:Name` for a `torch.nn.Module` or a scikit-learn classifier.",
+        "A [personal model](personal-models.md), to which scores and gains then refer: `same` (like the generator, "
+        "without a privacy budget), `cnn`, `mlp`, a black box of `model.kind`, or "
+        "`my_module:Name` for a `torch.nn.Module` or a scikit-learn classifier.",
         label="personal model",
     )
     options: dict[str, Any] = key(
@@ -44,6 +45,13 @@ class PersonalSection(Section):
         NoEffect(lambda s, e: s.kind is None, "model.personal has no kind", "set model.personal.kind"),
         label="players with a personal model",
         ge=1,
+    )
+    source_weights: SourceWeights = key(
+        "auto",
+        "Whether the weights of the private rows and of each sender are `learned` by cross-validation, or stay "
+        "`unchanged` from the game. `auto` learns them for the kind `same`.",
+        _NEEDS_PERSONAL,
+        label="source weights",
     )
     class_weights: ClassWeights = key(
         "auto",

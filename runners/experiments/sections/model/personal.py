@@ -8,7 +8,7 @@ from pydantic import ValidationError
 
 from .....agents.personal.building import personal_variables
 from .....games import Dataset, PlayerSpec, Space
-from .....games.personal import NETWORKS, Personal
+from .....games.personal import NETWORKS, SAME, Personal
 from .....topology import named, require_name
 from ...experiment import Experiment, ExperimentError
 from ..conduct import attacks_of
@@ -59,8 +59,10 @@ def personal_of(
 ) -> Personal:
     """Returns the personal model of the player at a position in the graph's order, over the given variables."""
     name, options = str(section.kind), {key: value for key, value in section.options.items() if key != "variables"}
-    kind: object = named("model kind", name, {known: known for known in (*NETWORKS, *BLACK_BOXES)})
-    if name in NETWORKS:
+    kind: object = named("model kind", name, {known: known for known in (SAME, *NETWORKS, *BLACK_BOXES)})
+    if name == SAME:
+        options = dict(section.options)  # `Personal` refuses all of them
+    elif name in NETWORKS:
         neural("Judge")  # reports a missing torch with its remedy
     elif name in BLACK_BOXES or (inspect.isclass(kind) and hasattr(kind, "generate") and hasattr(kind, "learn")):
         seed = int(spawned_rng(experiment, Purpose.PERSONAL, position).integers(2**31))
@@ -69,11 +71,12 @@ def personal_of(
     return Personal(
         kind,
         options,
+        source_weights=section.source_weights,
         class_weights=section.class_weights,
         own_rows=section.own_rows,
         curve=section.curve,
         label=label,
-        variables=space.names,
+        variables=None if name == SAME else space.names,
     )
 
 

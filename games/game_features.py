@@ -53,6 +53,12 @@ FEATURES: dict[str, Feature] = {
         Feature("alpha.rule", "a weighting rule", lambda spec: spec.rule is not None),
         Feature("commons", "a shared data pool", lambda spec: spec.commons),
         Feature("privacy", "a privacy budget", lambda spec: spec.private is not None),
+        Feature(
+            "private curve",
+            "model.personal.curve under a privacy budget, where training must not delay messages",
+            lambda spec: spec.private is not None and spec.personal is not None and spec.personal.curve,
+            keys="",
+        ),
         Feature("play.metrics", "a custom player metric", lambda spec: spec.metrics),
     )
 }

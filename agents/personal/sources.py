@@ -3,11 +3,8 @@
 from collections.abc import Hashable, Sequence
 from typing import cast
 
-import numpy as np
-
 from ...games.learned_weights import LearnedWeights
 from ...games.personal import Personal
-from ..deferred_calls import flush
 from ..mailbox import Received
 from ..models.exponential_family import ExponentialFamilyModel
 from ..models.protocol import Source
@@ -19,30 +16,19 @@ from .building import PersonalModel
 _LEARNED = LearnedWeights(min_self_weight=0.05)
 """The settings of learned weights. Nothing is sent on, so the private rows may weigh less than in the game."""
 
-_MERGED_ROWS, _MERGED_VALUES = 20_000, 2_000_000
-"""The largest numbers of rows and of values that stand for a merged model, unless a message has more rows."""
 
-
-def weighted_sources(player: Player, model: PersonalModel, rng: np.random.Generator) -> list[Source]:
+def weighted_sources(player: Player, model: PersonalModel) -> list[Source]:
     """Returns the private rows and the stored messages of a player, with weights that sum to 1.
 
     Learned weights depend on the exact private rows. They are used for the personal model alone and are not kept, so
-    they cost no privacy budget. A player that exchanges parameters has no rows of its neighbours. Rows of its merged
-    generator take their place, as the message of one sender.
+    they cost no privacy budget.
     """
     personal = cast("Personal", player.spec.personal)
-    weights = player._weights(commit=False) if player.party is None else _merged(player, rng)
+    weights = player._weights(commit=False)
     learned = personal.source_weights == "learned" or (personal.source_weights == "auto" and personal.like_generator)
     if learned and weights.heard:
         weights = _learned(player, model, weights)
     return player._sources(weights, commit=False)
-
-
-def _merged(player: Player, rng: np.random.Generator) -> Weights:
-    flush(player.model)
-    rows = min(_MERGED_ROWS, _MERGED_VALUES // sum(v.size for v in player.model.space))
-    batch = player.model.generate(max(rows, player.spec.samples), rng)
-    return Weights(player.self_weight, {player.name: (1 - player.self_weight, [Received(0, batch, player.moves)])})
 
 
 def _learned(player: Player, model: PersonalModel, weights: Weights) -> Weights:

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from contextlib import nullcontext
-from typing import cast
+from typing import Any, cast
 
 import numpy as np
 
@@ -10,6 +10,7 @@ from ...games import Batch, Space
 from ...games.personal import Personal
 from ...games.player_spec import class_histogram
 from ..deferred_calls import flush
+from ..exchange.fine_tuning import mixed_with_own_rows
 from ..models.exponential_family import ExponentialFamilyModel
 from ..models.protocol import Array, HasParameters, Source, WaitingFor, lift_budget, limited_threads
 from ..player import Player, own_sources
@@ -29,7 +30,8 @@ def train_personal(player: Player, *, alone: bool = False) -> PersonalModel:
 
     The result depends only on the seed, the private rows, the stored messages and their weights, and the generator. Its
     random numbers come from a stream of its own, and nothing of it is kept in the player. If the player exchanges the
-    parameters of a network, the result is the network that it has trained during play.
+    parameters of a network, the result is the network that it has trained during play. If it exchanges those of its
+    generator, the result is a fine-tuned copy of the generator.
 
     Arguments:
         player: a player with a personal model.
@@ -52,7 +54,9 @@ def train_personal(player: Player, *, alone: bool = False) -> PersonalModel:
     inputs = inputs_of(model)
     of_images = inputs is not None and len(inputs.shape) == 3
     with nullcontext() if player.threads is None else limited_threads(player.threads):
-        sources = own_sources(player.data, 1.0) if alone else weighted_sources(player, model, rng)
+        if player.party is not None and not alone:
+            return _fine_tuned(player, model, rng)
+        sources = own_sources(player.data, 1.0) if alone else weighted_sources(player, model)
         chosen = personal.own_rows == "auto" and of_images and _is_skewed(sources, str(label))
         if not alone and (chosen or personal.own_rows == "generated"):
             sources = _with_generated_rows(sources, player, label, rng)
@@ -78,6 +82,22 @@ def rows_over(space: Space, batch: Batch) -> Batch | None:
     if all(v == batch.space[v.name] for v in shared):
         return batch.restrict(Space(shared))
     return Space(shared).batch({v.name: batch[v.name] for v in shared})  # the generator may have other bounds
+
+
+def _fine_tuned(player: Player, model: Any, rng: np.random.Generator) -> PersonalModel:
+    """Gives a model the merged parameters of the generator, and adapts them to the exact private rows.
+
+    An exponential family moves towards these rows by a cross-validated share. Any other model calls `learn` once.
+    """
+    flush(player.model)
+    spec, parameters = player.spec, cast("HasParameters", player.model).get_parameters()
+    if spec.family is not None and player.data:
+        parameters = {"mean": mixed_with_own_rows(spec.family, parameters["mean"], player.data[0], spec.smoothing)}
+    model.set_parameters(parameters)
+    if spec.family is None and player.data:
+        with WaitingFor(lambda: [player.name], model):
+            model.learn(own_sources(player.data, 1.0), rng)
+    return cast("PersonalModel", model)
 
 
 def _calls(player: Player, model: PersonalModel) -> int:

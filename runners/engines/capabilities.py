@@ -128,7 +128,8 @@ def _in_mode(mode: str, support: Support) -> Support:
 _BUILT_IN = _PLAYER | {"model.personal", "play.exchange", "play.mode", "audit.batches", "play.checkpoint_seconds"}
 _NETWORK = {feature.name for feature in _SCHEDULING if feature.name.startswith("network")} - {"network.read_at"}
 _CHANGES = {"changes.kind=membership", "changes.kind=recurring"}
-_VIRTUAL = _BUILT_IN | _NETWORK | {"play.time_limit"}
+_LOCAL = _BUILT_IN | {"private curve"}  # A simulated clock stands still while a personal model trains.
+_VIRTUAL = _LOCAL | _NETWORK | {"play.time_limit"}
 _RAY = _BUILT_IN | _CHANGES | {"data.where", "cluster", "play.patience", "play.workers"}
 _FLEET = {*AS_ARRAYS.features, "arrays", "play.mode", "play.workers", "play.precision"}
 _FLEET |= {"network.compute", "network.in_seconds"}
@@ -146,7 +147,7 @@ ENGINE_SUPPORT: dict[str, dict[str, Support]] = {
         "synchronous": _engine("virtual", _VIRTUAL | _CHANGES | {"changes.kind", "play.deadline"}, ["network.read_at"]),
         "neighbours": _engine("virtual", _VIRTUAL | {"play.mode=neighbours", "play.deadline"}, ["network.read_at"]),
     },
-    "rounds": {"synchronous": _engine("rounds", _BUILT_IN | {"play.workers"})},
+    "rounds": {"synchronous": _engine("rounds", _LOCAL | {"play.workers"})},
     "ray": {"asynchronous": _engine("ray", _RAY | {"play.rate"}), "synchronous": _engine("ray", _RAY)},
     "fleet": {
         "asynchronous": _fleet(
@@ -168,7 +169,7 @@ def engine_support(runner: str, mode: str, feature: str | None = None) -> Suppor
     and an exchange of parameters.
     """
     modes = ENGINE_SUPPORT.get(runner) or {
-        mode: _engine(runner, {*FEATURES, *_PLAYER} - {"model.personal", "play.exchange"})
+        mode: _engine(runner, {*FEATURES, *_PLAYER} - {"model.personal", "private curve", "play.exchange"})
     }
     mode = mode if mode in modes else next(iter(modes))
     differ = feature is not None and len({support.status(feature) for support in modes.values()}) > 1
@@ -195,6 +196,7 @@ _CHANGING = {name for name in RUN_FEATURES if name.startswith("changes.")}
 
 def _of_parameters(name: str, more: Iterable[str] = (), less: Iterable[str] = ()) -> Support:
     features = {*_OF_RUNS, "play.exchange", "model.kind", "model.personal", "conduct", "privacy", "play.metrics", *more}
+    features.add("private curve")
     ignored = dict.fromkeys(_OF_ROWS - features, "")
     ignored["data.stream"] = "players learn from all of their rows, which are the rows of all if it is shared"
     return Support(f"the exchange {name!r}", features - set(less), ignored, {"defence", "verifier"}, ExchangeError)

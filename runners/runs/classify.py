@@ -46,7 +46,8 @@ def classify(
 
     Returns:
         A pandas frame with the probability of each class, which has one column per class name. Its index names each
-        file, or each row as `table.csv:1`. `frame.idxmax(axis=1)` gives the labels.
+        file, or each row as `table.csv:1`. `frame.idxmax(axis=1)` gives the labels. `frame.attrs["model"]` is
+        `personal model` or `generator`.
 
     Raises:
         UnknownNameError: the player or the variable is unknown.
@@ -62,7 +63,7 @@ def classify(
     names = [one.name for one in players]
     titles = {one.title: one for one in players} | {one.name: one for one in players}
     chosen = titles[require_name("player", str(player), titles)]
-    if chosen.name in personal_sections(plan, names):
+    if personal := chosen.name in personal_sections(plan, names):
         model = load_personal(run, chosen.name)
     elif chosen.state is None:
         raise ValueError(f"player {player} has learned nothing; choose another one, or play more moves")
@@ -85,7 +86,9 @@ def classify(
     words = class_names(columns, space[label])
     classes = list(map(str, range(count)) if isinstance(words, int) else words)
     probabilities = np.concatenate([_probabilities(model, rows, count) for rows in groups])[:, : len(classes)]
-    return pd.DataFrame(probabilities, [name for rows in groups for name in rows[0]], classes)
+    frame = pd.DataFrame(probabilities, [name for rows in groups for name in rows[0]], classes)
+    frame.attrs["model"] = "personal model" if personal else "generator"
+    return frame
 
 
 def _encoders(

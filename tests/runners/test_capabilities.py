@@ -65,6 +65,11 @@ EXAMPLES = {
     "alpha.rule": ["alpha.rule=learned"],
     "commons": ["commons=['1']"],
     "privacy": ["privacy={epsilon: 1, clip: 3}"],
+    "private curve": [
+        "privacy={epsilon: 1, clip: 3}",
+        "model.personal={kind: same, curve: true}",
+        "play.measurements=3",
+    ],
     "play.metrics": ["play.metrics={size: 'builtins:id'}"],
     "play.mode": ["play.mode=synchronous"],
     "play.mode=neighbours": ["play.mode=neighbours"],
@@ -107,7 +112,7 @@ EXAMPLES = {
 }
 """For each feature, the settings of an experiment that uses it."""
 
-NEED_THE_GAME = {"rounding", "many measured", "no parameters"}
+NEED_THE_GAME = {"rounding", "private curve", "many measured", "no parameters"}
 
 SETUPS = [
     *([f"play.runner={runner}", f"play.mode={mode}"] for runner, modes in ENGINE_SUPPORT.items() for mode in modes),

@@ -220,7 +220,7 @@ def test_unusable_model_is_refused_before_play(personal, message):
 
 
 def test_invalid_specifications_are_refused():
-    with pytest.raises(GameError, match="the personal model is 'trees', expected 'cnn'"):
+    with pytest.raises(GameError, match="the personal model is 'trees', expected 'same', 'cnn'"):
         Personal("trees")
     with pytest.raises(GameError, match="own_rows is 'real', expected auto, private, generated"):
         Personal("cnn", own_rows="real")

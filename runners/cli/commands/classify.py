@@ -34,6 +34,7 @@ def classify(
             if out is not None:
                 frame.insert(0, "class", frame.idxmax(axis=1), allow_duplicates=True)
                 frame.to_csv(out, index_label="row")
+        term.say(f"classified by the {frame.attrs['model']} of player {player}")
         if out is not None:
             term.say(f"{len(frame):,} rows: {out}")
             return

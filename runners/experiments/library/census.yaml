@@ -15,6 +15,8 @@ variants:
     four-neighbours: {alpha.rule: {kind: learned, options: {neighbours: 4}}, play.samples: 200}
     personal:  # One exchange, because first messages differ most between senders.
       {model.personal.kind: same, gossip.every: null, play.moves: 1}
+    fedavg:  # Each player mixes the global model with its exact rows, by cross-validation.
+      {model.personal.kind: same, play.exchange: fedavg, play.moves: 2}
     alone: {alpha.self_weight: 1.0}
   region:
     national: {}

@@ -44,6 +44,7 @@ from ..study import StudyError
 from .generated_rows import compare_rows
 from .metric_references import OBJECT, ROLE, reference_of
 from .run_columns import run_columns
+from .smoothing import smoothed_log_likelihood
 
 Figures: TypeAlias = dict[str, Any]
 """A mapping from column names to values, with None for a missing value."""
@@ -640,6 +641,24 @@ def _privacy(played: Played) -> Sequence[Any]:
     now, shift = closed_form.equilibrium, cost.shift
     nats = None if shift is None else float(closed_form.family.kl(now - shift, now).mean())
     return cost.predicted_rms, cost.measured_rms, nats
+
+
+@_measure(
+    Declaration("gain_over_smoothed", "mean gain over training alone with tuned smoothing", unit="nats per row"),
+    Declaration("gain_of_smoothing", "mean gain of tuned smoothing in training alone", unit="nats per row"),
+)
+def _smoothing(played: Played) -> Sequence[Any]:
+    """Splits the mean gain on held-out rows in two: what is left over a well-regularised baseline, and the rest.
+
+    That baseline trains alone, without noise, and chooses its smoothing by cross-validation.
+    """
+    game, over, of = played.require_players(), [], []
+    for one in played.outcome.players:
+        gain = None if one.gains is None else one.gains.get("log_likelihood", "held_out")
+        if gain is not None and (smoothed := smoothed_log_likelihood(game.specs[one.player])) is not None:
+            over.append(gain.played - smoothed)
+            of.append(smoothed - gain.alone)
+    return mean_or_none(over), mean_or_none(of)
 
 
 KEPT_MESSAGES = 100

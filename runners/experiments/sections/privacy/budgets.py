@@ -24,7 +24,8 @@ def budgets_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hash
     The seed of the privacy noise depends on both the player and the seed of the experiment. Secret noise has none.
     """
     sections = by_player(experiment.privacy.players, players, "privacy.players")
-    budgets, common = {}, experiment.privacy.model_dump(include={"noise_version", "secret"})
+    common = experiment.privacy.model_dump(include={"noise_version", "secret"})
+    budgets = {}
     for k, player in enumerate(players):
         section = sections.get(player, experiment.privacy)
         if section.epsilon < float("inf"):

@@ -9,7 +9,7 @@ from typer.testing import CliRunner
 from nashgossip import Game, PlayerSpec, attach_alpha, generate_graph, play, run_experiment
 from nashgossip.agents.exchange.plan import require_exchange
 from nashgossip.games import Bernoulli, ClassConditional, GameError, Gossip, Personal, Privacy
-from nashgossip.games import player_spec as specs_module
+from nashgossip.games.player_spec import with_release
 from nashgossip.runners import Measurements, generate, load_personal, rounds, virtual
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.files.loading import experiment_of
@@ -62,14 +62,7 @@ def test_personal_model_without_messages_has_the_exact_rows():
     ],
     ids=["rounds", "virtual", "fedavg"],
 )
-def test_with_a_fixed_release_no_message_depends_on_the_private_rows(engine, settings, monkeypatch):
-    releases, release = {}, specs_module.released_mean
-    monkeypatch.setattr(
-        specs_module,
-        "released_mean",
-        lambda f, rows, one: releases.setdefault((f.size, one.seed), release(f, rows, one)),
-    )
-
+def test_with_a_fixed_release_no_message_depends_on_the_private_rows(engine, settings):
     classes = ClassConditional(2, FAMILY)
 
     def labelled(rows):
@@ -83,6 +76,8 @@ def test_with_a_fixed_release_no_message_depends_on_the_private_rows(engine, set
 
         game = game_with(Personal("same", curve=True), own=own, **settings)
         specs = {k: replace(s, family=classes, data=labelled(s.data), holdout=None) for k, s in game.specs.items()}
+        release = classes.mean_statistics(labelled(rows_of(MEANS, 15, 7)))
+        specs[0] = with_release(replace(specs[0], privacy=Privacy(2.0, secret=True)), release)
         game = Game(game.graph, specs)
         asked = Measurements(rows=5, count=4, test=labelled(rows_of(MEANS, 50, 8)), label="label")
         seen = list(engine(game, seed=3, moves=4, measurements=asked, on_delivery=keep))

@@ -3,6 +3,7 @@
 Modes:
   quality  the default model and the baselines, on three splits of Adult, heart disease and the census table
   privacy  the same scores at ε = 1 and 10, with a declared schema
+  rules    the census table at ε = 1 and 4 with the schema of its code book, without and with the declared rules
   game     8 owners of 200 rows of Adult on a complete graph, after 1 and after 20 rounds
   gain     the gain over training alone of 3 IID owners of 300 rows, after 20 rounds with messages of 500 rows
   copies   how often generated rows equal real rows, on Adult without the nearly unique column `fnlwgt`
@@ -22,6 +23,8 @@ Each method writes as many rows as it was trained on, and these are scored:
                   more rows and larger trees than the detector of a run
   TSTR            AUC on the held-out rows of gradient boosting that is trained on the synthetic rows
   impossible      fraction of rows with a contradiction, as defined in the functions `adult` and `census`
+  broken          fraction of rows that break a rule of the code book (mode `rules`)
+  log-density     mean log-density of the held-out rows, in nats (mode `rules`)
   out of range    fraction of rows with a number outside the range of the training rows
   nearer          fraction of 1,000 synthetic rows that are nearer to a training row than to a held-out row
   copies          fraction of synthetic rows that equal a training row, minus the fraction that equal a held-out row
@@ -32,6 +35,7 @@ own, and pass that environment's interpreter as `--sdv`. This script then runs i
 
 import argparse
 import json
+import math
 import os
 import resource
 import subprocess
@@ -54,6 +58,7 @@ import pandas as pd
 ROWS, OWNERS, OWNED, MESSAGE, DELTA = 8_000, 8, 200, 330, 1e-6
 FORMATS = {"shapes": ".3f", "trends": ".3f", "detector": ".3f", "TSTR": ".3f", "impossible": ".2%"}
 FORMATS |= {"out of range": ".2%", "nearer": ".3f", "copies": ".2%", "CPU s": ".2f"}
+FORMATS |= {"broken": ".2%", "log-density": ".2f", "children": ".1%"}
 FORMATS |= {"in training": ".2%", "in held-out": ".2%", "gain": "+.2f", "worst gain": "+.2f"}
 
 
@@ -328,6 +333,51 @@ def compare(table: Table, methods: Sequence[str], seed: int, folder: Path, sdv: 
             yield method, score_file(table, train, test, out, sdv) | {"CPU s": seconds}
 
 
+def rules(table: Table, seed: int, folder: Path) -> Iterator[Result]:
+    """Yields the scores of the census table without rules, with those of the code book, and with the districts' too.
+
+    The code book does not give the population density of each district, which is public as well. All three have the
+    same noise. `children` is the fraction of people under 15.
+    """
+    from nashgossip.agents import Source, TreeModel
+    from nashgossip.games import Dataset, Privacy
+    from nashgossip.games.data.sets.census_schema import census_schema
+    from nashgossip.games.data.tables.declared_rules import breaks_rules
+    from nashgossip.runners.experiments.sections.data.private_rows import by_variables
+
+    book, out = census_schema(list(table.rows)), folder / "out.csv"
+    densities = table.rows.groupby("PUMA").DENSITY.first()
+    columns = {**book["columns"], "PUMA": {"kind": "categorical", "categories": list(densities.index)}}
+    districts = [f"if PUMA is {name} then DENSITY is {density}" for name, density in densities.items()]
+    choices = {"no rules": [], "code book": book["rules"], "and districts": book["rules"] + districts}
+    train, test = table.split(seed)
+
+    def loaded(rows: pd.DataFrame, declared: list[str]) -> Any:
+        rows = rows.fillna({"NOC": "N", "NPF": "N"})
+        return Dataset.of(rows, table.label, schema={"columns": columns, "rules": declared}, model_gaps=True)
+
+    def parts(data: Any) -> Any:
+        return by_variables(data.batch, ~data.gaps)
+
+    yield (
+        "real rows",
+        {"broken": breaks_rules(loaded(train, book["rules"]).batch).mean(), "children": (train.AGEP < 15).mean()},
+    )
+    for epsilon in (1.0, 4.0, math.inf):
+        for name, declared in choices.items():
+            data, rng = loaded(train, declared), np.random.default_rng(seed)
+            model = TreeModel(data.batch.space, label=data.label, privacy=Privacy(epsilon, 1e-5, seed=seed))
+            start = time.process_time()
+            model.learn([Source(part, len(part) / len(data), own=True) for part in parts(data)], rng)
+            data.table(model.generate(len(data), rng)).to_csv(out, index=False)
+            seconds, made = time.process_time() - start, read(out, table.numeric)
+            densities = np.concatenate([model.log_density(part) for part in parts(loaded(test, declared))])
+            results = {"broken": breaks_rules(loaded(made, book["rules"]).batch).mean(), "CPU s": seconds}
+            results |= {"log-density": densities.mean(), "children": (made.AGEP < 15).mean()}
+            scored = scores(table, train, test, made)
+            yield f"ε={epsilon:g}, {name}", results | {key: scored[key] for key in ("detector", "TSTR", "impossible")}
+
+
 def game(table: Table, seed: int, folder: Path, sdv: Sdv | None) -> Iterator[Result]:
     """Yields the scores of one player's rows and of all players' rows, with the CPU seconds of a move."""
     import sklearn.tree  # noqa: F401  the import is no part of a move
@@ -413,7 +463,7 @@ def print_table(results: dict[tuple[str, str], list[dict[str, float]]]) -> None:
 def main() -> None:
     """Runs one mode and prints its results."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    modes = ["quality", "privacy", "game", "gain", "copies", "scale", "serve"]
+    modes = ["quality", "privacy", "rules", "game", "gain", "copies", "scale", "serve"]
     parser.add_argument("mode", nargs="?", default="quality", choices=modes)
     parser.add_argument("--sdv", metavar="PYTHON", help="the interpreter of an environment with SDV 2")
     parser.add_argument("--tables", nargs="+", default=list(TABLES), choices=list(TABLES))
@@ -438,9 +488,10 @@ def main() -> None:
     methods = arguments.methods or (
         ["ε=1", "ε=10"] if arguments.mode == "privacy" else ["real", "trees", "cart", "copula"]
     )
-    measures = {"game": partial(game, sdv=sdv), "gain": gain, "copies": copies}
+    measures = {"game": partial(game, sdv=sdv), "rules": rules, "gain": gain, "copies": copies}
     measure = measures.get(arguments.mode, partial(compare, methods=methods, sdv=sdv))
     names = ["adult"] if arguments.mode in ("game", "copies") else arguments.tables
+    names = ["census"] if arguments.mode == "rules" else names
     if arguments.mode == "gain":  # the heart-disease table is too small
         names = [name for name in names if name != "heart"]
     results: dict[tuple[str, str], list[dict[str, float]]] = {}

@@ -111,7 +111,8 @@ def inferred_columns(columns: Iterable[Column]) -> tuple[str, ...]:
     return (
         f"ε does not cover the kinds, categories, scales and decimals of the column{'s' * (len(names) > 1)} "
         f"{abridged(names, 8)}, which were taken from the private rows; declare them in data.schema (`nashgossip data "
-        "TABLE --draft-schema` prints a draft, which counts once you have reviewed it and deleted `draft: true`).",
+        "TABLE --draft-schema` prints a draft, which counts once you have reviewed it and deleted `draft: true`), or load a "
+        "built-in table with `declared: true`.",
     )
 
 
@@ -146,7 +147,7 @@ def _serialised(value: object) -> Iterator[bytes]:
     if isinstance(value, np.generic):
         value = value.item()
     if is_dataclass(value):
-        value = {one.name: getattr(value, one.name) for one in fields(value)}
+        value = {one.name: getattr(value, one.name) for one in fields(value) if one.metadata.get("seeds_noise", True)}
     if isinstance(value, Mapping):
         value = sorted(value.items(), key=lambda item: str(item[0]))
     if isinstance(value, np.ndarray):

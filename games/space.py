@@ -84,6 +84,8 @@ class Variable:
         units: the resolution and scale of a table's column, for models that reproduce its decimals.
         gap_of: the name of the variable whose missing values this categorical variable marks; see
             `games.data.tables.grid`.
+        rules: the rules of a schema that concern the variable, as JSON; see `games.data.tables.declared_rules`. They
+            do not take part in comparisons of variables.
 
     Raises:
         SpaceError: the kind, shape or bounds are invalid, or `categories` is missing or given for another kind.
@@ -101,6 +103,7 @@ class Variable:
     publish: bool = True
     units: Units | None = field(default=None, repr=False)
     gap_of: str | None = field(default=None, repr=False)
+    rules: str = field(default="", repr=False, compare=False, metadata={"seeds_noise": False})
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "shape", tuple(int(s) for s in self.shape))

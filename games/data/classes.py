@@ -10,6 +10,7 @@ from ..space import Space, Variable
 from .dataset import Dataset, Values, batch_with_gaps, numbered, values_of
 from .errors import DatasetCorrupt, DatasetOptionError, abridged
 from .tables.columns import Column, alike
+from .tables.declared_rules import recoded_rules
 
 
 def class_names(columns: Sequence[Column], label: Variable) -> tuple[str, ...] | int:
@@ -45,19 +46,21 @@ def common_classes(found: Mapping[str, tuple[str, ...] | int]) -> tuple[str, ...
     return next(iter(named.values())) if len(set(named.values())) == 1 else tuple(sorted(union))
 
 
-def with_classes(dataset: Dataset, label: str, classes: Sequence[str] | int) -> Dataset:
+def with_classes(dataset: Dataset, label: str, classes: Sequence[str] | int, *, public: bool = False) -> Dataset:
     """Returns a data set whose label has exactly these classes. If it had no label, the label is missing in all rows.
 
     Arguments:
         label: the name of the label, which must be that of the data set if it has one.
         classes: the names of the classes, or their number if they have none. A data set whose own classes have no
             names is matched by number if all names are numbers, and otherwise by position.
+        public: whether the names are known without private rows. It matters if the data set has no names of its own.
 
     Raises:
         DatasetCorrupt: a row has another class.
     """
     words = tuple(map(str, range(classes))) if isinstance(classes, int) else tuple(classes)
-    variable = Variable(label, "categorical", categories=max(len(words), 2))
+    rules = "" if dataset.label is None else recoded_rules(dataset.batch.space[label], words)
+    variable = Variable(label, "categorical", categories=max(len(words), 2), rules=rules)
     parts, codes = values_of(dataset), np.zeros(len(dataset), np.int32)
     old = next((column for column in dataset.columns if column.variable == label), None)
     note = f"{label}: {len(words)} classes ({numbered(words)}){alike(words)}"
@@ -82,7 +85,7 @@ def with_classes(dataset: Dataset, label: str, classes: Sequence[str] | int) -> 
         parts = [Values(variable, codes, ~known) if part.variable.name == label else part for part in parts]
     columns = [column for column in dataset.columns if column is not old]
     if not isinstance(classes, int):
-        new = Column(label, label, "categorical", words, note=note)
+        new = Column(label, label, "categorical", words, note=note, public=public)
         if old is not None:
             new = replace(new, public=old.public, gap_variable=old.gap_variable, gap_texts=old.gap_texts)
         new = replace(new, decimals=0 if all(map(_is_number, words)) else None)

@@ -17,6 +17,7 @@ from numpy.typing import NDArray
 from ...topology import require_name
 from ..space import Batch, Space, Variable, describe_variables
 from .errors import DatasetCorrupt, DatasetOptionError, abridged, require_option
+from .tables.allowed import satisfiable
 from .tables.columns import (
     Column,
     Conventions,
@@ -33,7 +34,9 @@ from .tables.columns import (
     words_of,
 )
 from .tables.dates import coarsest_form, compact_dates, date_text
-from .tables.gap_variables import gap_variable, lacking_cells, with_units
+from .tables.declared_rules import DeclaredRules, recoded_rules, with_rules
+from .tables.gap_variables import gap_variable, lacking_cells, resolution, with_units
+from .tables.grid import EMPTY, PRESENT, Cells, Field
 from .tables.identifiers import MOST_CATEGORIES, is_saved_index, names_codes, why_numbers_identify, why_texts_identify
 from .tables.schema import DeclaredColumn, Schema
 from .tables.stored_types import typed_column, with_types
@@ -282,7 +285,9 @@ def _with_words(dataset: Dataset, words: Mapping[str, Sequence[str]]) -> Dataset
         numbers = np.array([words[name].index(word) for word in column.words], np.int32)
         arrays[name] = numbers[arrays[name]]
         categories = max(len(words[name]), variables[name].categories or 0)
-        variables[name] = replace(variables[name], categories=categories)
+        variables[name] = replace(
+            variables[name], categories=categories, rules=recoded_rules(variables[name], words[name])
+        )
         note = f"{column.name}: {len(words[name])} categories of all players ({numbered(words[name])})"
         notes = [note if old == column.note else old for old in notes]
         columns[k] = replace(column, words=tuple(words[name]), note=note, constant="")
@@ -466,7 +471,7 @@ def dataset_of(
         day_first: whether 01/02/2024 is in February, for tables in which the order of day and month is ambiguous.
         name: the name of the data set in reports.
         schema: a declaration of the columns' kinds, categories, bounds and decimals. These properties are then not
-            inferred from the rows. An example is
+            inferred from the rows. The schema may also declare `rules` between columns. An example is
             `{"columns": {"age": {"kind": "real", "bounds": [0, 120], "decimals": 0}}}`; see docs/data.md.
         model_gaps: whether to add what a model needs to reproduce missing values and decimal places. Each column with
             missing values then gets a second variable that indicates them, and each numeric variable records its
@@ -505,7 +510,8 @@ def dataset_of(
         require_name("kind of column", kind, _KINDS)
     kinds = {table.find(column): kind for column, kind in (kinds or {}).items()}
     label, player = (None if column is None else table.find(column) for column in (label, player))
-    declared = {} if schema is None else _declared_columns(table, Schema.of(schema), label, player, kinds)
+    parsed = Schema({}) if schema is None else Schema.of(schema)
+    declared = _declared_columns(table, parsed, label, player, kinds)
     if label is not None:
         kinds[label] = "categorical"
     asked = {player, *kinds, *map(table.find, () if columns is None else columns)}
@@ -559,6 +565,8 @@ def dataset_of(
     if not variables:
         why = "; ".join(notes) or "it has only the player column"
         raise DatasetCorrupt(f"{table.name} has no column to learn from: {why}")
+    if parsed.clauses:
+        changes += _add_rules(variables, parsed, table)
     if model_gaps:
         _add_gap_variables(variables, described, cells, declared)
     batch, gaps = batch_with_gaps(variables)
@@ -572,6 +580,38 @@ def dataset_of(
 def _is_nested(cells: Any) -> bool:
     """Returns whether a column has a cell that is a list, an array or a mapping."""
     return cells.dtype == object and any(isinstance(cell, list | dict | np.ndarray) for cell in cells)
+
+
+def _add_rules(variables: list[Values], schema: Schema, table: Table) -> list[str]:
+    """Attaches the schema's rules to `variables` in place, and returns a note for each rule that rows break.
+
+    Raises:
+        DatasetOptionError: the rules contradict each other.
+    """
+    declared = {table.find(name): one for name, one in schema.columns.items()}
+    fields, ruled = [], []
+    for k, part in enumerate(variables):
+        if (one := declared.get(part.variable.name)) is not None:
+            variable = with_rules(part.variable, one.column, resolution(one.column), schema.clauses)
+            variables[k] = part._replace(variable=variable)
+            gap = Variable("gap", "categorical", categories=EMPTY + 1) if one.fill is None else None
+            fields.append(Field(variable, gap))
+            ruled.append(part)
+    if not (rules := DeclaredRules(fields)):
+        return []
+    if not satisfiable(rules):
+        raise DatasetOptionError("no row can keep all rules of the schema; correct those that contradict each other")
+    values = np.stack([part.values for part in ruled], axis=1).astype(np.float64)
+    states = np.where(np.stack([part.missing for part in ruled], axis=1), EMPTY, PRESENT)
+    broken: dict[str, NDArray[np.bool_]] = {}
+    for clause, rows in zip(rules.clauses, rules.broken(Cells(values, states)), strict=True):
+        broken[clause.text] = broken.get(clause.text, rows) | rows
+    return [
+        f"the rule {text!r} is broken in {rows.sum():,} of {len(rows):,} rows, first in "
+        f"{table.place(int(rows.argmax()))}; models learn from these rows as they are"
+        for text, rows in broken.items()
+        if rows.any()
+    ]
 
 
 def _add_gap_variables(

@@ -315,7 +315,8 @@ def load_python_texts(
         spread = np.linspace(0, len(pieces) - 1, min(rows, len(pieces))).round().astype(int)
         chosen += [pieces[k] for k in spread]
         labels += [kind] * len(spread)
-    return _text_dataset("python-texts", chosen, labels, None, by="text", length=length, long="split")
+    dataset = _text_dataset("python-texts", chosen, labels, None, by="text", length=length, long="split")
+    return replace(dataset, columns=tuple(replace(column, public=True) for column in dataset.columns))
 
 
 def _documentation(part: slice) -> list[str]:

@@ -24,7 +24,8 @@ def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
     stored.
 
     If a run was stored without the key `data.holdout_gaps`, it held out only complete rows, and parsed tables with
-    `rules_version` 1. Other runs without the key `data.rules_version` used version 2.
+    `rules_version` 1. Other runs without the key `data.rules_version` used version 2. Runs without the key
+    `data.declared` inferred the schemas of built-in tables, even with a privacy budget.
     """
     data = content.get("data")
     if not isinstance(data, dict) or data.get("source", "synthetic") == "synthetic":
@@ -33,7 +34,7 @@ def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
         data = {**data, "options": {"rules_version": 1, **(data.get("options") or {})}}
     if data["source"] in ("table", "text", "npz", "images"):
         data = {"rules_version": 2, **data}
-    return {**content, "data": {"holdout_gaps": False, **data}}
+    return {**content, "data": {"holdout_gaps": False, "declared": False, **data}}
 
 
 def with_stored_roles(content: dict[str, Any], varied: Any = None) -> dict[str, Any]:

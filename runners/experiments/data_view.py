@@ -25,6 +25,7 @@ from .files.loading import experiment_of
 from .sections.data.keys import OWN_FILES
 from .sections.data.loading import Part, groups_of, load_data, parts_of
 from .sections.data.private_rows import synthetic_shards
+from .sections.data.sources import reads_own_census
 from .sections.topology.graph import topology_graph
 
 _MOST_NAMED = 12
@@ -139,7 +140,7 @@ def data_notes(experiment: Experiment, players: Sequence[Hashable], parts: Mappi
         parts: the loaded part of every player by position, as `parts_of` and `game_and_parts` return them.
     """
     notes = list(dict.fromkeys(note for part in parts.values() for note in part.notes))
-    if experiment.data.sources.isdisjoint(OWN_FILES):
+    if experiment.data.sources.isdisjoint(OWN_FILES) and not reads_own_census(experiment):
         return tuple(notes)
     for _, members in groups_of(experiment, players):
         dataset = parts[members[0]].dataset

@@ -24,6 +24,12 @@ draft: true
 columns:
 """
 
+_RULES = """\
+# Rules that are known without the rows cost no budget, and generated rows keep them. They look like this:
+# rules:
+#   - if age < 15 then status is child and income is missing
+#   - admitted <= discharged"""
+
 
 def draft_schema(view: DataView) -> str:
     """Returns a draft of the table's schema as YAML text, with the bounds rounded outwards.
@@ -50,7 +56,7 @@ def draft_schema(view: DataView) -> str:
                 lines.append(_comment(f"in fewer than {_RARE} rows, so that they may reveal a person: {rare}"))
         text = dump_yaml({column.name: entry}, default_flow_style=None, width=100)
         lines += [f"  {line}" for line in text.split("\n")[:-1]]
-    return _HEADER + "\n".join(lines)
+    return _HEADER + "\n".join([*lines, _RULES])
 
 
 def _comment(text: str) -> str:

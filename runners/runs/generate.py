@@ -34,6 +34,7 @@ from .conditions import condition_of, rows_given
 from .records import MOST_PLAYERS, evenly_spaced
 from .run import Run, RunDirectoryError
 from .synthetic import IN_MEMORY, DeferredBatches, GenerationError, Synthetic
+from .within_rules import rows_within_rules, rule_notes
 
 _COLUMNS = "columns.json"
 
@@ -178,6 +179,7 @@ def generate(
     notes += [f"{name} holds features of the encoder {text}, not its input" for name, text in encoders.items()]
     if private := dict.fromkeys(v.name for one in chosen for v in one.space if not v.publish):
         notes.append(f"left out where a player does not publish them: {', '.join(private)}")
+    notes += rule_notes(one.new_model() for one in chosen if any(v.rules for v in one.space))
     if values <= IN_MEMORY:
         batches = {title: one.generate(rows, seed) for title, one in by_title.items()}
         return Synthetic(batches, columns, alphabets, (*notes, *_clipping_notes(columns, batches)), label, encoders)
@@ -292,10 +294,13 @@ class _Player:
         model = self.model()
         published = Space(tuple(v for v in model.space if v.publish and v.name not in self.latents))
         rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(_GENERATE, self.position)))
-        for begun in range(0, rows, _AT_ONCE):
-            count = min(_AT_ONCE, rows - begun)
+
+        def draw(count: int) -> Batch:
             batch = rows_given(model, self.condition, count, rng) if self.condition else model.generate(count, rng)
-            yield without_gaps(batch, self.filled).restrict(published)
+            return without_gaps(batch, self.filled).restrict(published)
+
+        for begun in range(0, rows, _AT_ONCE):
+            yield rows_within_rules(draw, min(_AT_ONCE, rows - begun), self.title)
 
 
 def _players_of(game: Game, states: Iterable[Any]) -> list[_Player]:

@@ -700,6 +700,8 @@ def as_begun(study: StudyFile, path: RunPath | str) -> StudyFile:
     base, stored = study.base(), load_study(file).base()
     data = {**base["data"], "holdout_gaps": base["data"]["holdout_gaps"] and stored["data"]["holdout_gaps"]}
     data["rules_version"] = min(data["rules_version"], stored["data"]["rules_version"])
+    if data["declared"] is None:
+        data["declared"] = stored["data"]["declared"]
     if stored["data"]["options"].get("rules_version") == 1:  # it also keeps its reading rules and its default model
         data["options"] = {"rules_version": 1, **data["options"]}
         if (base["model"]["kind"], stored["model"]["kind"]) == ("trees", "naive-bayes"):

@@ -8,6 +8,8 @@ from typing import Any, NamedTuple, final
 import numpy as np
 from numpy.typing import NDArray
 
+from ....games.data.tables.allowed import Allowed
+from ....games.data.tables.declared_rules import DeclaredRules
 from ....games.data.tables.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
 from ....games.data.tables.rules import find_rules
 from ....games.messages.stratified import stratify_by
@@ -127,6 +129,7 @@ class Chain:
         label: int,
         leaf: float,
         rows: float,
+        declared: DeclaredRules,
         rng: np.random.Generator,
     ) -> "Chain":
         """Fits the coding and the conditional distribution of every column, and returns the resulting chain.
@@ -141,17 +144,19 @@ class Chain:
                 regression.
             leaf: the minimum total weight of the rows in a leaf of a tree.
             rows: the number of rows from which the number of bins is chosen.
+            declared: the declared rules. Combinations of two codes that they exclude get the probability 0.
             rng: the random generator that breaks ties between splits.
         """
         rules = find_rules(fields, cells, real)
         bins = int(np.clip(_BINS * np.sqrt(rows), 6, 32))
-        codings, clipped = fit_codings(fields, cells, weights, rules, bins, real)
+        codings, clipped = fit_codings(fields, cells, weights, rules, bins, real, declared=declared)
         observed = np.asfortranarray(cells.states != UNKNOWN)
         whole = Cells(np.where(observed, clipped.values, imputed.values), imputed.states)
         data = Coded(codings, _encode(codings, whole), observed, weights, real)
         strength, allowed = analyse_pairs(data, rules, label)
         order = _drawing_order(codings, strength, label)
         position = {column: k for k, column in enumerate(order)}
+        ruled = _declared_masks(declared, codings)
 
         links = []
         for j in order:
@@ -161,6 +166,7 @@ class Chain:
             tree = Tree.fit(data, j, parents, leaf, int(rng.integers(2**31)))
             pairs = ((i, allowed.get((min(i, j), max(i, j)))) for i in earlier)
             masks = [(i, mask if i < j else mask.T.copy()) for i, mask in pairs if mask is not None]
+            masks += [(i, mask) for (i, k), mask in ruled.items() if k == j and position[i] < position[j]]
             logistic = Logistic.fit(data, j, tree) if j == label else None
             links.append(_calibrated(Link(j, tree, logistic, masks, np.ones(len(codings[j]))), data))
         return Chain(codings, links, [(rule.first, rule.second) for rule in rules if rule.kind == "precedes"])
@@ -291,6 +297,21 @@ class Chain:
             for column, mask in link.masks if given[link.column] and self.codings[link.column].base < 0 else ():
                 ahead.setdefault(column, []).append((link.column, mask.T))
         return ahead
+
+
+def _declared_masks(rules: DeclaredRules, codings: Sequence[Coding]) -> dict[tuple[int, int], NDArray[np.bool_]]:
+    """Returns the combinations of codes that the declared rules allow, by ordered pair of columns."""
+    if not rules:
+        return {}
+    spans = {}
+    for j in rules.places.values():
+        spans[j] = codings[j].spans(rules.bounds(j) if codings[j].base >= 0 else (0.0, 0.0))
+        if not codings[j].known:  # Its values are arbitrary, and must not constrain other columns.
+            spans[j].states[:] = UNKNOWN
+    masks = Allowed(rules, spans).pairs()
+    return {(i, j): mask & masks.get((j, i), mask.T).T for (i, j), mask in masks.items()} | {
+        (j, i): mask.T.copy() for (i, j), mask in masks.items() if (j, i) not in masks
+    }
 
 
 def _offset(codings: Sequence[Coding], coding: Coding, cells: Cells) -> Any:

@@ -11,6 +11,7 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
+from ....games.data.tables.declared_rules import DeclaredRules, Spans
 from ....games.data.tables.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
 from ....games.data.tables.rules import WINDOW, Rule, comparable
 from ..protocol import Array
@@ -81,6 +82,17 @@ class Coding:
         unions = [~alone, *([codes < self.filled, codes >= self.filled] if self.gaps else [])]
         return np.vstack([np.eye(len(self))[alone], *(one for one in unions if one.sum() > 1)], dtype=np.float64)
 
+    def spans(self, bounds: tuple[float, float]) -> Spans:
+        """Returns the range of values that each code generates. A code of a difference may have any within `bounds`."""
+        low = high = np.arange(self.values, dtype=np.float64)
+        if self.base >= 0:
+            low, high = (np.full(self.values, bound) for bound in bounds)
+        elif self.marginal is not None:
+            low, high = (self.marginal.draw(np.arange(self.values), np.full(self.values, u)) for u in (0.0, 1.0))
+        others = np.r_[self.sentinels, np.zeros(self.gaps)]
+        states = np.r_[np.full(self.filled, PRESENT), EMPTY + np.arange(self.gaps)]
+        return Spans(np.r_[low, others], np.r_[high, others], states)
+
     def reference(self, x: Array, states: Codes) -> Array:
         """Returns this column's values, with its median in place of missing values and sentinels such as −999.
 
@@ -123,7 +135,14 @@ class Coding:
 
 
 def fit_codings(
-    fields: Sequence[Field], cells: Cells, weights: Array, rules: Sequence[Rule], bins: int, real: int | None = None
+    fields: Sequence[Field],
+    cells: Cells,
+    weights: Array,
+    rules: Sequence[Rule],
+    bins: int,
+    real: int | None = None,
+    *,
+    declared: DeclaredRules,
 ) -> tuple[list[Coding], Cells]:
     """Chooses the codes of all columns.
 
@@ -134,6 +153,7 @@ def fit_codings(
         bins: the number of bins of an ordinary numeric column.
         real: the number of private rows. The private rows come before the received rows. None means that all rows are
             private.
+        declared: the declared rules. A bin begins wherever the result of one of their checks changes.
 
     Returns:
         A pair. The first element holds the coding of each column. The second element is a copy of the training rows. In
@@ -169,6 +189,7 @@ def fit_codings(
             bases[j] = base
             x = x - np.where(amounts[rows, base], values[rows, base], summaries[base][1])
         cuts = [_band_starts(values, present, *rule[1:3]) for rule in rules if rule[:2] == ("bands", j)]
+        cuts += [declared.cuts(j)] if base < 0 else []
         marginal = Marginal.fit(
             x,
             w,

@@ -3,6 +3,7 @@
 import numpy as np
 from scipy.special import logsumexp
 
+from ....games.data.tables.declared_rules import DeclaredRules, with_unknown
 from ....games.data.tables.grid import PRESENT, UNKNOWN, Cells
 from ..protocol import Array
 from .chain import Chain, Drawn
@@ -31,12 +32,12 @@ class ConditionError(ValueError):
     """
 
 
-def sample(chain: Chain, n: int, rng: np.random.Generator) -> Cells:
-    """Samples n rows from the model. Rows that violate a constraint learned from the data are sampled again."""
+def sample(chain: Chain, rules: DeclaredRules, n: int, rng: np.random.Generator) -> Cells:
+    """Samples n rows from the model. Rows that violate a learned or declared rule are sampled again."""
     cells = _unknown(n, len(chain.codings))
     pending = np.arange(n)
     for _ in range(_ATTEMPTS):
-        drawn = chain.draw(_unknown(len(pending), len(chain.codings)), rng)
+        drawn = _checked(chain, rules, chain.draw(_unknown(len(pending), len(chain.codings)), rng))
         cells.values[pending], cells.states[pending] = drawn.cells
         if not len(pending := pending[~drawn.possible]):
             break
@@ -46,12 +47,14 @@ def sample(chain: Chain, n: int, rng: np.random.Generator) -> Cells:
     return cells
 
 
-def sample_given(chain: Chain, condition: Cells, n: int, rng: np.random.Generator) -> Cells:
+def sample_given(chain: Chain, rules: DeclaredRules, condition: Cells, n: int, rng: np.random.Generator) -> Cells:
     """Samples n rows that agree with the known cells of the single row `condition`, by rejection sampling.
 
     Raises:
         ConditionError: the condition is impossible or too rare.
     """
+    if (broken := rules.broken(condition)).any():
+        raise ConditionError(f"such rows break the declared rule {rules.clauses[int(broken.argmax())].text!r}")
     for j, coding in enumerate(chain.codings):
         x, state = condition.values[:, j], condition.states[:, j]
         outside = not coding.summary[0] <= x[0] <= coding.summary[2]
@@ -62,7 +65,7 @@ def sample_given(chain: Chain, condition: Cells, n: int, rng: np.random.Generato
     size = max(2000, _CHUNK_CELLS // len(chain.codings))
     parts, found, tried, highest = [condition.select(slice(0))], 0, 0, -np.inf
     while found < n:
-        drawn = chain.draw(condition.select(np.zeros(size, int)), rng)
+        drawn = _checked(chain, rules, chain.draw(condition.select(np.zeros(size, int)), rng))
         weights = np.where(drawn.possible, drawn.log_weights, -np.inf)
         highest, tried = max(highest, weights.max()), tried + size
         if np.isfinite(highest):
@@ -73,11 +76,14 @@ def sample_given(chain: Chain, condition: Cells, n: int, rng: np.random.Generato
     return Cells(*(np.concatenate(arrays)[:n] for arrays in zip(*parts, strict=True)))
 
 
-def complete(chain: Chain, cells: Cells, rng: np.random.Generator, *, quick: bool = False) -> Cells:
+def complete(
+    chain: Chain, rules: DeclaredRules, cells: Cells, rng: np.random.Generator, *, quick: bool = False
+) -> Cells:
     """Draws the `UNKNOWN` cells of each row given the others, by sampling importance resampling.
 
     Arguments:
         chain: the model.
+        rules: the declared rules. Samples that keep them are preferred.
         cells: the rows.
         rng: the random generator.
         quick: whether to use only a few samples per row, however uneven their weights are.
@@ -91,7 +97,7 @@ def complete(chain: Chain, cells: Cells, rng: np.random.Generator, *, quick: boo
     count = _PARTICLES // 2 if quick else _PARTICLES
     while len(pending) and count <= _MOST_PARTICLES:
         for rows in _chunks(pending, count * len(chain.codings)):
-            drawn = _particles(chain, cells, rows, count, rng)
+            drawn = _checked(chain, rules, _particles(chain, cells, rows, count, rng))
             possible = drawn.possible.reshape(-1, count)
             weights = drawn.log_weights.reshape(-1, count) - np.where(possible, 0.0, 30.0)
             total = logsumexp(weights, axis=1)
@@ -116,6 +122,14 @@ def log_density(chain: Chain, cells: Cells) -> Array:
             weights = _particles(chain, cells, rows, count, rng, density=True).log_weights.reshape(-1, count)
             result[rows] = logsumexp(weights, axis=1) - np.log(count)
     return result
+
+
+def _checked(chain: Chain, rules: DeclaredRules, drawn: Drawn) -> Drawn:
+    """Marks the drawn rows that break a declared rule as impossible. Columns that were never seen do not count."""
+    if not rules:
+        return drawn
+    unseen = [j for j, coding in enumerate(chain.codings) if not coding.known]
+    return drawn._replace(possible=drawn.possible & ~rules.broken(with_unknown(drawn.cells, unseen)).any(axis=0))
 
 
 def _unknown(n: int, columns: int) -> Cells:

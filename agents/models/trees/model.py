@@ -1,18 +1,24 @@
 """`TreeModel`, the default model for tables."""
 
 import copy
+import logging
 from collections.abc import Sequence
 from typing import final
 
 import numpy as np
+from numpy.typing import NDArray
 
 from ....games import Batch, Privacy, Space, SpaceError
+from ....games.data.tables.allowed import mended
+from ....games.data.tables.declared_rules import DeclaredRules
 from ....games.data.tables.grid import PRESENT, UNKNOWN, Cells, Grid
 from ..accounting import PrivacyPlan, ReleaseAccountant
 from ..protocol import Array, Source, State, not_learned, require_at_least
 from . import inference
 from .chain import Chain
-from .release import private_rows
+from .release import fewest_rows, private_rows
+
+_LOG = logging.getLogger(__name__)
 
 _RECEIVED = 2.0
 """The largest relative increase of the effective number of rows, which applies if all rows were received.
@@ -28,9 +34,10 @@ class TreeModel:
 
     It supports categorical, binary, count and real-valued columns, weighted rows, and missing values. Generated numbers
     stay within the range of the training rows, and frequent values are reproduced exactly. If the model detects a rule
-    in the training rows, such as that one date never precedes another, the generated rows follow it too. The label is
-    drawn last, from a logistic regression. Trees are pruned by likelihood, so the model grows with the number of rows.
-    Each call of `learn` refits it from scratch. docs/table-model.md describes the method and its limits.
+    in the training rows, such as that one date never precedes another, the generated rows follow it too. They always
+    keep the rules that the table's schema declares. The label is drawn last, from a logistic regression. Trees are
+    pruned by likelihood, so the model grows with the number of rows. Each call of `learn` refits it from scratch.
+    docs/table-model.md describes the method and its limits.
 
     Arguments:
         space: the variables. To model the missing values and decimals of a table too, pass `model_gaps=True` when you
@@ -73,6 +80,7 @@ class TreeModel:
             raise SpaceError(f"the class {label!r} is not a scalar categorical variable among {', '.join(space.names)}")
         require_at_least(2, leaf=leaf)
         self.space, self._grid, self._leaf, self._plan = space, Grid(space), leaf, plan
+        self._rules = DeclaredRules(self._grid.fields)
         self._label = -1 if label is None else self._grid.places[label].start
         self.accountant = ReleaseAccountant(privacy) if privacy is not None and privacy.finite else None
         self._chain: Chain | None = None
@@ -89,9 +97,10 @@ class TreeModel:
         if own and self.accountant is not None:
             if self._released is None:
                 rows = len(shares) if self._plan is None else self._plan.rows
-                self._released = private_rows(self._grid.fields, mine, rows, self._label, self.accountant.budget)
+                self._released = self._release(mine, rows, self.accountant.budget)
             self.accountant.looked, mine = True, self._released
-            unit = sum(s.weight for s in own) / len(mine.values)
+            # The last bits of the sum depend on how missing values divide the private rows into sources.
+            unit = float(f"{sum(s.weight for s in own):.12g}") / len(mine.values)
             shares = np.full(len(mine.values), unit)
         others = self._grid.cells([s.batch for s in received])
         cells = Cells(*(np.asfortranarray(np.concatenate(pair)) for pair in zip(mine, others, strict=True)))
@@ -106,12 +115,15 @@ class TreeModel:
             label=self._label,
             leaf=self._leaf * max(unit, kish) / one_row,
             rows=weights.sum() / max(unit, kish),
+            declared=self._rules,
             rng=rng,
         )
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
         """Draws n rows."""
-        return self._batch(inference.sample(self._fitted, n, rng))
+        return self._batch(
+            inference.sample(self._fitted, self._rules, n, rng), np.zeros(len(self._grid.fields), bool), rng
+        )
 
     def generate_given(self, condition: Batch, n: int, rng: np.random.Generator) -> Batch:
         """Draws n rows that agree with a condition, which is one row over some of the variables.
@@ -119,11 +131,23 @@ class TreeModel:
         Raises:
             ValueError: under the fitted model, rows that satisfy the condition are impossible or too rare to sample.
         """
-        return self._batch(inference.sample_given(self._fitted, self._grid.cells([condition]), n, rng))
+        given = self._grid.cells([condition])
+        drawn = inference.sample_given(self._fitted, self._rules, given, n, rng)
+        return self._batch(drawn, given.states[0] != UNKNOWN, rng)
 
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
-        """Returns complete rows. Missing variables are drawn conditional on the variables that the batch has."""
-        whole = self._grid.batch(inference.complete(self._fitted, self._grid.cells([batch]), rng))
+        """Returns complete rows. Missing variables are drawn conditional on the variables that the batch has.
+
+        Given values never change, so a row breaks a declared rule if they already contradict the rules.
+        """
+        given = self._grid.cells([batch])
+        whole = self._grid.batch(inference.complete(self._fitted, self._rules, given, rng))
+        whole = self.space.batch({**whole.arrays, **batch.arrays})
+        if not self._rules:
+            return whole
+        stated = [field.gap is not None and field.gap.name in batch.space for field in self._grid.fields]
+        rank = (given.states == UNKNOWN) * np.where(stated, -1, 1) * self._ranks()
+        whole = self._grid.batch(mended(self._rules, self._grid.cells([whole]), rank, rng))
         return self.space.batch({**whole.arrays, **batch.arrays})
 
     def log_density(self, batch: Batch) -> Array:
@@ -175,13 +199,39 @@ class TreeModel:
             raise not_learned("TreeModel")
         return self._chain
 
-    def _batch(self, cells: Cells) -> Batch:
-        """Converts sampled cells to a batch.
+    def _release(self, cells: Cells, rows: int, budget: Privacy) -> Cells:
+        fields = self._grid.fields
+        # An experiment, which always gives a plan, reports this for all players together.
+        if self._plan is None and rows < (fewest := fewest_rows(len(fields), budget)):
+            _LOG.warning(
+                "%d private rows are too few for ε = %g, so the model learns mostly noise; it needs at least %d rows, "
+                "fewer columns or a larger ε",
+                *(rows, budget.epsilon, fewest),
+            )
+        return private_rows(fields, cells, rows, self._label, budget)
+
+    def _ranks(self) -> NDArray[np.int64]:
+        """Returns the order, from 1, in which columns keep their values when a row is mended."""
+        chain = self._fitted
+        order = sorted((link.column for link in chain.links), key=lambda j: not chain.codings[j].known)
+        return np.asarray(np.argsort(order) + 1, np.int64)
+
+    def _batch(self, cells: Cells, given: NDArray[np.bool_], rng: np.random.Generator) -> Batch:
+        """Converts sampled cells to a batch that keeps the declared rules. The columns `given` do not change.
 
         If a column had no known cell in the training rows, its cells are marked `UNKNOWN`, so that receivers ignore
         them.
         """
-        cells.states[:, [not coding.known for coding in self._fitted.codings]] = UNKNOWN
+        columns = zip(self._fitted.codings, self._grid.fields, strict=True)
+        cells.states[:, [not coding.known and field.gap is not None for coding, field in columns]] = UNKNOWN
+        if self._rules:
+            cells = mended(self._rules, cells, self._ranks() * ~given, rng)
+            broken = self._rules.broken(cells)
+            if (left := broken.any(axis=0)).any():
+                if left.all():
+                    rule = self._rules.clauses[int(broken[:, 0].argmax())].text
+                    raise inference.ConditionError(f"the model finds no row that keeps {rule!r} and the other rules")
+                cells = cells.select(np.where(left, rng.choice(np.flatnonzero(~left), len(left)), np.arange(len(left))))
         return self._grid.batch(cells)
 
     def _imputed(self, cells: Cells, rng: np.random.Generator) -> Cells:
@@ -193,7 +243,7 @@ class TreeModel:
         unknown = cells.states == UNKNOWN
         columns = [int(j) for j in np.flatnonzero(unknown.any(axis=0) & ~unknown.all(axis=0)) if j != self._label]
         if columns and self._chain is not None and all(self._chain.codings[j].known for j in columns):
-            return inference.complete(self._chain, cells, rng, quick=True)
+            return inference.complete(self._chain, self._rules, cells, rng, quick=True)
         values, states = cells.values.copy(), np.where(unknown, PRESENT, cells.states)
         for j in columns:
             donors = rng.choice(np.flatnonzero(~unknown[:, j]), unknown[:, j].sum())

@@ -4,18 +4,24 @@ The private rows are read once, in three steps that each use the Gaussian mechan
 of each column. The second step scores the dependence of each pair of columns. The third step finds the maximum spanning
 tree of these scores, and computes a contingency table for each edge. Everything else is post-processing.
 
+Declared rules are post-processing too. They change neither what is measured nor the noise, and private rows that break
+them are counted like any others. They only restrict the rows that are drawn from the noisy tables.
+
 Sources: McKenna, Miklau & Sheldon, *Winning the NIST contest*, 2021, for the spanning tree; Zhang et al., *PrivSyn*,
 2021, for noisy scores of pairs.
 """
 
-from collections.abc import Sequence
+import math
+from collections.abc import Mapping, Sequence
 from hashlib import blake2b
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Privacy
+from ....games.data.tables.allowed import Allowed, mended, refined, spans_between
+from ....games.data.tables.declared_rules import DeclaredRules
 from ....games.data.tables.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
 from ....games.privacy import PrivacyError, noise_generator, noise_multiplier
 from ..protocol import Array
@@ -34,6 +40,12 @@ always scored.
 """
 
 _FEWEST_BINS, _MOST_BINS, _MOST_GROUPS, _MOST_ROWS = 8, 100, 16, 50_000
+
+NOISY = 0.25
+"""The standard deviation of the noise on a share of the rows above which the owner is told that rows are too few."""
+
+_FLOOR, _FITS = 1e-6, 10
+"""The probability of a code that only a rule may require, and the number of rounds of proportional fitting."""
 
 _UNDECLARED = 4.0
 """The bound, in absolute value, that is assumed for a standardised column without declared bounds."""
@@ -59,8 +71,7 @@ def private_rows(fields: Sequence[Field], cells: Cells, count: int, label: int, 
         )
     sigma, width = noise_multiplier(budget.epsilon, budget.delta), len(fields)
     rng = noise_generator(budget, _words(cells, budget), (list(fields), count, label))
-    # A row adds 1 to one cell of each histogram, so k histograms have the sensitivity √k.
-    noise = sigma * np.sqrt(width / SHARES["columns"])
+    noise = _histogram_noise(width, budget)
     edges = [_public_bins(field, int(np.clip(count / noise, _FEWEST_BINS, _MOST_BINS))) for field in fields]
     sizes = [len(e) - 1 + field.gap_states for e, field in zip(edges, fields, strict=True)]
     codes = np.stack([_encode(e, cells.values[:, j], cells.states[:, j]) for j, e in enumerate(edges)], axis=1)
@@ -89,6 +100,7 @@ def private_rows(fields: Sequence[Field], cells: Cells, count: int, label: int, 
 
     n = min(count, _MOST_ROWS)
     drawn = np.zeros((n, width), np.int64)
+    measured: dict[int, _Measured] = {}
     for parent, column in _spanning_tree(scores, width, max(label, 0)):
         given = [] if parent < 0 else [parent]
         if (
@@ -102,6 +114,7 @@ def private_rows(fields: Sequence[Field], cells: Cells, count: int, label: int, 
             table = _histogram(coarse, [*given, column], counts)
             table = _denoised((table + pair_noise * rng.standard_normal(table.shape)).ravel(), count, pair_noise)
             table = table.reshape(-1, counts[column])
+        measured[column] = _Measured(edges[column], marginals[column], groups[column], given, table)
         context = (
             np.ravel_multi_index(tuple(drawn[:, given].T), [counts[i] for i in given]) if given else np.zeros(n, int)
         )
@@ -109,6 +122,9 @@ def private_rows(fields: Sequence[Field], cells: Cells, count: int, label: int, 
             _fitted(table, np.bincount(context, minlength=len(table)) / n, shares[column]), context, rng
         )
 
+    if rules := DeclaredRules(fields):
+        lacking = [j for j, field in enumerate(fields) if not known[j] and field.gap is not None]
+        return _rows_within(rules, measured, lacking, n, rng)
     values, states = np.zeros((n, width)), np.zeros((n, width), np.int64)
     for j, (field, e) in enumerate(zip(fields, edges, strict=True)):
         fine = _draw((groups[j] == np.arange(counts[j])[:, None]) * (marginals[j] + 1e-12), drawn[:, j], rng)
@@ -117,6 +133,102 @@ def private_rows(fields: Sequence[Field], cells: Cells, count: int, label: int, 
         values[:, j] = np.floor(values[:, j]) if field.stepped else values[:, j]
         states[:, j] = np.where(fine == k, PRESENT, EMPTY + fine - k - 1) if known[j] or field.gap is None else UNKNOWN
     return Cells(values, states)
+
+
+def fewest_rows(width: int, budget: Privacy) -> int:
+    """Returns the number of rows below which the noise on each share of a histogram exceeds `NOISY`.
+
+    `width` is the number of columns.
+    """
+    return math.ceil(_histogram_noise(width, budget) / NOISY)
+
+
+def _histogram_noise(width: int, budget: Privacy) -> float:
+    # A row adds 1 to one cell of each histogram, so k histograms have the sensitivity √k.
+    return float(noise_multiplier(budget.epsilon, budget.delta) * np.sqrt(width / SHARES["columns"]))
+
+
+class _Measured(NamedTuple):
+    """What was released about one column.
+
+    Arguments:
+        edges: the edges of its bins.
+        marginal: the probability of each code, `[codes]`.
+        groups: the group of each code, `[codes]`.
+        given: the columns on which it depends.
+        table: the probabilities of the groups of these columns and of its own groups, `[contexts, groups]`.
+    """
+
+    edges: Array
+    marginal: Array
+    groups: NDArray[np.int64]
+    given: list[int]
+    table: Array
+
+
+def _rows_within(
+    rules: DeclaredRules, measured: Mapping[int, _Measured], lacking: Sequence[int], n: int, rng: np.random.Generator
+) -> Cells:
+    """Draws n rows from the noisy tables, with the declared rules as structural zeros.
+
+    Each column is drawn from the codes that the earlier cells of the row still allow. Its probabilities are then
+    rescaled by iterative proportional fitting, so that it keeps its noisy histogram where the rules permit that.
+    Rejecting whole rows would instead remove most of the rows that many rules apply to, such as children.
+
+    `lacking` lists the columns that the player does not have.
+    """
+    fields = rules.fields
+    edges = {j: refined(rules, j, one.edges) for j, one in measured.items()}
+    spans = {j: spans_between(fields[j], e) for j, e in edges.items()}
+    allowed = Allowed(rules, {j: spans[j] for j in rules.places.values()})
+    domains = allowed.domains(n)
+    for j in domains.keys() & lacking:
+        domains[j][:] = spans[j].states == UNKNOWN
+    shape = n, len(fields)
+    values, states, drawn = np.zeros(shape), np.zeros(shape, np.int64), np.zeros(shape, np.int64)
+    order = _rules_first(rules, measured)
+    for j in order:
+        one, e = measured[j], edges[j]
+        # A bin that a rule divides shares its probability by width. The last code, the unknown cell, has none.
+        bins, gaps = np.searchsorted(one.edges, e[:-1], "right") - 1, np.arange(len(one.edges) - 1, len(one.marginal))
+        source = np.r_[bins, gaps, 0]
+        target = (one.marginal[source] + _FLOOR) * np.r_[np.diff(e) / np.diff(one.edges)[bins], np.ones(len(gaps)), 0]
+        groups, shares = one.groups[source], np.bincount(one.groups[source], target)
+        sizes = [int(measured[i].groups.max()) + 1 for i in one.given]
+        context = np.ravel_multi_index(tuple(drawn[:, one.given].T), sizes) if one.given else np.zeros(n, int)
+        table = _fitted(one.table, np.bincount(context, minlength=len(one.table)) / n, shares)
+
+        keys = np.c_[context, np.packbits(domains[j], axis=1)] if j in domains else context[:, None]
+        _, first, kinds, counts = np.unique(keys, axis=0, return_index=True, return_inverse=True, return_counts=True)
+        p = (table / table.sum(axis=1, keepdims=True) + _FLOOR)[context[first]][:, groups] * target / shares[groups]
+        p = (p + 1e-100) * (domains[j][first] if j in domains else spans[j].states != UNKNOWN)
+        for _ in range(_FITS):
+            p /= p.sum(axis=1, keepdims=True)
+            p *= np.clip(target / np.maximum(counts @ p / n, 1e-300), 0.5, 2.0)
+        codes = _draw(p, kinds.reshape(-1), rng)
+        if j in domains:
+            allowed.fix(domains, j, codes)
+        low, high = spans[j].low[codes], spans[j].high[codes]
+        x = low + rng.random(n) * (high - low + fields[j].stepped)
+        values[:, j], drawn[:, j] = np.floor(x) if fields[j].stepped else x, groups[codes]
+        states[:, j] = UNKNOWN if j in lacking else spans[j].states[codes]
+    return mended(rules, Cells(values, states), np.argsort(order) + 1, rng)
+
+
+def _rules_first(rules: DeclaredRules, measured: Mapping[int, _Measured]) -> list[int]:
+    """Returns an order for drawing the columns, in which each follows the columns on which it depends.
+
+    Columns that share rules with many others come early, while the rules still leave them free.
+    """
+    partners: dict[int, set[str]] = {j: set() for j in measured}
+    for clause in rules.clauses:
+        for name in clause.columns:
+            partners[rules.places[name]].update(clause.columns)
+    priority = {j: len(names) for j, names in partners.items()}
+    for j in reversed(list(measured)):  # Children come after their parents, which inherit their priority.
+        for i in measured[j].given:
+            priority[i] = max(priority[i], priority[j])
+    return sorted(measured, key=lambda j: -priority[j])
 
 
 def _words(cells: Cells, budget: Privacy) -> list[int]:

@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Any
 
 from ..dataset import Dataset, dataset_of, own_folders
-from ..errors import DatasetCorrupt
+from ..errors import DatasetCorrupt, require_option
 from .downloads import locate
 
 _URL = "https://archive.ics.uci.edu/ml/machine-learning-databases/adult/"
@@ -22,8 +22,42 @@ _COLUMNS = [
 
 _INCOMES = {">50K": "high", ">50K.": "high", "<=50K": "low", "<=50K.": "low"}
 
+_CATEGORIES = {
+    "workclass": "Private Self-emp-not-inc Self-emp-inc Federal-gov Local-gov State-gov Without-pay Never-worked "
+    "unknown",
+    "education": "Preschool 1st-4th 5th-6th 7th-8th 9th 10th 11th 12th HS-grad Some-college Assoc-voc Assoc-acdm "
+    "Bachelors Masters Prof-school Doctorate",  # in the order of `education_num`
+    "marital_status": "Married-civ-spouse Divorced Never-married Separated Widowed Married-spouse-absent "
+    "Married-AF-spouse",
+    "occupation": "Tech-support Craft-repair Other-service Sales Exec-managerial Prof-specialty Handlers-cleaners "
+    "Machine-op-inspct Adm-clerical Farming-fishing Transport-moving Priv-house-serv Protective-serv Armed-Forces "
+    "unknown",
+    "relationship": "Wife Own-child Husband Not-in-family Other-relative Unmarried",
+    "race": "White Asian-Pac-Islander Amer-Indian-Eskimo Other Black",
+    "sex": "Female Male",
+    "native_country": "United-States Cambodia England Puerto-Rico Canada Germany Outlying-US(Guam-USVI-etc) India "
+    "Japan Greece South China Cuba Iran Honduras Philippines Italy Poland Jamaica Vietnam Mexico Portugal Ireland "
+    "France Dominican-Republic Laos Ecuador Taiwan Haiti Columbia Hungary Guatemala Nicaragua Scotland Thailand "
+    "Yugoslavia El-Salvador Trinadad&Tobago Peru Hong Holand-Netherlands unknown",
+    "income": "high low",
+}
 
-def load_adult(*, root: str | Path | None = None, base_url: str | None = None) -> Dataset:
+_BOUNDS = {
+    "age": [17, 90],
+    "fnlwgt": [0, 1_500_000],
+    "education_num": [1, 16],
+    "capital_gain": [0, 99_999],
+    "capital_loss": [0, 5_000],
+    "hours_per_week": [1, 99],
+}
+
+_RULES = (
+    "if relationship in [Husband, Wife] then marital_status in [Married-civ-spouse, Married-AF-spouse]",
+    "if workclass is Never-worked then occupation is unknown",
+)
+
+
+def load_adult(*, declared: bool = False, root: str | Path | None = None, base_url: str | None = None) -> Dataset:
     """Loads the Adult table, in which each row is a person in the 1994 US census.
 
     There are 14 features and the label `income`, which is `high` or `low`.
@@ -36,6 +70,9 @@ def load_adult(*, root: str | Path | None = None, base_url: str | None = None) -
     missing, they are downloaded to the cache and their checksums are verified.
 
     Arguments:
+        declared: whether the categories, bounds and rules are fixed in advance, so that a privacy budget covers them.
+            The categories are those of the code book `adult.names`. It gives no bounds, so these are round limits.
+            Experiments with a budget set this option.
         root: a local folder. If it is given, only this folder and its subfolder `adult` are searched, and nothing is
             downloaded.
         base_url: the URL of a folder from which to download the files, instead of the published address.
@@ -48,11 +85,21 @@ def load_adult(*, root: str | Path | None = None, base_url: str | None = None) -
     """
     import pandas as pd
 
+    require_option("declared", declared, isinstance(declared, bool), "true or false")
     folders = own_folders("adult") if root is None else [Path(root).expanduser() / "adult", Path(root).expanduser()]
     merged = [path for folder in folders if os.path.isfile(path := folder / "adult.csv.gz")]
     paths = merged[:1] or locate("adult", _CHECKSUMS, base_url or _URL, root=root)
     frame = pd.concat(map(_read, paths)).drop_duplicates().sort_values(_COLUMNS, ignore_index=True)
-    return dataset_of(frame, "income", columns=_COLUMNS, name="adult", model_gaps=True)
+    schema = _schema() if declared else None
+    return dataset_of(frame, "income", columns=_COLUMNS, name="adult", schema=schema, model_gaps=True)
+
+
+def _schema() -> dict[str, Any]:
+    columns: dict[str, Any] = {name: {"kind": "real", "bounds": ends, "decimals": 0} for name, ends in _BOUNDS.items()}
+    columns |= {name: {"kind": "categorical", "categories": sorted(text.split())} for name, text in _CATEGORIES.items()}
+    levels = enumerate(_CATEGORIES["education"].split(), 1)
+    rules = [f"if education is {level} then education_num is {number}" for number, level in levels]
+    return {"columns": columns, "rules": [*rules, *_RULES]}
 
 
 def _read(path: Path) -> Any:

@@ -1,11 +1,12 @@
 """Data sets that need no download."""
 
 from collections.abc import Mapping
+from dataclasses import replace
 
 import numpy as np
 
 from ...families.discrete import MOST_CELLS, Cells
-from ...space import Space, Variable
+from ...space import Space, Units, Variable
 from ..dataset import Dataset
 from ..errors import DatasetOptionError
 from ..images import check_binarize, image_dataset, shades
@@ -39,7 +40,22 @@ def load_digits(*, binarize: float | None = None) -> Dataset:
     return image_dataset("digits", shades(scans.images.astype(np.uint8), 16, binarize), scans.target)
 
 
-def load_breast_cancer(*, standardize: bool = True) -> Dataset:
+_TUMOUR_RANGES = (
+    ((6.981, 28.11), (0.112, 2.873), (7.93, 36.04)),
+    ((9.71, 39.28), (0.36, 4.885), (12.02, 49.54)),
+    ((43.79, 188.5), (0.757, 21.98), (50.41, 251.2)),
+    ((143.5, 2501.0), (6.802, 542.2), (185.2, 4254.0)),
+    ((0.053, 0.163), (0.002, 0.031), (0.071, 0.223)),
+    ((0.019, 0.345), (0.002, 0.135), (0.027, 1.058)),
+    ((0.0, 0.427), (0.0, 0.396), (0.0, 1.252)),
+    ((0.0, 0.201), (0.0, 0.053), (0.0, 0.291)),
+    ((0.106, 0.304), (0.008, 0.079), (0.156, 0.664)),
+    ((0.05, 0.097), (0.001, 0.03), (0.055, 0.208)),
+)
+"""The range of each feature's mean, standard error and worst value, from scikit-learn's description of the data set."""
+
+
+def load_breast_cancer(*, standardize: bool = True, declared: bool = False) -> Dataset:
     """Loads the 569 breast tumours that are bundled with scikit-learn. Of these tumours, 212 are malignant.
 
     An aspirate of each tumour was stained and photographed, the outline of every nucleus was traced, and features were
@@ -57,6 +73,9 @@ def load_breast_cancer(*, standardize: bool = True) -> Dataset:
             *The distribution of chi-square*, 1931) and is defined for the zeros of `concavity`. The means and standard
             deviations come from the whole published data set. They are therefore public, are the same for all players,
             and do not depend on how the rows are split. False keeps the published values.
+        declared: whether values are clipped to the ranges in the data set's description, and the variables have bounds.
+            With `standardize`, the cube roots are then scaled from these ranges to [-1, 1], so that no record affects
+            another. Experiments with a privacy budget set this option.
 
     Sources: W. H. Wolberg, W. N. Street and O. L. Mangasarian, Breast Cancer Wisconsin (Diagnostic), UCI Machine
     Learning Repository, 1995; W. N. Street, W. H. Wolberg and O. L. Mangasarian, Nuclear feature extraction for breast
@@ -70,13 +89,24 @@ def load_breast_cancer(*, standardize: bool = True) -> Dataset:
 
     records = load_records()
     values = records.data.astype(np.float64)
-    if standardize:
+    least, most = np.array(_TUMOUR_RANGES).T.reshape(2, -1)
+    if declared:
+        values = np.clip(values, least, most)
+    if standardize and declared:
+        values = 2 * (np.cbrt(values) - np.cbrt(least)) / (np.cbrt(most) - np.cbrt(least)) - 1
+    elif standardize:
         values = np.cbrt(values)
         values = (values - values.mean(axis=0)) / values.std(axis=0)
     names = [name.removeprefix("mean ").replace(" ", "_") for name in records.feature_names[:10].tolist()]
     blocks = values.reshape(len(values), 3, len(names))  # the published order: all means, all errors, all worst
-    low = None if standardize else 0.0
-    features = [Variable(name, "real", (3,), low=low) for name in names]
+    features = [Variable(name, "real", (3,), low=None if standardize else 0.0) for name in names]
+    if declared:
+        ends = [(-1.0, 1.0) if standardize else (0.0, float(np.max(ranges))) for ranges in _TUMOUR_RANGES]
+        # Black-box models drop `low` and `high`, but keep the bounds in `units`.
+        features = [
+            replace(v, low=low, high=high, units=Units(low=low, high=high))
+            for v, (low, high) in zip(features, ends, strict=True)
+        ]
     space = Space((Variable("diagnosis", "categorical", categories=2), *features))
     arrays = {name: blocks[:, :, k] for k, name in enumerate(names)}
     malignant = 1 - records.target  # scikit-learn has 1 for benign

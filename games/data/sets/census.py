@@ -1,12 +1,15 @@
 """NIST's excerpts of the American Community Survey. Each row belongs to a census district."""
 
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 from ....topology import require_name
 from ..dataset import Dataset, dataset_of
 from ..errors import DatasetCorrupt, DatasetOptionError, require_option
 from ..tables.table import read_cells
+from .census_schema import WITH_GAPS, census_schema
 from .downloads import locate
 
 _URL = (
@@ -43,14 +46,16 @@ def load_census(
     file: str | Path | None = None,
     columns: Sequence[str] = _COLUMNS,
     label: str | None = None,
+    declared: bool = False,
     root: str | Path | None = None,
     base_url: str | None = None,
 ) -> Dataset:
     """Loads people from the American Community Survey. The owner of each row is its district, the column `PUMA`.
 
     The file, such as `national2019.csv`, is searched for in `$NASHGOSSIP_DATA/census` and in the user's cache. If it is
-    missing, it is downloaded to the cache and its checksum is verified. The categories of a column are those that occur
-    in the file, and `N` ("does not apply") is one of them. The survey's sampling weights are not applied.
+    missing, it is downloaded to the cache and its checksum is verified. Unless `declared` is set, the categories of a
+    column are those that occur in the file. `N` ("does not apply") is one of them. The survey's sampling weights are
+    not applied.
 
     Arguments:
         year: 2018 or 2019; None for 2019.
@@ -59,6 +64,9 @@ def load_census(
         columns: the columns to keep. The default is 15 categorical columns. Numeric columns such as `AGEP` are read as
             in any table; see `dataset_of`.
         label: the column that is each row's class.
+        declared: whether the categories, bounds and rules come from the survey's code book, so that a privacy budget
+            covers them. Cells outside the code book are then replaced or clipped, and `Dataset.notes` counts them. In
+            numeric columns, `N` is a missing value. Experiments with a budget set this option.
         root: a local folder. If it is given, only this folder and its subfolder `census` are searched, and nothing is
             downloaded.
         base_url: the URL of a folder from which to download the file, instead of the published address.
@@ -74,6 +82,7 @@ def load_census(
     """
     listed = isinstance(columns, list | tuple) and len(columns) > 0
     require_option("columns", columns, listed, "a list of column names, such as [SEX, EDU]")
+    require_option("declared", declared, isinstance(declared, bool), "true or false")
     if file is None:
         file = _published_file(2019 if year is None else year, region or "national", root, base_url)
     elif any(option is not None for option in (year, region, root, base_url)):
@@ -84,6 +93,11 @@ def load_census(
             f"{file} has no column {_DISTRICT}, expected an excerpt of the American Community Survey; read other "
             "tables with data.source=table"
         )
+    if declared:
+        schema = census_schema([table.find(name) for name in (*columns, *([] if label is None else [label]))])
+        frame = table.frame.replace({name: {"N": None} for name in WITH_GAPS})
+        options: dict[str, Any] = {"schema": schema if schema["columns"] else None, "decimal": ".", "model_gaps": True}
+        return dataset_of(replace(table, frame=frame), label, player=_DISTRICT, columns=columns, **options)
     kinds = {column: "categorical" for column in map(table.find, columns) if column in _CATEGORICAL}
     return dataset_of(table, label, player=_DISTRICT, columns=columns, kinds=kinds)
 

@@ -37,6 +37,7 @@ def load_mfeat(
     *,
     part: Literal["all", "train", "fit", "validation", "test"] = "all",
     shuffled: Sequence[str] = (),
+    declared: bool = False,
     root: str | Path | None = None,
     base_url: str | None = None,
 ) -> Dataset:
@@ -52,6 +53,8 @@ def load_mfeat(
             and 30. The data set has no published split, so these parts are a fixed random one.
         shuffled: the views whose rows are permuted, so that they match neither the label nor another view. This is a
             control for experiments that rely on pairs.
+        declared: whether `pixels` has its published bounds, 0 and 6. The source defines none for the other views.
+            Experiments with a privacy budget set this option.
         root: a local folder. If it is given, only this folder and its subfolder `mfeat` are searched, and nothing is
             downloaded.
         base_url: the URL of a folder from which to download the files, instead of the published address.
@@ -75,7 +78,8 @@ def load_mfeat(
     variables = [Variable("label", "categorical", categories=_CLASSES)]
     arrays: dict[str, NDArray[np.generic]] = {"label": rows // _ROWS_PER_CLASS}
     for (view, (_, shape, _)), path in zip(_VIEWS.items(), paths, strict=True):
-        variables.append(Variable(view, "real", shape))
+        low, high = (0.0, 6.0) if declared and view == "pixels" else (None, None)
+        variables.append(Variable(view, "real", shape, low=low, high=high))
         chosen = rng.permutation(rows) if view in shuffled else rows
         arrays[view] = _read(path, variables[-1].size)[chosen].reshape(-1, *shape)
     return Dataset("mfeat", Space(tuple(variables)).batch(arrays), "label")

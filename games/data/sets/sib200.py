@@ -103,7 +103,7 @@ def load_sib200(
     rows = pd.concat(frames)
     variables = [Variable("label", "categorical", categories=len(_TOPICS)), text_variable(length)]
     arrays = {"label": rows["label"].to_numpy(), "text": encode_texts(rows["text"].tolist(), length)}
-    columns = [label_column(_TOPICS, "topics")]
+    columns = [replace(label_column(_TOPICS, "topics"), public=True)]
     if len(languages) > 1:
         variables.append(Variable("language", "categorical", categories=len(languages)))
         arrays["language"] = rows["language"].to_numpy()

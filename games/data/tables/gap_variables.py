@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 
 from ...space import Batch, Space, Units, Variable
 from .columns import BOUND_SIGNS, Column, clean
+from .declared_rules import breaks_rules
 from .grid import EMPTY, PRESENT
 
 _REPEATED, _MOST_TEXTS = 3, 20
@@ -40,16 +41,8 @@ def with_units(variable: Variable, column: Column) -> Variable:
     """
     if variable.kind not in ("real", "count"):
         return variable
-    if column.date is not None:
-        step = (
-            1 / 86_400
-            if any(part in column.date for part in ("%S", "%T"))
-            else 1 / 1440
-            if "%M" in column.date
-            else 1.0
-        )
-    else:
-        step = 10.0 ** -(column.decimals or 0) if (column.decimals or 0) <= 9 and column.offset is None else 0.0
+    exact = column.date is not None or ((column.decimals or 0) <= 9 and column.offset is None)
+    step = resolution(column) if exact else 0.0
 
     def scaled(bound: float | None) -> float | None:
         if bound is None or (column.offset is not None and column.most is None):
@@ -62,6 +55,13 @@ def with_units(variable: Variable, column: Column) -> Variable:
     return replace(
         variable, units=Units(step, column.mean, column.deviation, unit, scaled(column.least), scaled(column.most))
     )
+
+
+def resolution(column: Column) -> float:
+    """Returns the smallest difference between two numbers of a column. For dates, it is in days."""
+    if column.date is None:
+        return float(10.0 ** -(column.decimals or 0))
+    return 1 / 86_400 if any(part in column.date for part in ("%S", "%T")) else 1 / 1440 if "%M" in column.date else 1.0
 
 
 def gap_variable(
@@ -97,13 +97,17 @@ def without_gaps(batch: Batch, columns: Sequence[Column]) -> Batch:
     """Returns a batch of generated rows with the missing cells of the given columns filled in.
 
     A model generates a value for every cell, and a separate marker for whether the cell is missing. This function
-    clears the markers, so that the values appear. A cell stays as it is if it states a bound, such as `<5`.
+    clears the markers, so that the values appear. A cell stays as it is if it states a bound, such as `<5`, or if its
+    value would break a declared rule.
     """
     arrays = dict(batch.arrays)
     for column in columns:
         if (name := column.gap_variable) is not None and name in arrays:
             gaps = [EMPTY + k for k, text in enumerate(("", *column.gap_texts)) if not text.startswith(BOUND_SIGNS)]
-            arrays[name] = np.where(np.isin(arrays[name], gaps), PRESENT, arrays[name])
+            filled = np.where(np.isin(arrays[name], gaps), PRESENT, arrays[name])
+            if column.variable in batch.space and batch.space[str(column.variable)].rules:
+                filled = np.where(breaks_rules(batch.space.batch({**arrays, name: filled})), arrays[name], filled)
+            arrays[name] = filled
     return batch.space.batch(arrays) if columns else batch
 
 

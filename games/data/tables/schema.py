@@ -14,6 +14,7 @@ from ....topology._support.time_zones import split_zone, utc_offset
 from ..errors import DatasetOptionError, abridged, require_option
 from .columns import EPOCH, Column, clean, key_of, number_in, word_of, words_of
 from .identifiers import MOST_CATEGORIES
+from .rule_syntax import Clause, parse_rules
 
 _KEYS = {
     "binary": (),
@@ -90,7 +91,7 @@ class DeclaredColumn:
 
 @dataclass(frozen=True)
 class Schema:
-    """The declared columns of a table, by name.
+    """The declared columns of a table, by name, and the clauses of its declared rules.
 
     >>> schema = Schema.of({"columns": {"age": {"kind": "real", "bounds": [0, 100], "decimals": 0}}})
     >>> schema.columns["age"].column.cells([-1.0, 0.0, 7.0])
@@ -98,6 +99,7 @@ class Schema:
     """
 
     columns: Mapping[str, DeclaredColumn]
+    clauses: tuple[Clause, ...] = ()
 
     @staticmethod
     def of(content: Any) -> "Schema":
@@ -115,9 +117,12 @@ class Schema:
                 "drafts one"
             )
         for key in content:
-            require_name("key of a schema,", str(key), ("columns", "draft"))
+            require_name("key of a schema,", str(key), ("columns", "draft", "rules"))
         public = not _truth("draft of the schema", content.get("draft", False))
-        return Schema({str(name): _declared(str(name), entry, public) for name, entry in columns.items()})
+        declared = {str(name): _declared(str(name), entry, public) for name, entry in columns.items()}
+        plain = {name: one.column for name, one in declared.items()}
+        with_gaps = {name for name, one in declared.items() if one.fill is None}
+        return Schema(declared, parse_rules(content.get("rules") or (), plain, with_gaps, _value_in_rule))
 
 
 # --- from declarations to columns -------------------------------------------------------------------------------------
@@ -203,6 +208,10 @@ def _with_bounds(column: Column, entry: Mapping[str, Any], where: str) -> tuple[
         column = replace(column, kind="real", mean=(low + high) / 2, deviation=(high - low) / 2, offset=offset)
     what = {"count": "counts", "date": "dates and times", "log": "real values on a log scale", "real": "real values"}
     return column, f"{what[kind]} from {bounds[0]} to {bounds[1]}{column.unit and f' {column.unit}'}"
+
+
+def _value_in_rule(column: Column, text: str) -> float:
+    return _days_of(text) if column.date else _reader(column, ".")(text)
 
 
 def _truth(what: str, value: Any) -> bool:

@@ -27,6 +27,10 @@ class _Holding(NamedTuple):
     encoders: Mapping[str, str]
 
 
+_TEXT_SETS = ("python-texts", "sib200")
+"""The built-in data sets whose categories are public, but have no declared order."""
+
+
 def in_agreement(experiment: Experiment, datasets: Sequence[Dataset]) -> list[Dataset]:
     """Returns the data sets with one label, one list of classes, and the same categories in shared columns."""
     section, label = experiment.data, label_name(experiment)
@@ -40,9 +44,15 @@ def in_agreement(experiment: Experiment, datasets: Sequence[Dataset]) -> list[Da
     elif classes is None and section.label is not None:
         names = [name for one in datasets for name in one.batch.space.names]
         require_name(f"label of {abridged([one.name for one in datasets], 4)},", label, names)
-    if len(datasets) > 1 and not any(column.public for one in datasets for column in one.columns):
+    tables = [one for one in datasets if one.name not in _TEXT_SETS]
+    if len(datasets) > 1 and not any(column.public for one in tables for column in one.columns):
         datasets = with_same_words(datasets)
-    datasets = with_same_kinds([one if classes is None else with_classes(one, label, classes) for one in datasets])
+    # Classes are public if the experiment lists them, or if they come only from declared columns.
+    labels = [column for one in datasets for column in one.columns if column.variable == label]
+    public = bool(section.classes) or all(column.public for column in labels)
+    if classes is not None:
+        datasets = [with_classes(one, label, classes, public=public) for one in datasets]
+    datasets = with_same_kinds(datasets)
     names = [one.name for one in datasets]
     titles = [name if names.count(name) == 1 else f"{name} ({k + 1})" for k, name in enumerate(names)]
     _require_agreement(dict(zip(titles, map(_holding, datasets), strict=True)))

@@ -18,6 +18,9 @@ from ..section import Conflict, Key, NoEffect, NoEffectInGame, Section, key, mea
 OWN_FILES = ("audio", "images", "npz", "table", "text")
 """The values of `data.source` that read a user's files."""
 
+DECLARABLE = ("adult", "breast-cancer", "census", "mfeat")
+"""The built-in data sets whose loaders have the option `declared`. The others have only one form."""
+
 PLAYER_KEYS = ("source", "variable", "encoders", "unlabelled", "test")
 """The keys of an entry in `data.players` that are not options of its loader."""
 
@@ -200,6 +203,16 @@ class DataSection(_WithSchema):
         "A stored run keeps its own.",
         ge=1,
         le=3,
+    )
+    declared: bool | None = key(
+        None,
+        "Whether a built-in data set is read with its [declared schema](data.md#declared-schemas-of-built-in-data) "
+        "(if a player has a privacy budget). Runs that were stored without this key keep `false`.",
+        NoEffect(
+            lambda s, e: s.declared and s.sources.isdisjoint(DECLARABLE),
+            f"only {', '.join(DECLARABLE)} have two forms",
+            "declare your own table in data.schema",
+        ),
     )
     train_rows: _Size | list[_Size] | SizeRange | None = key(
         None,

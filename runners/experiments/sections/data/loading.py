@@ -26,7 +26,17 @@ from ..player_names import by_player
 from ..section import given, require_unused
 from .agreement import in_agreement, require_encoded, tests_like
 from .keys import NO_DATA_SET, OWN_FILES, SizeRange
-from .sources import LOADERS, file_options, is_flat_folder, is_table, load_data_set, options_of, read_source, source_of
+from .sources import (
+    LOADERS,
+    file_options,
+    is_declared,
+    is_flat_folder,
+    is_table,
+    load_data_set,
+    options_of,
+    read_source,
+    source_of,
+)
 
 T = TypeVar("T")
 
@@ -273,6 +283,8 @@ def load_data(experiment: Experiment, **options: Any) -> Dataset:
 
 def _has_schema(experiment: Experiment) -> bool:
     section = experiment.data
+    if is_declared(experiment) and not section.sources.isdisjoint(("adult", "census")):
+        return True
     return section.schema is not None or any(own.get("schema") for own in (section.options, *section.players.values()))
 
 

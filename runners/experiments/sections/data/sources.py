@@ -4,6 +4,7 @@ In this module, `own` is the group's entry in `data.players`.
 """
 
 import inspect
+import math
 from collections.abc import Callable, Mapping
 from functools import partial
 from pathlib import Path
@@ -24,7 +25,7 @@ from .....games.data.texts import load_texts
 from .....topology import UnknownNameError, require_name
 from ...experiment import Experiment, ExperimentError
 from .encoders import encoders_of
-from .keys import OWN_FILES, PLAYER_KEYS
+from .keys import DECLARABLE, OWN_FILES, PLAYER_KEYS
 
 _TABLE = "file label player kinds columns drop decimal day_first header encoding sheet schema rules_version"
 
@@ -98,7 +99,24 @@ def read_source(experiment: Experiment, own: Mapping[str, Any]) -> Dataset:
 
 def load_data_set(experiment: Experiment, source: str, options: Mapping[str, Any]) -> Dataset:
     """Loads a data set by name. `sib200` divides its sentences like a split, so it gets the experiment's seed."""
-    return load_dataset(source, **{**({"seed": experiment.seed} if source == "sib200" else {}), **options})
+    defaults: dict[str, Any] = {"seed": experiment.seed} if source == "sib200" else {}
+    if source in DECLARABLE:
+        defaults["declared"] = is_declared(experiment)
+    return load_dataset(source, **{**defaults, **options})
+
+
+def is_declared(experiment: Experiment) -> bool:
+    """Returns whether built-in data sets are read with their declared schemas. By default a budget asks for that."""
+    if experiment.data.declared is not None:
+        return experiment.data.declared
+    return any(one.epsilon < math.inf for one in (experiment.privacy, *experiment.privacy.players.values()))
+
+
+def reads_own_census(experiment: Experiment) -> bool:
+    """Returns whether a group reads a user's own file with the loader `census`."""
+    section = experiment.data
+    groups = [own for own in ({}, *section.players.values()) if own.get("source", section.source) == "census"]
+    return any(options_of(experiment, own).get("file") is not None for own in groups)
 
 
 def label_name(experiment: Experiment) -> str:

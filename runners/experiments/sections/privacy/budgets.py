@@ -14,6 +14,7 @@ from .....topology import self_weights
 from ...conditions import require_budgets
 from ...experiment import Experiment, ExperimentError
 from ..data.loading import Purpose
+from ..data.sources import is_declared, reads_own_census
 from ..player_names import by_player
 from ..topology.graph import graph_with_alpha, topology_graph
 
@@ -60,6 +61,7 @@ def private_learning(
     weights = dict(zip(graph, self_weights(graph), strict=True))
     first = [(1.0, 1)] if experiment.model.start != "reference" else []
     public_gaps = experiment.data.sources <= DATA_SETS.keys()  # the gaps of built-in data sets are not private
+    public_gaps &= not (reads_own_census(experiment) and is_declared(experiment))
     arguments = {}
     for k in learners:
         weight = float(weights[players[k]]) if experiment.play.exchange == "data" else 1.0

@@ -8,7 +8,7 @@ from .....games.privacy import inferred_columns
 from ...experiment import Experiment
 from ..data.keys import OWN_FILES
 from ..data.loading import BLIND_SPLITS
-from ..data.sources import is_table
+from ..data.sources import is_table, reads_own_census
 
 _GUESSABLE = 2**32
 """The value below which the seed of the privacy noise counts as guessable by exhaustive search."""
@@ -17,12 +17,13 @@ _GUESSABLE = 2**32
 def exclusions(experiment: Experiment, spec: PlayerSpec) -> tuple[str, ...]:
     """Returns sentences on what a player's privacy guarantee ε does not cover.
 
-    The result is empty for synthetic and built-in data, because such data is public.
+    The result is empty for synthetic and built-in data, because such data is public. A user's own file is not public,
+    even if the loader `census` reads it.
     """
-    data = experiment.data
-    if data.sources.isdisjoint(OWN_FILES):
+    data, census = experiment.data, reads_own_census(experiment)
+    if data.sources.isdisjoint(OWN_FILES) and not census:
         return ()
-    table = any(is_table(experiment, options) for options in ({}, *data.players.values()))
+    table = census or any(is_table(experiment, options) for options in ({}, *data.players.values()))
     sentences = list(inferred_columns(spec.columns) if table else ())
     if not table or len(data.sources) > 1:
         sentences += _inferred_variables(experiment, spec)

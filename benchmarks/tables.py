@@ -35,7 +35,6 @@ own, and pass that environment's interpreter as `--sdv`. This script then runs i
 
 import argparse
 import json
-import math
 import os
 import resource
 import subprocess
@@ -353,7 +352,7 @@ def rules(table: Table, seed: int, folder: Path) -> Iterator[Result]:
     train, test = table.split(seed)
 
     def loaded(rows: pd.DataFrame, declared: list[str]) -> Any:
-        rows = rows.fillna({"NOC": "N", "NPF": "N"})
+        rows = rows.astype({"NOC": object, "NPF": object}).fillna({"NOC": "N", "NPF": "N"})
         return Dataset.of(rows, table.label, schema={"columns": columns, "rules": declared}, model_gaps=True)
 
     def parts(data: Any) -> Any:
@@ -363,7 +362,7 @@ def rules(table: Table, seed: int, folder: Path) -> Iterator[Result]:
         "real rows",
         {"broken": breaks_rules(loaded(train, book["rules"]).batch).mean(), "children": (train.AGEP < 15).mean()},
     )
-    for epsilon in (1.0, 4.0, math.inf):
+    for epsilon in (1.0, 4.0):
         for name, declared in choices.items():
             data, rng = loaded(train, declared), np.random.default_rng(seed)
             model = TreeModel(data.batch.space, label=data.label, privacy=Privacy(epsilon, 1e-5, seed=seed))

@@ -111,8 +111,8 @@ def inferred_columns(columns: Iterable[Column]) -> tuple[str, ...]:
     return (
         f"ε does not cover the kinds, categories, scales and decimals of the column{'s' * (len(names) > 1)} "
         f"{abridged(names, 8)}, which were taken from the private rows; declare them in data.schema (`nashgossip data "
-        "TABLE --draft-schema` prints a draft, which counts once you have reviewed it and deleted `draft: true`), or load a "
-        "built-in table with `declared: true`.",
+        "TABLE --draft-schema` prints a draft, which counts once you have reviewed it and deleted `draft: true`), or "
+        "load a built-in table with `declared: true`.",
     )
 
 

@@ -300,7 +300,7 @@ class _Player:
             return without_gaps(batch, self.filled).restrict(published)
 
         for begun in range(0, rows, _AT_ONCE):
-            yield rows_within_rules(draw, min(_AT_ONCE, rows - begun), self.title)
+            yield rows_within_rules(draw, min(_AT_ONCE, rows - begun), self.condition or (), self.title, rng)
 
 
 def _players_of(game: Game, states: Iterable[Any]) -> list[_Player]:

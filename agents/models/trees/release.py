@@ -220,11 +220,7 @@ def _rules_first(rules: DeclaredRules, measured: Mapping[int, _Measured]) -> lis
 
     Columns that share rules with many others come early, while the rules still leave them free.
     """
-    partners: dict[int, set[str]] = {j: set() for j in measured}
-    for clause in rules.clauses:
-        for name in clause.columns:
-            partners[rules.places[name]].update(clause.columns)
-    priority = {j: len(names) for j, names in partners.items()}
+    priority = rules.partners().tolist()
     for j in reversed(list(measured)):  # Children come after their parents, which inherit their priority.
         for i in measured[j].given:
             priority[i] = max(priority[i], priority[j])

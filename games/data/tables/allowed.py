@@ -19,6 +19,9 @@ from .rule_syntax import Clause
 Domains = dict[int, Mask]
 """The possible codes of each row, `[n, codes]`, by the position of the column."""
 
+_UNSEEN = 0.01
+"""The count of a code that no row has, when a cell is drawn anew."""
+
 
 class _Relation(NamedTuple):
     """The pairs of codes of two columns that satisfy a condition. A condition on one column names it twice."""
@@ -148,7 +151,8 @@ def mended(rules: DeclaredRules, cells: Cells, rank: NDArray[Any], rng: np.rando
     """Returns the rows with some cells changed so that they keep the rules, as far as that can be found.
 
     Rows that break no rule stay as they are. In the others, a cell keeps its value if the cells before it allow that.
-    Otherwise it gets a random allowed category, or the nearest number in a random allowed range.
+    Otherwise it gets an allowed category, or the nearest number in an allowed range. The category or range is drawn in
+    proportion to its frequency in all rows.
 
     Arguments:
         rank: `[n, columns]` or `[columns]`, integers that order the cells. A cell of rank 0 never changes, and a cell
@@ -159,18 +163,20 @@ def mended(rules: DeclaredRules, cells: Cells, rank: NDArray[Any], rng: np.rando
         return cells
     (values, states), rank = cells.select(rows), np.broadcast_to(rank, cells.values.shape)[rows]
     allowed, edges = _coarsest(rules)
-    codes, domains = {}, {}
+    codes, counts, domains = {}, {}, {}
     for j, spans in allowed.spans.items():
-        same_state = spans.states == states[:, [j]]
-        bins = np.searchsorted(edges[j][1:-1], values[:, j], "right")
-        codes[j] = np.where(states[:, j] == PRESENT, bins, same_state.argmax(axis=1))
+        same_state = spans.states == cells.states[:, [j]]
+        bins = np.searchsorted(edges[j][1:-1], cells.values[:, j], "right")
+        every = np.where(cells.states[:, j] == PRESENT, bins, same_state.argmax(axis=1))
+        codes[j], counts[j] = every[rows], np.bincount(every, minlength=len(spans.low))
         fixed = (rank[:, [j]] == 0) | (states[:, [j]] == UNKNOWN)
-        free = np.where(rank[:, [j]] < 0, same_state, spans.states != UNKNOWN)
+        free = np.where(rank[:, [j]] < 0, same_state[rows], spans.states != UNKNOWN)
         domains[j] = np.where(fixed, codes[j][:, None] == np.arange(len(spans.low)), free)
     allowed.narrow(domains, domains.keys())
     for j in sorted(domains, key=lambda j: np.abs(rank[:, j]).max()):
         spans, kept = allowed.spans[j], domains[j][np.arange(len(rows)), codes[j]]
-        new = np.where(kept, codes[j], (domains[j] * (1 + rng.random(domains[j].shape))).argmax(axis=1))
+        keys = np.log(counts[j] + _UNSEEN) + rng.gumbel(size=domains[j].shape)
+        new = np.where(kept, codes[j], np.where(domains[j], keys, -np.inf).argmax(axis=1))
         allowed.fix(domains, j, new)
         states[:, j] = spans.states[new]
         moved = ~kept & (states[:, j] == PRESENT)

@@ -67,6 +67,14 @@ class DeclaredRules:
     def __bool__(self) -> bool:
         return bool(self.clauses)
 
+    def partners(self) -> NDArray[np.int64]:
+        """Returns the number of columns with which each column shares a clause, counting itself, `[columns]`."""
+        names: list[set[str]] = [set() for _ in self.fields]
+        for clause in self.clauses:
+            for name in clause.columns:
+                names[self.places[name]].update(clause.columns)
+        return np.array([len(one) for one in names], np.int64)
+
     def broken(self, cells: Cells, clauses: Sequence[Clause] | None = None) -> Mask:
         """Returns whether each row breaks each clause, `[clauses, n]`. By default all clauses are tested."""
         clauses = self.clauses if clauses is None else clauses

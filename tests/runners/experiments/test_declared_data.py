@@ -109,8 +109,10 @@ def test_generate_keeps_the_rules_for_every_model(model):
     for given in (None, {"MSP": "N"}):
         made = generate("run", rows=500, given=given)
         assert (len(made.table()), broken(made.table())) == (1000, 0)
-        assert any("were drawn again" in note for note in made.notes) == ("trees" not in model)
-    if model == FAMILY:
+        assert given is None or set(made.table().MSP) == {"N"}
+        assert any("were mended" in note for note in made.notes) == ("trees" not in model)
+    if model == FAMILY:  # Rejection would leave about 6 % of children, as 0.2² is to 0.2² + 0.8².
+        assert (generate("run", rows=2000).table().MSP == "N").mean() > 0.13
         with pytest.raises(ValueError, match="rows of player a keep the declared rules, expected at least 0.1%"):
             generate("run", "a", rows=10, given={"MSP": "N", "PINCP_DECILE": "9"})
 

@@ -181,7 +181,7 @@ def _rows_within(
     edges = {j: refined(rules, j, one.edges) for j, one in measured.items()}
     spans = {j: spans_between(fields[j], e) for j, e in edges.items()}
     allowed = Allowed(rules, {j: spans[j] for j in rules.places.values()})
-    domains = allowed.domains(n)
+    possible, domains = allowed.domains(1), allowed.domains(n)
     for j in domains.keys() & lacking:
         domains[j][:] = spans[j].states == UNKNOWN
     shape = n, len(fields)
@@ -189,10 +189,13 @@ def _rows_within(
     order = _rules_first(rules, measured)
     for j in order:
         one, e = measured[j], edges[j]
-        # A bin that a rule divides shares its probability by width. The last code, the unknown cell, has none.
+        # A bin that rules divide shares its probability by width among the parts that any row may have. The last code,
+        # the unknown cell, has no probability.
         bins, gaps = np.searchsorted(one.edges, e[:-1], "right") - 1, np.arange(len(one.edges) - 1, len(one.marginal))
         source = np.r_[bins, gaps, 0]
-        target = (one.marginal[source] + _FLOOR) * np.r_[np.diff(e) / np.diff(one.edges)[bins], np.ones(len(gaps)), 0]
+        widths = np.diff(e) * (np.where(possible[j][0, : len(bins)], 1.0, 1e-30) if j in possible else 1.0)
+        parts = np.r_[widths / np.bincount(bins, widths)[bins], np.ones(len(gaps)), 0]
+        target = (one.marginal[source] + _FLOOR) * parts
         groups, shares = one.groups[source], np.bincount(one.groups[source], target)
         sizes = [int(measured[i].groups.max()) + 1 for i in one.given]
         context = np.ravel_multi_index(tuple(drawn[:, one.given].T), sizes) if one.given else np.zeros(n, int)

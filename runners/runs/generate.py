@@ -22,6 +22,7 @@ from .records import evenly_spaced
 from .run import Run
 from .stored_models import StoredPlayer, players_of, stored_players
 from .synthetic import IN_MEMORY, DeferredBatches, GenerationError, Synthetic
+from .within_rules import rule_notes
 
 _MANY_TOO_LOW = 0.01
 """The user gets a note if more than this fraction of a column's generated values is clipped at its lower bound."""
@@ -121,6 +122,7 @@ def generate(
     notes += [f"{name} holds features of the encoder {text}, not its input" for name, text in encoders.items()]
     if private := dict.fromkeys(v.name for one in chosen for v in one.space if not v.publish):
         notes.append(f"left out where a player does not publish them: {', '.join(private)}")
+    notes += rule_notes(one.new_model() for one in chosen if any(v.rules for v in one.space))
     if values <= IN_MEMORY:
         batches = {title: one.generate(rows, seed) for title, one in by_title.items()}
         return Synthetic(batches, columns, alphabets, (*notes, *_clipping_notes(columns, batches)), label, encoders)

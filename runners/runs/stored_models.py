@@ -31,6 +31,7 @@ from .conditions import rows_given
 from .records import MOST_PLAYERS
 from .run import Run, RunDirectoryError
 from .synthetic import GenerationError
+from .within_rules import rows_within_rules
 
 _COLUMNS = "columns.json"
 
@@ -146,10 +147,13 @@ class StoredPlayer:
         model = self.model()
         published = Space(tuple(v for v in model.space if v.publish and v.name not in self.latents))
         rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(_GENERATE, self.position)))
-        for begun in range(0, rows, _AT_ONCE):
-            count = min(_AT_ONCE, rows - begun)
+
+        def draw(count: int) -> Batch:
             batch = rows_given(model, self.condition, count, rng) if self.condition else model.generate(count, rng)
-            yield without_gaps(batch, self.filled).restrict(published)
+            return without_gaps(batch, self.filled).restrict(published)
+
+        for begun in range(0, rows, _AT_ONCE):
+            yield rows_within_rules(draw, min(_AT_ONCE, rows - begun), self.condition or (), self.title, rng)
 
 
 def players_of(game: Game, states: Iterable[Any]) -> list[StoredPlayer]:

@@ -61,7 +61,6 @@ from .sections.network.building import network_notes
 from .sections.network.coverage import event_notes
 from .sections.network.timeline import Timeline, read_timeline
 from .sections.player_names import players_named
-from .sections.privacy.few_rows import few_rows_notes
 from .sections.topology.graph import topology_graph
 
 _MOST_TESTS, _MOST_REFERENCES = 10_000, 20_000
@@ -169,7 +168,6 @@ def _prepare(plan: Experiment, read: SpecReader | None, game: Game | FleetGame |
     if isinstance(game, Game):
         require_personal(game)
         require_exchange(game)
-    notes += few_rows_notes(game)
     game = on_mean_graph(game, engine.traits.graphs)
     ignored = warnings_of(review_for_game(plan, game, timeline)) | static
     for key, message in ignored.items():

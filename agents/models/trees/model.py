@@ -1,7 +1,6 @@
 """`TreeModel`, the default model for tables."""
 
 import copy
-import logging
 from collections.abc import Sequence
 from typing import final
 
@@ -17,8 +16,6 @@ from ..protocol import Array, Source, State, not_learned, require_at_least
 from . import inference
 from .chain import Chain
 from .release import fewest_rows, private_rows
-
-_LOG = logging.getLogger(__name__)
 
 _RECEIVED = 2.0
 """The largest relative increase of the effective number of rows, which applies if all rows were received.
@@ -83,6 +80,7 @@ class TreeModel:
         self._rules = DeclaredRules(self._grid.fields)
         self._label = -1 if label is None else self._grid.places[label].start
         self.accountant = ReleaseAccountant(privacy) if privacy is not None and privacy.finite else None
+        self.rows_needed = 0 if self.accountant is None else fewest_rows(len(self._grid.fields), self.accountant.budget)
         self._chain: Chain | None = None
         self._released: Cells | None = None  # rows drawn from noisy marginals, which replace the private ones
 
@@ -97,7 +95,7 @@ class TreeModel:
         if own and self.accountant is not None:
             if self._released is None:
                 rows = len(shares) if self._plan is None else self._plan.rows
-                self._released = self._release(mine, rows, self.accountant.budget)
+                self._released = private_rows(self._grid.fields, mine, rows, self._label, self.accountant.budget)
             self.accountant.looked, mine = True, self._released
             # The last bits of the sum depend on how missing values divide the private rows into sources.
             unit = float(f"{sum(s.weight for s in own):.12g}") / len(mine.values)
@@ -198,17 +196,6 @@ class TreeModel:
         if self._chain is None:
             raise not_learned("TreeModel")
         return self._chain
-
-    def _release(self, cells: Cells, rows: int, budget: Privacy) -> Cells:
-        fields = self._grid.fields
-        # An experiment, which always gives a plan, reports this for all players together.
-        if self._plan is None and rows < (fewest := fewest_rows(len(fields), budget)):
-            _LOG.warning(
-                "%d private rows are too few for ε = %g, so the model learns mostly noise; it needs at least %d rows, "
-                "fewer columns or a larger ε",
-                *(rows, budget.epsilon, fewest),
-            )
-        return private_rows(fields, cells, rows, self._label, budget)
 
     def _ranks(self) -> NDArray[np.int64]:
         """Returns the order, from 1, in which columns keep their values when a row is mended."""

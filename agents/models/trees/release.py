@@ -41,7 +41,7 @@ always scored.
 
 _FEWEST_BINS, _MOST_BINS, _MOST_GROUPS, _MOST_ROWS = 8, 100, 16, 50_000
 
-NOISY = 0.25
+_NOISY = 0.25
 """The standard deviation of the noise on a share of the rows above which the owner is told that rows are too few."""
 
 _FLOOR, _FITS = 1e-6, 10
@@ -136,11 +136,11 @@ def private_rows(fields: Sequence[Field], cells: Cells, count: int, label: int, 
 
 
 def fewest_rows(width: int, budget: Privacy) -> int:
-    """Returns the number of rows below which the noise on each share of a histogram exceeds `NOISY`.
+    """Returns the number of rows below which the noise on each share of a histogram exceeds `_NOISY`.
 
     `width` is the number of columns.
     """
-    return math.ceil(_histogram_noise(width, budget) / NOISY)
+    return math.ceil(_histogram_noise(width, budget) / _NOISY)
 
 
 def _histogram_noise(width: int, budget: Privacy) -> float:

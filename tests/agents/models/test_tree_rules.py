@@ -146,14 +146,11 @@ def test_with_the_release_fixed_other_private_rows_change_no_bit(rules):
     )
 
 
-def test_too_few_rows_for_the_budget_give_a_warning_and_valid_rows(caplog):
+def test_too_few_rows_for_the_budget_give_valid_rows():
     data = loaded(people(5))
-    rows = data.table(fitted(data, 0.1).generate(100, np.random.default_rng(0)))
-    assert "5 private rows are too few for ε = 0.1, so the model learns mostly noise; it needs at least" in caplog.text
-    assert rows.age.between(0, 99).all()
-    caplog.clear()
-    fitted(loaded(people(release.fewest_rows(7, Privacy(1.0)))), 1.0)
-    assert not caplog.text
+    model = fitted(data, 0.1)
+    assert model.rows_needed > 5
+    assert data.table(model.generate(100, np.random.default_rng(0))).age.between(0, 99).all()
 
 
 def test_values_outside_the_schema_are_reported_and_count_as_the_nearest_declared_ones():

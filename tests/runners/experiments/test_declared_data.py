@@ -1,5 +1,7 @@
 """Experiments with the declared schemas of built-in data, and with declared rules."""
 
+import warnings
+
 import numpy as np
 import pandas as pd
 import pytest
@@ -10,7 +12,8 @@ from nashgossip.games.data import load_census
 from nashgossip.games.data.sets.census_schema import census_schema
 from nashgossip.games.data.tables.declared_rules import breaks_rules
 from nashgossip.games.game import privacy_caveats
-from nashgossip.games.privacy import inferred_columns
+from nashgossip.games.privacy import PrivacyWarning, inferred_columns
+from nashgossip.games.privacy_warning import warn_of_privacy
 from nashgossip.runners import build_game, generate, load_experiment, run_experiment
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
@@ -119,10 +122,10 @@ def test_generate_keeps_the_rules_for_every_model(model):
 
 @pytest.mark.parametrize("model", ["model={kind: trees}", FAMILY])
 def test_the_owner_is_told_of_too_few_rows(model):
-    [note] = [n for n in prepared(model, "privacy.epsilon=0.1", "data.train_rows=5").notes if "too few" in n]
-    assert note.startswith("too few rows for the privacy budget, so what these players send of their own rows is")
-    assert "a (5 of " in note
-    assert not [note for note in prepared(model).notes if "too few" in note]
+    with pytest.warns(PrivacyWarning, match="privacy noise exceeds the signal of 2 players with fewer than"):
+        warn_of_privacy(prepared(model, "privacy.epsilon=0.1", "data.train_rows=5").game.specs)
+    with warnings.catch_warnings(action="error"):
+        warn_of_privacy(prepared(model).game.specs)
 
 
 def test_the_code_book_has_every_industry_once():

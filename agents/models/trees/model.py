@@ -214,7 +214,7 @@ class TreeModel:
         if self._rules:
             cells = mended(self._rules, cells, self._ranks() * ~given, rng)
             broken = self._rules.broken(cells)
-            if (left := broken.any(axis=0)).any():
+            if (left := np.asarray(broken.any(axis=0))).any():
                 if left.all():
                     rule = self._rules.clauses[int(broken[:, 0].argmax())].text
                     raise inference.ConditionError(f"the model finds no row that keeps {rule!r} and the other rules")

@@ -196,7 +196,7 @@ def _rows_within(
         widths = np.diff(e) * (np.where(possible[j][0, : len(bins)], 1.0, 1e-30) if j in possible else 1.0)
         parts = np.r_[widths / np.bincount(bins, widths)[bins], np.ones(len(gaps)), 0]
         target = (one.marginal[source] + _FLOOR) * parts
-        groups, shares = one.groups[source], np.bincount(one.groups[source], target)
+        groups, shares = one.groups[source], np.bincount(one.groups[source], target).astype(np.float64)
         sizes = [int(measured[i].groups.max()) + 1 for i in one.given]
         context = np.ravel_multi_index(tuple(drawn[:, one.given].T), sizes) if one.given else np.zeros(n, int)
         table = _fitted(one.table, np.bincount(context, minlength=len(one.table)) / n, shares)

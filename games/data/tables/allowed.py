@@ -103,7 +103,7 @@ class Allowed:
 
         This includes what follows through other columns.
         """
-        masks = {}
+        masks: dict[int, Mask] = {}
         for i, spans in self.spans.items():
             domains = {j: np.ones((len(spans.low), len(other.low)), bool) for j, other in self.spans.items()}
             domains[i] = np.eye(len(spans.low), dtype=bool)
@@ -115,7 +115,8 @@ class Allowed:
         """Returns the one or two columns of a clause, and the codes with which it need not be broken."""
         columns = sorted(rules.places[name] for name in clause.columns)
         first, second = columns[0], columns[-1]
-        spans = {first: Spans(*(array[:, None] for array in self.spans[first])), second: self.spans[second]}
+        low, high, states = self.spans[first]
+        spans = {first: Spans(low[:, None], high[:, None], states[:, None]), second: self.spans[second]}
         broken = np.ones([len(self.spans[j].low) for j in columns], bool)
         for check in clause.checks:
             broken &= rules.certain(check, spans)
@@ -217,7 +218,7 @@ def _put_in_order(rules: DeclaredRules, cells: Cells, free: Mask) -> None:
             after.values[:, j] = rules.values(j, new)
         better = ~rules.broken(after, [clause])[0] & rules.broken(before, [clause])[0]
         better &= (rules.broken(after, others) <= rules.broken(before, others)).all(axis=0)
-        better &= free[np.ix_(rows, list(numbers))].all(axis=1)
+        better &= free[np.ix_(rows, np.array([*numbers], np.int64))].all(axis=1)
         cells.values[rows[better]] = after.values[better]
 
     for direction in (0, 1, -1):

@@ -7,7 +7,7 @@ import json
 import math
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
-from typing import Any, NamedTuple, final
+from typing import Any, NamedTuple, TypeAlias, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -17,7 +17,8 @@ from .columns import Column
 from .grid import EMPTY, PRESENT, UNKNOWN, Cells, Field, Grid
 from .rule_syntax import Check, Clause, number_of
 
-Array, Mask = NDArray[np.float64], NDArray[np.bool_]
+Array: TypeAlias = NDArray[np.float64]
+Mask: TypeAlias = NDArray[np.bool_]
 
 _SLACK = 1e-6
 """The tolerance, in steps of a column, within which a number of a rule counts as a whole number of steps."""

@@ -1,7 +1,9 @@
 """The sources from which a personal model learns, and how much it trusts each of them."""
 
-from collections.abc import Hashable, Sequence
-from typing import cast
+from collections.abc import Callable, Hashable, Sequence
+from typing import Any, cast
+
+import numpy as np
 
 from ...games.learned_weights import LearnedWeights
 from ...games.personal import Personal
@@ -17,18 +19,54 @@ _LEARNED = LearnedWeights(min_self_weight=0.05)
 """The settings of learned weights. Nothing is sent on, so the private rows may weigh less than in the game."""
 
 
+_FACTORS, _FOLDS, _FEWEST_ROWS = (1.0, 0.2, 0.0), 4, 8
+"""The candidate factors of the weight of received rows, the number of folds, and the fewest rows to validate on."""
+
+
 def weighted_sources(player: Player, model: PersonalModel) -> list[Source]:
     """Returns the private rows and the stored messages of a player, with weights that sum to 1.
 
     Learned weights depend on the exact private rows. They are used for the personal model alone and are not kept, so
     they cost no privacy budget.
     """
-    personal = cast("Personal", player.spec.personal)
     weights = player._weights(commit=False)
-    learned = personal.source_weights == "learned" or (personal.source_weights == "auto" and personal.like_generator)
-    if learned and weights.heard:
+    if learns_weights(player) and weights.heard:
         weights = _learned(player, model, weights)
     return player._sources(weights, commit=False)
+
+
+def learns_weights(player: Player) -> bool:
+    """Returns whether the personal model of a player learns the weights of its sources."""
+    personal = cast("Personal", player.spec.personal)
+    return personal.source_weights == "learned" or (personal.source_weights == "auto" and personal.like_generator)
+
+
+def validated_sources(
+    sources: list[Source], new_model: Callable[[], PersonalModel], rng: np.random.Generator
+) -> list[Source]:
+    """Scales down the weight of all received rows, if that raises the cross-validated log-density of the private rows.
+
+    Learned weights compare moments. A flexible model also fits what moments do not show, such as frequent values that
+    privacy noise has smeared. `new_model` returns an untrained model with a log-density.
+    """
+    own, received = [s for s in sources if s.own], [s for s in sources if not s.own]
+    if not received or sum(len(s.batch) for s in own) < _FEWEST_ROWS:
+        return sources
+
+    def scaled(private: list[Source], factor: float) -> list[Source]:
+        chosen = [*private, *(s._replace(weight=factor * s.weight) for s in received if factor)]
+        total = sum(s.weight for s in chosen)
+        return [s._replace(weight=s.weight / total) for s in chosen]
+
+    def score(factor: float, fold: int) -> float:
+        held = [np.arange(len(s.batch)) % _FOLDS == fold for s in own]
+        rest = [s._replace(batch=s.batch.select(~rows)) for s, rows in zip(own, held, strict=True) if not rows.all()]
+        model: Any = new_model()
+        model.learn(scaled(rest, factor), rng)
+        parts = (s.batch.select(rows) for s, rows in zip(own, held, strict=True) if rows.any())
+        return float(sum(model.log_density(part).sum() for part in parts))
+
+    return scaled(own, max(_FACTORS, key=lambda factor: sum(score(factor, fold) for fold in range(_FOLDS))))
 
 
 def _learned(player: Player, model: PersonalModel, weights: Weights) -> Weights:

@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from contextlib import nullcontext
+from functools import partial
 from typing import Any, cast
 
 import numpy as np
@@ -12,11 +13,11 @@ from ...games.player_spec import class_histogram
 from ..deferred_calls import flush
 from ..exchange.fine_tuning import mixed_with_own_rows
 from ..models.exponential_family import ExponentialFamilyModel
-from ..models.protocol import Array, HasParameters, Source, WaitingFor, lift_budget, limited_threads
+from ..models.protocol import Array, HasLogDensity, HasParameters, Source, WaitingFor, lift_budget, limited_threads
 from ..player import Player, own_sources
 from ..streams import PURPOSES, keyed_stream
 from .building import PersonalModel, inputs_of, personal_model_of, personal_variables
-from .sources import weighted_sources
+from .sources import learns_weights, validated_sources, weighted_sources
 
 _SKEW = 0.2
 """Label skew begins at this total variation distance between the class shares of private and received rows."""
@@ -46,11 +47,8 @@ def train_personal(player: Player, *, alone: bool = False) -> PersonalModel:
     assert isinstance(personal, Personal)
     space, label = personal_variables(player.spec)
     rng = keyed_stream(*player._place, PURPOSES.index("personal"))
-    model = personal_model_of(player.spec, int(rng.integers(2**31)))
-    if model is player.model:
-        raise ValueError("it is the player's generator, expected a new model at each call")
-    if personal.like_generator:
-        lift_budget(model)
+    new_model = partial(_new_model, player, int(rng.integers(2**31)))
+    model = new_model()
     inputs = inputs_of(model)
     of_images = inputs is not None and len(inputs.shape) == 3
     with nullcontext() if player.threads is None else limited_threads(player.threads):
@@ -69,6 +67,8 @@ def train_personal(player: Player, *, alone: bool = False) -> PersonalModel:
         observed = [name for name in space.names if name in model.space]
         imputes = inputs is None and any(name not in s.batch.space for s in sources for name in observed)
         with WaitingFor(lambda: [player.name], model):
+            if learns_weights(player) and isinstance(model, HasLogDensity) and not isinstance(model, HasParameters):
+                sources = validated_sources(sources, new_model, rng)  # Families need none, and networks are too slow.
             for _ in range(max(_REFITS if imputes else 1, _calls(player, model))):
                 model.learn(sources, rng)
     return model
@@ -82,6 +82,15 @@ def rows_over(space: Space, batch: Batch) -> Batch | None:
     if all(v == batch.space[v.name] for v in shared):
         return batch.restrict(Space(shared))
     return Space(shared).batch({v.name: batch[v.name] for v in shared})  # the generator may have other bounds
+
+
+def _new_model(player: Player, seed: int) -> PersonalModel:
+    model = personal_model_of(player.spec, seed)
+    if model is player.model:
+        raise ValueError("it is the player's generator, expected a new model at each call")
+    if cast("Personal", player.spec.personal).like_generator:
+        lift_budget(model)
+    return model
 
 
 def _fine_tuned(player: Player, model: Any, rng: np.random.Generator) -> PersonalModel:

@@ -1,14 +1,17 @@
 """Personal models under a privacy budget: they use the exact rows, and nothing that is sent depends on them."""
 
 from dataclasses import replace
+from functools import partial
 
 import numpy as np
 import pytest
 from typer.testing import CliRunner
 
 from nashgossip import Game, PlayerSpec, attach_alpha, generate_graph, play, run_experiment
+from nashgossip.agents import LowRankMixtureModel, Source
 from nashgossip.agents.exchange.plan import require_exchange
-from nashgossip.games import Bernoulli, ClassConditional, GameError, Gossip, Personal, Privacy
+from nashgossip.agents.personal.sources import validated_sources
+from nashgossip.games import Bernoulli, ClassConditional, GameError, Gossip, Personal, Privacy, Space, Variable
 from nashgossip.games.player_spec import with_release
 from nashgossip.runners import Measurements, generate, load_personal, rounds, virtual
 from nashgossip.runners.cli.main import app
@@ -44,6 +47,14 @@ def error_of(personal, **more):
 def test_personal_model_learns_whom_to_trust():
     alone = np.abs(replace(game_with().specs[0], privacy=None).private_mean() - MEANS).mean()
     assert error_of("same") < 0.6 * alone < error_of(Personal("same", source_weights="unchanged"))
+
+
+@pytest.mark.parametrize(("spread", "sources"), [(1.0, 2), (300.0, 1)])
+def test_received_rows_that_lower_the_validated_density_get_no_weight(spread, sources):
+    space, rng = Space((Variable("x", "real", (6,)),)), np.random.default_rng(0)
+    own, received = (space.batch({"x": scale * rng.normal(size=(n, 6))}) for scale, n in ((1.0, 16), (spread, 300)))
+    given = [Source(own, 0.3, own=True), Source(received, 0.7)]
+    assert len(validated_sources(given, partial(LowRankMixtureModel, space), rng)) == sources
 
 
 def test_personal_model_without_messages_has_the_exact_rows():

@@ -133,8 +133,11 @@ def _with_generated_rows(
     for source in sources:
         if source.own:
             n = max(len(source.batch), player.spec.samples)
-            if label is not None and label in source.batch.space and of_classes is not None:
-                labels = Space((generator.space[label],)).batch({label: np.resize(source.batch[label], n)})
+            classes = source.batch[label] if label is not None and label in source.batch.space else np.empty(0, int)
+            if len(classes) and hasattr(generator, "class_shares"):  # A private release leaves small classes out.
+                classes = classes[generator.class_shares()[classes] > 0]
+            if label is not None and len(classes) and of_classes is not None:
+                labels = Space((generator.space[label],)).batch({label: np.resize(classes, n)})
                 source = source._replace(batch=of_classes(labels, rng))
             else:
                 source = source._replace(batch=generator.generate(n, rng))

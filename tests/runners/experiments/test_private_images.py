@@ -17,13 +17,14 @@ DIGITS = [
 
 
 @pytest.mark.slow
-def test_a_cnn_learns_all_digits_from_private_images_on_a_ring(tmp_path):
+def test_a_cnn_learns_the_digits_of_others_from_private_images_on_a_ring(tmp_path):
     pytest.importorskip("torch")
-    experiment = load_experiment("private-images", [*DIGITS, "budget=loose", "graph=ring"])
+    five = ["topology.arguments.n=5", "data.split.options.classes_per_player=2", "play.moves=4"]
+    experiment = load_experiment("private-images", [*DIGITS, *five, "budget=loose", "graph=ring"])
     run = run_experiment(experiment, out=tmp_path / "run")
     assert (run.summary["privacy"]["epsilon_max"], run.summary["privacy"]["exhausted_networks"]) == (10.0, 0)
-    assert run.summary["accuracy"]["mean"] > 0.7
-    assert set(generate(tmp_path / "run", 0, rows=500).batch["label"]) == set(range(10))
+    assert run.summary["accuracy"]["mean"] > 0.5  # The players have six of the ten digits, and each has two.
+    assert set(generate(tmp_path / "run", 0, rows=500).batches["0"]["label"]) == set(range(6))
 
 
 @pytest.mark.parametrize("secret", [False, True])
@@ -44,6 +45,20 @@ def test_own_arrays_need_public_bounds_or_a_clip(kind, secret, tmp_path):
     bounded = content | {"model": {"kind": kind, "options": {"bounds": {"x": [-8, 8]}}}}
     for declared in (bounded, content | {"privacy": {**content["privacy"], "clip": 12.0}}):
         assert run_experiment(declared).summary["accuracy"]["mean"] > 0.9
+
+
+@pytest.mark.filterwarnings("ignore::nashgossip.games.privacy.PrivacyWarning")
+def test_a_personal_model_trains_on_generated_rows_if_the_release_leaves_a_class_out(tmp_path):
+    y = np.r_[np.arange(1000) % 2, [2] * 6]
+    np.savez(tmp_path / "own.npz", x=np.random.default_rng(0).normal(size=(len(y), 3)) + 4 * y[:, None] - 2, y=y)
+    content = {
+        "topology": {"generator": "complete", "arguments": {"n": 2}},
+        "data": {"source": "npz", "file": tmp_path / "own.npz", "label": "y", "test_share": 0.2},
+        "model": {"personal": {"kind": "naive-bayes", "own_rows": "generated"}},
+        "privacy": {"epsilon": 2.0, "clip": 15.0},
+        "play": {"runner": "rounds", "moves": 1, "samples": 200, "measure": 0},
+    }
+    assert run_experiment(content).summary["accuracy"]["min"] > 0.9
 
 
 def test_the_owner_is_warned_before_play_if_images_are_too_few():

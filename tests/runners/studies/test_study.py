@@ -53,7 +53,7 @@ FAILING = {
 }
 
 QUICK = ("collapse", "delay-loss", "equilibrium", "scale", "verifiers")
-EXHAUSTIVE = ("few-labels", "figure-1", "figure-2", "figure-3", "neural-memory", "neural-verifiers")
+EXHAUSTIVE = ("few-labels", "figure-1", "figure-2", "figure-3", "neural-memory", "neural-verifiers", "private-images")
 """Studies that load large sets of images or repeat the experiment of another study."""
 TIERS = dict.fromkeys(QUICK, ()) | dict.fromkeys(EXHAUSTIVE, pytest.mark.exhaustive)
 

@@ -259,7 +259,7 @@ class Deployment:
         """Assigns the players to processes, and returns the index of each player's process.
 
         Consecutive players share a process, except that a player with its own node labels or resources gets its own
-        process.
+        process. A run has these processes, but may permute the players that share them; see `partition.homes_of`.
         """
         homes: dict[Hashable, int] = {}
         numbers, shared, room = itertools.count(), 0, 0

@@ -17,11 +17,12 @@ from ...storage.checkpoints import CheckpointStore
 from ...storage.journal import Journal
 from ...storage.paths import is_listed
 from .deployment import PACKING, Deployment
+from .partition import homes_of
 
 
 @final
 class Layout:
-    """The assignment of a game's players to Ray actors. Consecutive players of the graph share an actor.
+    """The assignment of a game's players to Ray actors. Neighbours share an actor where possible.
 
     Arguments:
         seed: the seed of all random streams.
@@ -58,7 +59,7 @@ class Layout:
         if synchronous and graphs is not None and graphs.recurrence is not None:
             # As in `Virtual`, round r uses the graph at time r, and it begins after r − 1 moves.
             self.changes = tuple(at - 1 for at in self.changes)
-        self.homes = deployment.homes(game.players)
+        self.homes = homes_of(game, deployment)
         if self.server is not None:
             self.homes[self.server] = self.homes[game.players[0]]
         self._positions = {player: k for k, player in enumerate(self.homes)}

@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import pickle
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, TypeVar, final
@@ -342,6 +343,8 @@ def fetch_plan(plan: Any) -> HostPlan:
     """
     if not ray.get_gpu_ids():
         os.environ["CUDA_VISIBLE_DEVICES"] = ""
+    if isinstance(plan, bytes):  # a pickled reference
+        plan = pickle.loads(plan)
     fetched: HostPlan = ray.get(plan) if isinstance(plan, ray.ObjectRef) else plan
     space_out_collections(len(fetched.blueprints_by_graph[0]))
     return fetched

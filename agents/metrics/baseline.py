@@ -10,7 +10,6 @@ import numpy as np
 from ...games import Batch
 from ..blueprint import model_of
 from ..models.exponential_family import ExponentialFamilyModel
-from ..models.ngram import NgramModel
 from ..models.protocol import (
     GenerativeModel,
     HasClasses,
@@ -21,7 +20,6 @@ from ..models.protocol import (
     accountant_of,
     lift_budget,
 )
-from ..models.trees.model import TreeModel
 from ..player import Player, new_rows, own_sources
 from ..streams import stream
 from .gains import Gains, class_variable, compare
@@ -35,9 +33,6 @@ With `auto`, the baseline is computed only for models that are cheap to train.
 
 NO_ROWS = "there are no held-out or test rows; set data.holdout, or give a very small player more rows"
 BASELINE_OFF = "the baseline is off (play.baseline=false, data.pool, data.distil, or the split `whole`)"
-
-_REFITTED = (TreeModel, NgramModel)
-"""The models that each call of `learn` refits from scratch. They use the previous fit only to impute missing values."""
 
 _REFITS = 10
 """The maximum number of times that a tree or n-gram baseline is fitted if the private rows have missing values."""
@@ -162,7 +157,7 @@ def train_alone(
         return model
     drawn, rng = spec.stream if streamed and player.party is None else None, stream(*player._place, "learn")
     moves = range(spec.start == "reference", player.moves + 1)  # move 0 is the training before the first message
-    if last_fits and type(model) in _REFITTED:
+    if last_fits and _is_refitted(model):
         complete = all(len(part.space.names) == len(model.space.names) for part in player.data)
         moves = moves[-1 if complete else -_REFITS :]
     settles, mean = drawn is None and _is_family(model), None
@@ -198,7 +193,17 @@ def _obstacle(player: Player, baseline: Baseline, test: Batch | Sequence[Batch] 
 
 def is_cheap(model: GenerativeModel) -> bool:
     """Returns whether a model is cheap to retrain on the private rows alone, with a few fits in closed form."""
-    return type(model) in _REFITTED or _is_family(model)
+    return _is_family(model) or _is_refitted(model)
+
+
+def _is_refitted(model: GenerativeModel) -> bool:
+    """Returns whether each call of `learn` refits a model. Its previous fit then only imputes missing values."""
+    if _is_family(model):
+        return False  # This spares a small player the import of SciPy, which is a fifth of its start.
+    from ..models.ngram import NgramModel
+    from ..models.trees.model import TreeModel
+
+    return type(model) in (TreeModel, NgramModel)
 
 
 def _is_family(model: GenerativeModel) -> bool:

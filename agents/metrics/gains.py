@@ -7,7 +7,6 @@ from typing import Final, Literal, NamedTuple, TypeAlias, cast
 
 import numpy as np
 from numpy.typing import NDArray
-from scipy.special import betainc, stdtrit
 
 from ...games import Batch, BoundaryError, PlayerSpec, Space, SpaceError
 from ...games.player_spec import label_of
@@ -92,6 +91,8 @@ class Gain:
         return "gained" if self.value > 0 else "lost"
 
     def _is_significant(self) -> bool:
+        from scipy.special import betainc, stdtrit  # Only the driver gives verdicts, so actors start without SciPy.
+
         size, n = abs(self.value), self.rarest or self.count
         if self.error is None or size == 0:
             return False

@@ -18,7 +18,6 @@ from ..models.protocol import (
     HasLogDensity,
     ModelError,
 )
-from ..models.trees.model import TreeModel
 from ..player import Player
 
 
@@ -133,9 +132,8 @@ def own_label(model: GenerativeModel) -> str | None:
 
     This variable may differ from the label of the data set.
     """
-    if isinstance(model, TreeModel):
-        return next((name for name, place in model._grid.places.items() if place.start == model._label), None)
-    names = (getattr(getattr(model, "family", None), "label", None), getattr(model, "_label", None))
+    family = getattr(model, "family", None)
+    names = (getattr(family, "label", None), getattr(model, "_label", None), getattr(model, "_label_name", None))
     return next((name for name in names if isinstance(name, str) and name in model.space.labels), None)
 
 

@@ -5,7 +5,6 @@ from typing import Any, NamedTuple, final
 
 import numpy as np
 from numpy.typing import NDArray
-from scipy.special import softmax
 
 from ...games import Batch, Space, SpaceError, Variable
 from .protocol import Array, Source, State, require_at_least
@@ -238,6 +237,8 @@ class SklearnClassifier:
         if hasattr(self.estimator, "predict_proba"):
             return self.estimator.predict_proba(inputs)
         if hasattr(self.estimator, "decision_function"):
+            from scipy.special import softmax  # Every actor imports this file, and most need no SciPy.
+
             margins = np.asarray(self.estimator.decision_function(inputs), np.float64)
             return softmax(np.column_stack([np.zeros_like(margins), margins]) if margins.ndim == 1 else margins, axis=1)
         return self.estimator.predict(inputs)[:, None] == seen

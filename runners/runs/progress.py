@@ -150,12 +150,12 @@ def showing_play(
     """
     from ...agents.models.protocol import busy_players, steps_taken
 
-    moves, done = plan.play.moves, 0.0
+    moves, done, playing = plan.play.moves, 0.0, in_process  # Actors report their own start.
     arrived, over = threading.Event(), threading.Event()
 
     def show(now: float, line: str) -> None:
-        nonlocal done
-        done = min(now, moves)
+        nonlocal done, playing
+        done, playing = min(now, moves), True
         arrived.set()
         display(done, moves, line)
 
@@ -170,6 +170,8 @@ def showing_play(
                     duration = timedelta(seconds=round(seconds))
                     display.say(f"the models will train for about {duration} in total, plus the time for generation")
                 display(done, moves, _learning_line(steps))
+            elif not playing:
+                display(done, moves, "starting")
             elif names := sorted(map(str, busy_players())):
                 others = f" and {len(names) - 1} others" if len(names) > 1 else ""
                 display(done, moves, f"waiting for player {names[0]}{others}")

@@ -1,6 +1,8 @@
 """Work that a game of very many players cannot afford is not done. Calls are counted on small games."""
 
 import gc
+import subprocess
+import sys
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -141,3 +143,9 @@ def default_thresholds() -> Iterator[None]:
 def test_only_full_collections_of_many_players_are_spaced_out(players: int, expected: int) -> None:
     space_out_collections(players)
     assert gc.get_threshold()[::2] == (700, expected)
+
+
+def test_actor_and_its_measurements_are_imported_without_scipy():
+    modules = "sys, nashgossip.agents.actors.actor, nashgossip.runners.engines.observation"
+    code = f"import {modules}; print('scipy' in sys.modules)"
+    assert subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout == "False\n"

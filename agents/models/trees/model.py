@@ -78,6 +78,7 @@ class TreeModel:
         require_at_least(2, leaf=leaf)
         self.space, self._grid, self._leaf, self._plan = space, Grid(space), leaf, plan
         self._rules = DeclaredRules(self._grid.fields)
+        self._label_name = label
         self._label = -1 if label is None else self._grid.places[label].start
         self.accountant = ReleaseAccountant(privacy) if privacy is not None and privacy.finite else None
         self.rows_needed = 0 if self.accountant is None else fewest_rows(len(self._grid.fields), self.accountant.budget)

@@ -56,8 +56,7 @@ _SET_BACK = (OutOfStepError, RayError)
 
 _DONE = {
     "storage": "have started",
-    "begin": "are ready",
-    "introduce": "have sent their first messages",
+    "begin": "have prepared their players",
     "connect": "have switched to the next graph",
     "move": "have played the round",
     "restore": "are back at the checkpoint",
@@ -65,7 +64,10 @@ _DONE = {
     "halt": "have stopped",
     "stop": "have stopped",
 }
-"""The text of the progress message for each actor method, as in "3 of 10 processes are ready"."""
+"""The text of the progress message for each actor method, as in "3 of 10 processes have started".
+
+Other calls, and calls that no process has finished, show no count, which would seem to fall from that of the last call.
+"""
 
 
 class Rollback(Exception):
@@ -187,7 +189,8 @@ class ActorPool:
             finder = partial(find_actor, namespace, run)
             plan: Any = self.layout.plan(index, find=finder, put=ray.put, restarted=was_restarted)
             if _size(plan) > LARGE / 2:  # Ray discards large arguments, and could then not restart the actor.
-                plan = self._plans[index] = ray.put(plan)
+                self._plans[index] = ray.put(plan)
+                plan = _as_bytes(self._plans[index])
             self.handles[index] = self._class.options(**self._options(index)).remote(partial(fetch_plan, plan))
 
     def end(self, index: int) -> None:
@@ -338,8 +341,9 @@ class ActorPool:
             now = time.monotonic()
             if now > announced + pause:
                 pause, announced = 2 * pause, now
-                done = _DONE.get(method, "have answered")
-                self._deployment.persistence.say(f"{len(results)} of {len(wanted)} processes {done}")
+                counted = f"{len(results)} of {len(wanted)} processes {_DONE.get(method)}"
+                if results and method in _DONE:
+                    self._deployment.persistence.say(counted)
             seconds = min(answered + patience, retry, announced + pause) - now
             with WaitingFor(partial(self.layout.players_of, *calls.values())):
                 ready = ready_of(calls, 1, seconds)
@@ -405,6 +409,22 @@ def _size(plan: Any) -> int:
     arrays: list[PickleBuffer] = []
     dumps: Any = ray.cloudpickle.dumps
     return len(dumps(plan, protocol=5, buffer_callback=arrays.append)) + sum(array.raw().nbytes for array in arrays)
+
+
+def _as_bytes(reference: Any) -> Any:
+    """Returns a reference to an object as bytes, which are valid while the caller keeps the reference.
+
+    If a restartable actor gets a reference as an argument, Ray prints an error about objects that go out of scope,
+    although the pool keeps them. The reference of a Ray Client has no such form, and is returned as it is.
+    """
+    from ray._private import worker
+
+    if type(reference) is not ray.ObjectRef:
+        return reference
+    modules: Any = ray.cloudpickle, worker.global_worker
+    pickled = modules[0].dumps(reference)
+    modules[1].core_worker.remove_object_ref_reference(reference)  # Pickling would keep the object for ever.
+    return pickled
 
 
 def ready_of(calls: Iterable[Any], count: int, seconds: float) -> list[Any]:

@@ -170,8 +170,27 @@ def start_head(
     size: dict[str, Any] = {"num_cpus": cpus or usable_cpus()}
     if (memory := limited_memory()) is not None:
         size |= {"_memory": memory[0], "object_store_memory": memory[1]}
-    with without_telemetry() if joinable else loopback(), _environment(variables):
+    monitors = contextlib.nullcontext() if joinable else _without_monitors()
+    with without_telemetry() if joinable else loopback(), monitors, _environment(variables):
         patiently(lambda: ray.init(include_dashboard=False, **size, **options))
+
+
+@contextlib.contextmanager
+def _without_monitors() -> Iterator[None]:
+    """Omits the autoscaler and the log forwarder from a node that is started in the block.
+
+    Each takes most of a CPU second to start. A single node does not scale, and its logs stay in their files.
+    """
+    from ray._private import node
+
+    originals = {name: getattr(node.Node, name) for name in ("start_monitor", "start_log_monitor")}
+    try:
+        for name in originals:
+            setattr(node.Node, name, lambda self: None)
+        yield
+    finally:
+        for name, original in originals.items():
+            setattr(node.Node, name, original)
 
 
 def start_reaper(stack: contextlib.ExitStack, *, driver: str = "", folder: str = "") -> dict[str, str]:

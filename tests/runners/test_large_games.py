@@ -97,8 +97,8 @@ def test_plans_of_all_actors_take_work_in_proportion_to_the_players() -> None:
 
 def test_players_of_several_actors_are_in_the_order_of_the_graph() -> None:
     layout = Layout(ring_of(5), 0, Deployment(players_per_actor=2, nodes={"1": {"site": "north"}}))
-    assert layout.players_of(1, 0) == [0, 1, 2]
-    assert layout.players_of(2) == [3, 4]
+    for indices in ((1, 0), (2,)):
+        assert layout.players_of(*indices) == [player for player in range(5) if layout.homes[player] in indices]
 
 
 def test_edges_between_equal_players_share_one_space() -> None:

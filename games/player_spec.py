@@ -21,7 +21,7 @@ from .messages.encoding import is_lossy
 from .model_traits import ModelFactory, ModelTraits, Tabulated
 from .personal import Personal
 from .privacy import Privacy, PrivacyError, released_mean
-from .release import Query, Release
+from .releases.kept import Query, Release
 from .space import Batch, Space, require_count
 from .step_size import StepSize
 

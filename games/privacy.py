@@ -11,7 +11,7 @@ import numpy as np
 from .data.errors import abridged
 from .data.tables.columns import Column
 from .families.base import Array, ExponentialFamily
-from .secret_noise import SecretGenerator
+from .releases.secret_noise import SecretGenerator
 from .space import Batch
 
 

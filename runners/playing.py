@@ -10,7 +10,7 @@ from ..agents.releases import releases_of
 from ..games import Batch, FleetGame, Game, Prediction, Space, Variable
 from ..games.game import sampling_warning
 from ..games.phases import Change
-from ..games.privacy_warning import warn_of_privacy
+from ..games.releases.privacy_warning import warn_of_privacy
 from ..games.rounding_warning import warn_of_rounding
 from ..topology._support.ignored import warn_ignored
 from .engines.base import BaseEngine

@@ -4,7 +4,7 @@ The sources may have missing variables.
 """
 
 from abc import ABC, abstractmethod
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import cached_property
 from typing import Any, cast
 
@@ -60,6 +60,8 @@ class ExponentialFamilyModel:
     smoothing: float
     step: StepSize
     alone = frozenset({"learn"})
+    _stand_ins: Callable[[Sequence[Source], np.random.Generator], list[Source]] | None = None
+    """Under a privacy budget, a function that replaces the private sources by rows drawn from their release."""
 
     def __init__(
         self,
@@ -107,11 +109,14 @@ class ExponentialFamilyModel:
         return self.family.reference if self._mean is None else self._mean
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
-        """Takes one step towards the best response to the sources. The step is exact, so `rng` is not used.
+        """Takes one step towards the best response to the sources. `rng` is used only to draw rows from a release.
 
         Raises:
             BoundaryError: the new μ is invalid for a `PartialFamily`. The model is then left unchanged.
         """
+        if self._stand_ins is not None and self.accountant is not None and (mine := [s for s in sources if s.own]):
+            drawn = [source._replace(own=True) for source in self._stand_ins(mine, rng)]  # to be smoothed
+            sources = [*drawn, *(s for s in sources if not s.own)]
         own_rows = sum([len(batch) for batch, _, own in sources if own])
         response = np.zeros(self.family.size)
         for batch, weight, own in sources:

@@ -17,7 +17,7 @@ from ...games.space import from_matrix, require_real
 from .accounting import PrivacyPlan
 from .exponential_family import ExponentialFamilyModel, PartialFamily
 from .mixture.private_rows import PrivateRows
-from .protocol import Array, Source, State, require_choice
+from .protocol import Array, State, require_choice
 
 # --- a joint table ----------------------------------------------------------------------------------------------------
 
@@ -234,13 +234,7 @@ class NaiveBayesModel(ExponentialFamilyModel):
                 )
             self._private = PrivateRows(values, None if label is None else space[label], privacy, plan, bounds)
             self.accountant, self.rows_needed = self._private.accountant, self._private.rows_needed
-
-    def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
-        """Takes one step towards the best response. `rng` is used only to draw rows from a private release."""
-        if self._private is not None and self.accountant is not None and (own := [s for s in sources if s.own]):
-            drawn = [source._replace(own=True) for source in self._private.stand_ins(own, rng)]  # to be smoothed
-            sources = [*drawn, *(s for s in sources if not s.own)]
-        super().learn(sources, rng)
+            self._stand_ins = self._private.stand_ins
 
     def state(self) -> State:
         """Returns the mean parameters μ and the number of steps taken, and with a privacy budget also the release."""

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from html import escape
 from pathlib import Path
 from tempfile import TemporaryFile
-from typing import Any, NamedTuple
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -17,7 +17,6 @@ from numpy.typing import NDArray
 from ...topology import require_name
 from ..space import Batch, Space, Variable, describe_variables
 from .errors import DatasetCorrupt, DatasetOptionError, abridged, require_option
-from .tables.allowed import satisfiable
 from .tables.columns import (
     Column,
     Conventions,
@@ -34,12 +33,13 @@ from .tables.columns import (
     words_of,
 )
 from .tables.dates import coarsest_form, compact_dates, date_text
-from .tables.declared_rules import DeclaredRules, recoded_rules, with_rules
-from .tables.gap_variables import gap_variable, lacking_cells, resolution, with_units
-from .tables.grid import EMPTY, PRESENT, Cells, Field
+from .tables.declared_rules import recoded_rules
+from .tables.gap_variables import gap_variable, lacking_cells, with_units
 from .tables.identifiers import MOST_CATEGORIES, is_saved_index, names_codes, why_numbers_identify, why_texts_identify
+from .tables.rule_check import add_rules
 from .tables.schema import DeclaredColumn, Schema
 from .tables.stored_types import typed_column, with_types
+from .values import Values as Values
 
 _MEANINGS = {"binary": "0 or 1", "count": "counts", "real": "real values"}
 
@@ -300,18 +300,6 @@ def _with_words(dataset: Dataset, words: Mapping[str, Sequence[str]]) -> Dataset
 # --- what all loaders share -------------------------------------------------------------------------------------------
 
 
-class Values(NamedTuple):
-    """One variable of a data set together with its data.
-
-    `values` has the shape `[n, *shape]` and contains 0 in place of missing values. `missing`, `[n]`, marks the rows in
-    which the value is missing.
-    """
-
-    variable: Variable
-    values: NDArray[Any]
-    missing: NDArray[np.bool_]
-
-
 def batch_with_gaps(parts: Sequence[Values]) -> tuple[Batch, NDArray[np.bool_] | None]:
     """Combines the data of several variables, and returns a batch and its mask of missing values.
 
@@ -566,7 +554,7 @@ def dataset_of(
         why = "; ".join(notes) or "it has only the player column"
         raise DatasetCorrupt(f"{table.name} has no column to learn from: {why}")
     if parsed.clauses:
-        changes += _add_rules(variables, parsed, table)
+        changes += add_rules(variables, parsed, table)
     if model_gaps:
         _add_gap_variables(variables, described, cells, declared)
     batch, gaps = batch_with_gaps(variables)
@@ -580,38 +568,6 @@ def dataset_of(
 def _is_nested(cells: Any) -> bool:
     """Returns whether a column has a cell that is a list, an array or a mapping."""
     return cells.dtype == object and any(isinstance(cell, list | dict | np.ndarray) for cell in cells)
-
-
-def _add_rules(variables: list[Values], schema: Schema, table: Table) -> list[str]:
-    """Attaches the schema's rules to `variables` in place, and returns a note for each rule that rows break.
-
-    Raises:
-        DatasetOptionError: the rules contradict each other.
-    """
-    declared = {table.find(name): one for name, one in schema.columns.items()}
-    fields, ruled = [], []
-    for k, part in enumerate(variables):
-        if (one := declared.get(part.variable.name)) is not None:
-            variable = with_rules(part.variable, one.column, resolution(one.column), schema.clauses)
-            variables[k] = part._replace(variable=variable)
-            gap = Variable("gap", "categorical", categories=EMPTY + 1) if one.fill is None else None
-            fields.append(Field(variable, gap))
-            ruled.append(part)
-    if not (rules := DeclaredRules(fields)):
-        return []
-    if not satisfiable(rules):
-        raise DatasetOptionError("no row can keep all rules of the schema; correct those that contradict each other")
-    values = np.stack([part.values for part in ruled], axis=1).astype(np.float64)
-    states = np.where(np.stack([part.missing for part in ruled], axis=1), EMPTY, PRESENT)
-    broken: dict[str, NDArray[np.bool_]] = {}
-    for clause, rows in zip(rules.clauses, rules.broken(Cells(values, states)), strict=True):
-        broken[clause.text] = broken.get(clause.text, rows) | rows
-    return [
-        f"the rule {text!r} is broken in {rows.sum():,} of {len(rows):,} rows, first in "
-        f"{table.place(int(rows.argmax()))}; models learn from these rows as they are"
-        for text, rows in broken.items()
-        if rows.any()
-    ]
 
 
 def _add_gap_variables(

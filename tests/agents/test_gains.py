@@ -6,6 +6,7 @@ from scipy import stats
 from sklearn.metrics import roc_auc_score
 
 from nashgossip.agents import ExponentialFamilyModel, HasClasses, JointTable, NaiveBayesModel, TreeModel
+from nashgossip.agents.metrics.baseline import is_cheap
 from nashgossip.agents.metrics.gains import Gain, class_variable, compare
 from nashgossip.games import Bernoulli, ClassConditional, Gaussian, PlayerSpec, Space, Variable, family_for
 
@@ -47,6 +48,11 @@ def test_three_equal_rows_show_no_clear_difference():
     rows, alone = family.space.batch({"x": [[1]] * 3}), ExponentialFamilyModel(family, mean=np.array([0.5]))
     played = [ExponentialFamilyModel(family, mean=np.array([p])) for p in np.linspace(0.55, 0.95, 20)]
     assert {compare(model, alone, [rows], "held_out", None).get().verdict for model in played} == {"unclear"}
+
+
+@pytest.mark.parametrize("kind", [JointTable, NaiveBayesModel, TreeModel])
+def test_models_in_closed_form_get_a_baseline_by_default(kind):
+    assert is_cheap(kind(Space((Variable("c", "categorical", categories=2), Variable("x", "binary")))))
 
 
 def test_only_families_with_classes_have_classes():

@@ -10,7 +10,7 @@ import pytest
 from nashgossip.games import Bernoulli, Game, Gaussian, PlayerSpec, Privacy
 from nashgossip.games.families import GaussianDiagonal
 from nashgossip.games.privacy import PrivacyWarning, release_noise, row_bound, rows_needed
-from nashgossip.games.privacy_warning import warn_of_privacy
+from nashgossip.games.releases.privacy_warning import warn_of_privacy
 from nashgossip.runners import play
 from nashgossip.topology import attach_alpha
 

@@ -16,7 +16,7 @@ from nashgossip.agents.models.accounting import GradientAccountant
 from nashgossip.games import Game, GameError, Gaussian, PlayerSpec, Privacy
 from nashgossip.games.player_spec import without_rows
 from nashgossip.games.privacy import PrivacyError, noise_generator, release_noise, released_mean
-from nashgossip.games.secret_noise import SecretGenerator
+from nashgossip.games.releases.secret_noise import SecretGenerator
 from nashgossip.topology import attach_alpha
 
 from ..trees import frozen

@@ -44,7 +44,7 @@ def released_mixture(
     count as one further class. A row adds 1 to the count of each variable that it lacks, so v such counts have the
     sensitivity √v. The remaining budget goes to `private_clusters` in full for each class, since a row has one class.
 
-    If no class count is significant, the class with the largest noisy count is released. A warning tells the owner if
+    If no class count is significant, the class with the largest noisy count is released. A warning is issued if
     there are too few rows, or if rows were clipped to the domain.
 
     Arguments:

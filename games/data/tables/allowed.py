@@ -103,7 +103,7 @@ class Allowed:
 
         This includes what follows through other columns.
         """
-        masks: dict[int, Mask] = {}
+        masks: dict[tuple[int, int], Mask] = {}
         for i, spans in self.spans.items():
             domains = {j: np.ones((len(spans.low), len(other.low)), bool) for j, other in self.spans.items()}
             domains[i] = np.eye(len(spans.low), dtype=bool)

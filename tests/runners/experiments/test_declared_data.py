@@ -13,7 +13,7 @@ from nashgossip.games.data.sets.census_schema import census_schema
 from nashgossip.games.data.tables.declared_rules import breaks_rules
 from nashgossip.games.game import privacy_caveats
 from nashgossip.games.privacy import PrivacyWarning, inferred_columns
-from nashgossip.games.privacy_warning import warn_of_privacy
+from nashgossip.games.releases.privacy_warning import warn_of_privacy
 from nashgossip.runners import build_game, generate, load_experiment, run_experiment
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare

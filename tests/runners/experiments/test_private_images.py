@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from nashgossip.games.privacy import PrivacyError, PrivacyWarning
-from nashgossip.games.privacy_warning import warn_of_privacy
+from nashgossip.games.releases.privacy_warning import warn_of_privacy
 from nashgossip.runners import build_game, generate, load_experiment, run_experiment
 
 pytest.importorskip("dp_accounting")

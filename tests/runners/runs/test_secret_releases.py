@@ -13,7 +13,7 @@ from typer.testing import CliRunner
 from nashgossip.agents.releases import releases_of
 from nashgossip.games import privacy
 from nashgossip.games.privacy import PrivacyError
-from nashgossip.games.secret_noise import SecretGenerator
+from nashgossip.games.releases.secret_noise import SecretGenerator
 from nashgossip.runners import build_game, load_experiment, read_run, study
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.prepare import prepare

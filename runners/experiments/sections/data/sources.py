@@ -4,7 +4,6 @@ In this module, `own` is the group's entry in `data.players`.
 """
 
 import inspect
-import math
 from collections.abc import Callable, Mapping
 from functools import partial
 from pathlib import Path
@@ -109,7 +108,7 @@ def is_declared(experiment: Experiment) -> bool:
     """Returns whether built-in data sets are read with their declared schemas. By default a budget asks for that."""
     if experiment.data.declared is not None:
         return experiment.data.declared
-    return any(one.epsilon < math.inf for one in (experiment.privacy, *experiment.privacy.players.values()))
+    return experiment.privacy.has_budget
 
 
 def reads_own_census(experiment: Experiment) -> bool:

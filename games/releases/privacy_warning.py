@@ -5,9 +5,9 @@ from typing import Any
 
 import numpy as np
 
-from ..topology._support.ignored import warn_caller
-from .player_spec import PlayerSpec
-from .privacy import PrivacyWarning, clipped_rows, row_bound, rows_needed
+from ...topology._support.ignored import warn_caller
+from ..player_spec import PlayerSpec
+from ..privacy import PrivacyWarning, clipped_rows, row_bound, rows_needed
 
 
 def warn_of_privacy(specs: Mapping[Any, PlayerSpec]) -> None:

@@ -3,9 +3,9 @@
 from dataclasses import dataclass
 from typing import Any, final
 
-from .families.base import ExponentialFamily
-from .privacy import Privacy
-from .space import Batch
+from ..families.base import ExponentialFamily
+from ..privacy import Privacy
+from ..space import Batch
 
 
 @dataclass(frozen=True, eq=False)

@@ -41,10 +41,10 @@ def test_own_arrays_need_public_bounds_or_a_clip(kind, secret, tmp_path):
         "play": {"runner": "rounds", "moves": 1, "samples": 200, "measure": 0},
     }
     with pytest.raises(PrivacyError, match="variable 'x' has no bounds"):
-        run_experiment(content)
+        run_experiment(content, out=tmp_path / "run")
     bounded = content | {"model": {"kind": kind, "options": {"bounds": {"x": [-8, 8]}}}}
-    for declared in (bounded, content | {"privacy": {**content["privacy"], "clip": 12.0}}):
-        assert run_experiment(declared).summary["accuracy"]["mean"] > 0.9
+    for k, declared in enumerate((bounded, content | {"privacy": {**content["privacy"], "clip": 12.0}})):
+        assert run_experiment(declared, out=tmp_path / f"run-{k}").summary["accuracy"]["mean"] > 0.9
 
 
 @pytest.mark.filterwarnings("ignore::nashgossip.games.privacy.PrivacyWarning")
@@ -58,7 +58,7 @@ def test_a_personal_model_trains_on_generated_rows_if_the_release_leaves_a_class
         "privacy": {"epsilon": 2.0, "clip": 15.0},
         "play": {"runner": "rounds", "moves": 1, "samples": 200, "measure": 0},
     }
-    assert run_experiment(content).summary["accuracy"]["min"] > 0.9
+    assert run_experiment(content, out=tmp_path / "run").summary["accuracy"]["min"] > 0.9
 
 
 def test_the_owner_is_warned_before_play_if_images_are_too_few():

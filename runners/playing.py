@@ -222,10 +222,11 @@ class Playthrough:
         outcome = conclude(self._runner, self._seed, self._game, self._monitor, first, last, self._examiner)
         return replace(outcome, clock=self._clock)
 
-    def _state(self) -> dict[str, Any]:
+    def _state(self, *, with_trace: bool = False) -> dict[str, Any]:
         """Returns what the outcome needs beyond records and measurements, for a checkpoint.
 
         These are the running sums from which senders are scored, and the first rows that are searched for copies.
+        `with_trace` adds the trace, which then replaces `history` on resuming.
         """
         before = {
             str(player): {
@@ -235,11 +236,14 @@ class Playthrough:
             for player, rows in (self._before.items() if checks_copies(self._game) else ())
             if rows is not None
         }
-        return {"late_means": self._monitor.late_means._state(), "before": before}
+        trace = {"trace": self._monitor.trace._state()} if with_trace else {}
+        return {"late_means": self._monitor.late_means._state(), "before": before, **trace}
 
     def _load(self, state: Mapping[str, Any]) -> None:
         """Restores the `_state` that the run had at the last record of `history`."""
         self._monitor.late_means._load(state["late_means"])
+        if "trace" in state:
+            self._monitor.trace._load(state["trace"])
         before = state["before"]
         self._before = {player: _batch(**before[str(player)]) for player in self._game.players if str(player) in before}
 

@@ -87,6 +87,15 @@ class BlockStreams:
             self._streams.append(np.random.Generator(np.random.SFC64(sequence)))
         return self._streams
 
+    def state(self) -> list[Any]:
+        """Returns the states of the generators that have been created."""
+        return [rng.bit_generator.state for rng in self._streams]
+
+    def load(self, state: list[Any]) -> None:
+        """Restores a `state()` in place."""
+        for rng, saved in zip(self.upto(len(state) * BLOCK), state, strict=True):
+            rng.bit_generator.state = saved
+
 
 def aligned(shape: tuple[int, ...], dtype: DTypeLike) -> NDArray[Any]:
     """Returns an uninitialised array that is aligned to a cache line.

@@ -131,7 +131,7 @@ _CHANGES = {"changes.kind=membership", "changes.kind=recurring"}
 _LOCAL = _BUILT_IN | {"private curve"}  # A simulated clock stands still while a personal model trains.
 _VIRTUAL = _LOCAL | _NETWORK | {"play.time_limit"}
 _RAY = _BUILT_IN | _CHANGES | {"data.where", "cluster", "play.patience", "play.workers"}
-_FLEET = {*AS_ARRAYS.features, "arrays", "play.mode", "play.workers", "play.precision"}
+_FLEET = {*AS_ARRAYS.features, "arrays", "play.mode", "play.workers", "play.precision", "play.checkpoint_seconds"}
 _FLEET |= {"network.compute", "network.in_seconds"}
 _FLEET_IGNORES = _names(_EVALUATION) | {"network.compute.mean"}
 

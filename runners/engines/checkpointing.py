@@ -11,7 +11,6 @@ from ...agents.saved_rows import sharing_rows
 from ..storage.checkpoints import CheckpointError, CheckpointStore
 from ..storage.paths import RunPath
 from .base import BaseEngine, BuiltInEngine
-from .local.loop import Simulation
 
 _REST = 10.0
 """The minimum pause after an upload or a slow checkpoint, as a multiple of that step's duration.
@@ -28,6 +27,13 @@ Only a slow checkpoint can lengthen the interval until the next checkpoint.
 
 Flush: TypeAlias = Callable[[], dict[str, int]]
 """A function that writes all buffered records and returns the number of rows of each table."""
+
+Save: TypeAlias = Callable[[Callable[[], dict[str, Any]], int, float, float], None]
+"""A function that saves a checkpoint if one is due.
+
+It takes a function that returns the state, the number of the checkpoint, the time of the run, and a later time. If that
+later time is the end of the run, the checkpoint is always saved, so that the run can be extended from it.
+"""
 
 
 class Interrupted(Exception):
@@ -95,19 +101,19 @@ class Checkpointing(Protocol):
 
 @final
 class LocalCheckpointing:
-    """Saves the whole state of a `Simulation`.
+    """Saves the whole state of an engine whose players are in this process.
 
     A checkpoint is saved at regular intervals, and when a stop is requested. Another checkpoint is saved shortly before
     the end, so that a finished run can be extended with more moves.
 
     Arguments:
         storage: the settings and storage locations of the run.
-        engine: an engine that has the option `resume`, and either the option `on_round` or the option `on_observation`.
-        in_rounds: whether to save before the moves of a round rather than after an observation.
+        engine: an engine that has the option `resume`.
+        hooks: a function that returns the options with which the engine calls a `Save` wherever it can be saved.
     """
 
-    def __init__(self, storage: RunStorage, engine: BaseEngine, *, in_rounds: bool) -> None:
-        self._storage, self._engine, self._in_rounds = storage, engine, in_rounds
+    def __init__(self, storage: RunStorage, engine: BaseEngine, *, hooks: Callable[[Save], dict[str, Any]]) -> None:
+        self._storage, self._engine, self._hooks = storage, engine, hooks
         self._store = CheckpointStore(storage.folder, "checkpoints")
         self._saved: Any = None
 
@@ -131,7 +137,7 @@ class LocalCheckpointing:
         moves, interval = self._storage.moves, self._storage.interval
         due = time.monotonic() + interval
 
-        def save(play: Simulation, number: int, now: float, next_time: float) -> None:
+        def save(state_of: Callable[[], dict[str, Any]], number: int, now: float, next_time: float) -> None:
             nonlocal due
             if now >= moves:
                 return  # A finished run has nothing to resume.
@@ -139,7 +145,7 @@ class LocalCheckpointing:
             if stop or next_time >= moves or time.monotonic() >= due:
                 begun = time.monotonic()
                 with sharing_rows():
-                    state = {"play": play.state(), "time": now, "rows": flush()}
+                    state = {"play": state_of(), "time": now, "rows": flush()}
                     self._store.save({**state, "evaluation": self._storage.evaluation()}, number)
                 if stop:
                     raise Interrupted
@@ -152,11 +158,32 @@ class LocalCheckpointing:
             # when newer ones arrive.
             take = partial(self._saved.pop, "play")
             engine = engine.with_options(resume=take if isinstance(engine, BuiltInEngine) else take())
-        if self._in_rounds:
-            return engine.with_options(on_round=lambda sim: save(sim, sim.number, sim.number - 1.0, sim.number))
-        return engine.with_options(
-            on_observation=lambda sim: save(sim, sim.observations, sim.time, sim.next_observation)
-        )
+        return engine.with_options(**self._hooks(save))
+
+
+def before_rounds(save: Save) -> dict[str, Any]:
+    """Returns the option that saves a `Simulation` before the moves of a round."""
+    return {"on_round": lambda sim: save(sim.state, sim.number, sim.number - 1.0, sim.number)}
+
+
+def at_observations(save: Save) -> dict[str, Any]:
+    """Returns the option that saves a `Simulation` after an observation."""
+    return {"on_observation": lambda sim: save(sim.state, _number(sim), sim.time, sim.next_observation)}
+
+
+def at_pauses(save: Save) -> dict[str, Any]:
+    """Returns the option that saves a `Simulation` or a `FleetRun` between observations."""
+    return {"on_pause": lambda sim: save(sim.state, int(sim.time), sim.time, sim.time)}
+
+
+def at_observations_and_pauses(save: Save) -> dict[str, Any]:
+    """Returns the options that save a `Simulation` after an observation, and between observations."""
+    return at_observations(save) | at_pauses(save)
+
+
+def _number(simulation: Any) -> int:
+    """Returns a checkpoint number that grows with observations and with pauses, whichever are more frequent."""
+    return int(max(simulation.observations, simulation.time))
 
 
 def newest_intact(store: CheckpointStore, say: Callable[[str], None], actors: Sequence[CheckpointStore] = ()) -> Any:

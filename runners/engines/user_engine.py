@@ -10,7 +10,7 @@ from ...games.fleet.prediction import FleetSchedule
 from ...games.theory.schedule import Schedule
 from ..network.settings import Network
 from .base import BaseEngine, Traits
-from .checkpointing import Checkpointing, LocalCheckpointing, RunStorage
+from .checkpointing import Checkpointing, LocalCheckpointing, RunStorage, at_observations
 from .compatibility import Setup, require_support
 from .fleet.simulation import fleet
 from .observation import Engine, Measurements, Observation
@@ -90,7 +90,7 @@ class UserEngine(BaseEngine):
 
         That object works by passing the options `on_observation` and `resume` to the user's engine function.
         """
-        return LocalCheckpointing(storage, self, in_rounds=False)
+        return LocalCheckpointing(storage, self, hooks=at_observations)
 
     def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
         """Returns a copy of the engine that adds every delivered batch to `published`, unless `published` is None.

@@ -225,6 +225,21 @@ class Trace(Sequence[Record]):
     def __reduce__(self) -> tuple[Any, ...]:
         return Trace, (list(self),)
 
+    def _state(self) -> dict[str, Any]:
+        """Returns the whole trace for a checkpoint, for runs whose records on disk have no per-player metrics."""
+        self._file.seek(0)
+        return {
+            "records": [{**vars(one), "players": None, "totals": vars(one.all_players)} for one in self.together],
+            "ring": [self._stride, self._count, self._slot_size, list(self._sizes)],
+            "file": np.frombuffer(self._file.read(), np.uint8),
+        }
+
+    def _load(self, state: dict[str, Any]) -> None:
+        """Restores the `_state` of a trace with the same number of detailed records."""
+        self.together = [Record(**one | {"players": (), "totals": Totals(**one["totals"])}) for one in state["records"]]
+        self._stride, self._count, self._slot_size, self._sizes = state["ring"]
+        self._write(0, state["file"].tobytes())
+
     def _read(self, number: int) -> Record:
         size, record = self._sizes[number], self.together[number]
         if not size:

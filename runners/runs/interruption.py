@@ -1,6 +1,8 @@
 """Signal handling that stops a run within seconds, even if a model is busy."""
 
 import contextlib
+import math
+import os
 import signal
 import socket
 import threading
@@ -15,6 +17,9 @@ PATIENCE_S = 8.0
 
 The value is below the 10 s after which `docker stop` kills a process.
 """
+
+PATIENCE_VARIABLE = "NASHGOSSIP_STOP_SECONDS"
+"""The environment variable that replaces `PATIENCE_S`, for schedulers that give more notice. It may be `inf`."""
 
 _SAY_S = 1.0
 """The delay in seconds after a stop signal before the run reports what it is waiting for."""
@@ -43,15 +48,19 @@ def interruptible(
         abandon: a function that must end the process. It is called from another thread if the main thread is blocked in
             native code and cannot raise KeyboardInterrupt. If `abandon` is None, the run ends when the native code
             returns.
+
+    Raises:
+        ValueError: `PATIENCE_VARIABLE` is set to an invalid value.
     """
     if threading.current_thread() is not threading.main_thread():
         yield lambda: False
         return
+    patience = _patience() if saves else None
     before = {number: signal.getsignal(number) for number in STOPPING}
     before = {number: handler for number, handler in before.items() if handler != signal.SIG_IGN}
     receiver, sender = socket.socketpair()
     sender.setblocking(False)
-    watch = _Watch(receiver, say, saves=saves, abandon=abandon)
+    watch = _Watch(receiver, say, patience=patience, abandon=abandon)
     thread = threading.Thread(target=watch.listen, name="interruption", daemon=True)
     # The signal's number is written to this socket even while the main thread is in native code.
     other = signal.set_wakeup_fd(sender.fileno(), warn_on_full_buffer=False)
@@ -70,6 +79,16 @@ def interruptible(
         receiver.close()
 
 
+def _patience() -> float:
+    text = os.environ.get(PATIENCE_VARIABLE)
+    if not text:
+        return PATIENCE_S
+    with contextlib.suppress(ValueError):
+        if float(text) > _SAY_S:
+            return float(text)
+    raise ValueError(f"{PATIENCE_VARIABLE} is {text!r}, expected a number of seconds above {_SAY_S:g}, or inf")
+
+
 class _Over(Exception):
     """Raised when the run has ended, to stop the thread that waits for signals."""
 
@@ -79,14 +98,20 @@ class _Watch:
     """A watchdog that ends a run after a stop signal.
 
     The method `listen` runs in its own thread. The methods `handle` and `stop_requested` run in the main thread.
+    `patience` is the time in seconds until the engine must begin to save, or None if it saves nothing.
     """
 
     def __init__(
-        self, receiver: socket.socket, say: Callable[[str], None], *, saves: bool, abandon: Callable[[], None] | None
+        self,
+        receiver: socket.socket,
+        say: Callable[[str], None],
+        *,
+        patience: float | None,
+        abandon: Callable[[], None] | None,
     ) -> None:
-        self._receiver, self._say, self._saves, self._abandon = receiver, say, saves, abandon
+        self._receiver, self._say, self._patience, self._abandon = receiver, say, patience, abandon
         self._signalled = self._saving = False
-        self._raise_at_once = not saves
+        self._raise_at_once = patience is None
         self.left = threading.Event()  # set when the main thread leaves the run
 
     def handle(self, number: int, frame: Any) -> None:
@@ -111,19 +136,19 @@ class _Watch:
         If the engine takes too long, the run is forced to end.
         """
         with contextlib.suppress(_Over):
-            number = self._next(None)
+            number = self._next()
             # Wait for the engine to save. If it has not begun in time, send the signal again, which then raises.
-            if self._saves and self._next(_SAY_S) is None:
+            if self._patience is not None and self._next(_SAY_S) is None:
                 self._say(f"stopping: {_waiting_for()}; interrupt again to end at once")
-                if self._next(PATIENCE_S - _SAY_S) is None and not (self._saving and self._next(None)):
+                if self._next(self._patience - _SAY_S) is None and not (self._saving and self._next()):
                     self._raise_at_once = True
                     _signal_main_thread(number or signal.SIGINT)
             if not self.left.wait(_UNHEARD_S) and self._abandon is not None:
                 self._abandon()
 
-    def _next(self, seconds: float | None) -> int | None:
+    def _next(self, seconds: float = math.inf) -> int | None:
         """Waits for the next signal in `STOPPING` and returns its number, or None if no signal arrives in `seconds`."""
-        self._receiver.settimeout(seconds)
+        self._receiver.settimeout(seconds if seconds < threading.TIMEOUT_MAX else None)
         with contextlib.suppress(TimeoutError):
             while heard := self._receiver.recv(1):
                 if heard[0] in STOPPING:

@@ -47,7 +47,7 @@ from .checkpointing import checkpointing_of
 from .interruption import interruptible
 from .personal import keep_personal
 from .progress import Progress, optional_display, showing_play
-from .records import RecordWriter, read_measurements, read_trace
+from .records import MOST_PLAYERS, RecordWriter, read_measurements, read_trace
 from .run import Run
 from .samples import Story, draw_sheet, write_sheet
 from .stored_models import keep_columns, keep_models
@@ -311,14 +311,16 @@ class Session:
             with contextlib.suppress(FileNotFoundError):  # The run was killed before its first record.
                 yield from read_trace(self._run.records, [str(player) for player in self._game.players])
 
+        in_checkpoint = "trace" in ((self._resume or {}).get("evaluation") or ())
         return replace(self._ready, engine=engine).playthrough(
             keep_states=self._traits.has_states and self._plan.data.where == "driver",
-            history=history() if resumed else (),
+            history=history() if resumed and not in_checkpoint else (),
             earlier_measurements=read_measurements(self._run.records) if resumed else (),
         )
 
     def _evaluation(self) -> dict[str, Any]:
-        return {} if self._steps is None else self._steps._state()
+        unlisted = not self._traits.has_states and len(self._game.players) > MOST_PLAYERS  # It has no player records.
+        return {} if self._steps is None else self._steps._state(with_trace=unlisted)
 
     def _stores_means(self, record: Record) -> bool:
         """Returns whether a record's mean parameters are stored in place of errors, to test convergence on resuming."""

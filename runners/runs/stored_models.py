@@ -244,7 +244,7 @@ def _from_checkpoints(run: Run) -> tuple[list[StoredPlayer], tuple[Column, ...]]
     for store in stores_in(run.folder / "checkpoints"):
         newest = store.latest()
         tree = {} if newest is None else upgraded_checkpoint(newest[1])
-        if "play" in tree:
+        if "players" in tree.get("play", ()):
             states.update(enumerate(tree["play"]["players"]))
         if "ensemble" in tree:
             states.update(tree["ensemble"]["players"])
@@ -257,5 +257,5 @@ def _from_checkpoints(run: Run) -> tuple[list[StoredPlayer], tuple[Column, ...]]
         raise GenerationError(
             f"{run.path} keeps its models only in checkpoints, which need the data of the experiment: {error}"
         ) from error
-    assert isinstance(game, Game)  # no game of arrays has checkpoints
+    assert isinstance(game, Game)  # The checkpoints of a fleet hold no player objects.
     return players_of(game, map(states.get, range(len(game.players)))), table_columns(game)

@@ -1,10 +1,12 @@
 """The process that supervises a run or a study inside a Slurm job."""
 
 import contextlib
+import math
 import os
 import signal
 import subprocess
 import sys
+import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -12,7 +14,10 @@ from typing import Any
 from ..engines.cluster.allocation import job_cluster, job_signals_blocked, join_cluster
 from ..engines.cluster.errors import StartError
 from ..engines.cluster.session import nodes, start_reaper
+from ..runs.interruption import PATIENCE_VARIABLE
+from ..storage.checkpoints import CheckpointStore
 from ..storage.paths import run_path
+from .notice import seconds_to_save
 
 _INTERRUPTED = 130
 """The exit status of a command that was asked to stop."""
@@ -107,22 +112,44 @@ def _run(arguments: Sequence[str], variables: dict[str, str], stop_requested: Ca
     """Runs a command of `nashgossip`, and returns its exit status as a shell would.
 
     The command saves a checkpoint at the first signal, and aborts at the second. The command is therefore shielded from
-    the signals of Slurm. To stop the command, this function sends exactly one signal.
+    the signals of Slurm. To stop the command, this function sends one signal. It sends the second only when the
+    notice that Slurm has given runs out.
     """
+    variables = {PATIENCE_VARIABLE: "inf"} | variables
     with job_signals_blocked():
         process = subprocess.Popen([sys.executable, "-m", __package__.rpartition(".")[0], *arguments], env=variables)
     while process.poll() is None and not stop_requested():
         with contextlib.suppress(subprocess.TimeoutExpired):
             process.wait(0.2)
-    process.send_signal(signal.SIGINT)  # This does nothing if it has ended.
+    if process.poll() is None:
+        process.send_signal(signal.SIGINT)
+        _await_save(process)
     status = process.wait()
     return status if status >= 0 else 128 - status
+
+
+def _await_save(process: "subprocess.Popen[bytes]") -> None:
+    """Waits for a command that was asked to stop, and aborts it shortly before Slurm would end the job."""
+    begun = time.monotonic()
+    try:
+        seconds = seconds_to_save()
+    except (OSError, subprocess.SubprocessError, ValueError) as error:
+        _say(f"warning: the remaining time is unknown ({error}); waiting until the progress is saved")
+        return
+    if seconds < math.inf:
+        _say(f"waiting up to {seconds:.0f} s for the progress to be saved")
+        try:
+            process.wait(begun + seconds - time.monotonic())
+        except subprocess.TimeoutExpired:
+            _say("the progress was not saved in time, so the last periodic checkpoint is kept")
+            process.send_signal(signal.SIGINT)
 
 
 def _progress(directory: str) -> float | None:
     """Returns a number that measures how far a study or a run has progressed, or None if it has not started.
 
-    For a study it is the number of successful trials. For a run it is the time of the last record.
+    For a study it is the number of successful trials. For a run it is the number of the newest checkpoint, which may
+    lie between two records. Asynchronous actors have no common checkpoint, so there it is the time of the last record.
     """
     where = run_path(directory)
     if (where / "study.yaml").is_file():
@@ -131,6 +158,9 @@ def _progress(directory: str) -> float | None:
 
         return len([one for one in read_trials(where, load_study(where))[0] if one["row"]["outcome"] != FAILED])
     if (where / "experiment.yaml").is_file():
+        for store in (CheckpointStore(where, "checkpoints"), CheckpointStore(where / "checkpoints", "laboratory")):
+            if numbers := store.numbers():
+                return numbers[-1]
         from ..runs.records import RUN_SCHEMA
         from ..runs.run import Run
         from ..storage.growing_table import read_table

@@ -1,7 +1,7 @@
 """The `Fleet` engine, which simulates players of one exponential family with array operations."""
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import KW_ONLY, dataclass, field
 from typing import Literal, Self, final
 
 from ....games import FleetGame, Game
@@ -10,11 +10,12 @@ from ....games.theory.schedule import Schedule
 from ...network.durations import Duration
 from ...network.settings import Link, Network
 from ..base import BuiltInEngine, StandIn, Traits
-from ..checkpointing import RunStorage
+from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage, at_pauses
 from ..local.engine import Virtual
+from ..local.loop import Resume
 from ..observation import Measurements
 from ..published import PublishedBatches
-from .simulation import fleet_schedule, prediction_schedule, require_fleet
+from .simulation import FleetRun, fleet_schedule, prediction_schedule, require_fleet
 
 
 @final
@@ -28,6 +29,8 @@ class Fleet(BuiltInEngine):
         precision: the floating-point type of the mean parameters and of the random draws.
         threads: the number of threads. This number does not change the results. The default is one for each available
             CPU.
+        resume: a `FleetRun.state()` to continue from, or a function that returns such a state.
+        on_pause: a callback that gets the `FleetRun` before each round or time slice, when it can be saved.
 
     >>> Fleet(precision="float64")
     Fleet(schedule=None, every=1.0, precision='float64', threads=None)
@@ -37,6 +40,9 @@ class Fleet(BuiltInEngine):
     every: float = 1.0
     precision: Literal["float32", "float64"] = "float32"
     threads: int | None = None
+    _: KW_ONLY
+    resume: Resume | None = field(default=None, repr=False)
+    on_pause: Callable[[FleetRun], None] | None = field(default=None, repr=False)
 
     @property
     def traits(self) -> Traits:
@@ -58,8 +64,9 @@ class Fleet(BuiltInEngine):
         network = Network(compute=clock, link=Link(Duration("constant", schedule.delay), loss=schedule.loss))
         return StandIn(Virtual(network), gossip={"fan_out": schedule.fan_out, "fresh": schedule.fresh})
 
-    def checkpointing(self, storage: RunStorage) -> None:
-        """Returns None. A fleet saves no checkpoints, because it is fast enough to be played again from the start."""
+    def checkpointing(self, storage: RunStorage) -> Checkpointing:
+        """Returns the object that saves and restores a run. A run shorter than the interval saves no checkpoint."""
+        return LocalCheckpointing(storage, self, hooks=at_pauses)
 
     def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
         """Returns the engine unchanged, because a fleet has no batches to archive and reports no slow steps.

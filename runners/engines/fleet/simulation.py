@@ -2,8 +2,8 @@
 
 import time as wall
 from collections import deque
-from collections.abc import Hashable, Iterator
-from dataclasses import dataclass
+from collections.abc import Callable, Hashable, Iterator, Mapping
+from dataclasses import dataclass, fields
 from functools import cached_property
 from itertools import pairwise
 from typing import Any, Literal, TypeAlias, final
@@ -20,8 +20,10 @@ from ....games.fleet.message_noise import edge_noise, law_of
 from ....games.fleet.prediction import FleetSchedule
 from ....games.theory.schedule import Schedule
 from ....topology._support.machine_limits import usable_cpus
+from ...storage.checkpoints import CheckpointError
 from ..capabilities import MOST_MEASURED
 from ..compatibility import Setup, require_support
+from ..local.loop import Resume
 from ..observation import Measurements, Observation, PlayerArrays
 
 Ints: TypeAlias = NDArray[np.int64]
@@ -48,6 +50,8 @@ def fleet(
     schedule: FleetSchedule | None = None,
     precision: Literal["float32", "float64"] = "float32",
     threads: int | None = None,
+    resume: Resume | None = None,
+    on_pause: "Callable[[FleetRun], None] | None" = None,
 ) -> Iterator[Observation]:
     """Plays a game of one exponential family as arrays, sampling only the mean statistics of each message.
 
@@ -73,6 +77,7 @@ def fleet(
             default is rounds, with the batch policy of the game's players.
         precision: the floating-point type of μ and of the random samples.
         threads: the number of threads. The default is one for each available CPU.
+        resume, on_pause: as for `Fleet`. Earlier observations are not repeated.
 
     Yields:
         An observation before the first move, one at each interval of `every`, and one after the last move.
@@ -100,16 +105,21 @@ def fleet(
             state, every = Rounds(arrays, seed, np.dtype(precision), blocks, fresh=schedule.fresh), max(1, round(every))
         rows = measurements.rows if measurements else 0
         rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(_MEASURE,)))
-        began, due, last = wall.perf_counter(), 0.0, False
+        run, last = FleetRun(state, rng), False
+        if resume is not None:
+            run.load(resume() if callable(resume) else resume)
         while not last:
-            state.play(min(due, moves))
-            first, last = due == 0, state.time >= moves - _ROUNDING
+            while state.time < min(run.due, moves) - _ROUNDING:
+                if on_pause is not None:
+                    on_pause(run)
+                state.play(state.time + 2 * _ROUNDING)  # one round or time slice
+            first, last = run.due == 0, state.time >= moves - _ROUNDING
             mean, age = state.mean.copy(), state.staleness  # in rounds, messages arrive as they are sent
             close = first or last
             measured = _measured(game, arrays.family, mean, rows, rng, last=last) if close else {}
             yield Observation(
                 time=float(state.time),
-                seconds=wall.perf_counter() - began,
+                seconds=wall.perf_counter() - run.began,
                 messages=state.messages,
                 bytes=int(state.messages * arrays.message_bytes),
                 players=PlayerArrays(state.moves.copy(), mean, state.received, age, staleness_since_sent=age),
@@ -118,8 +128,48 @@ def fleet(
                 mean_parameters=mean,
                 **measured,
             )
-            while due <= state.time + _ROUNDING:
-                due += every
+            while run.due <= state.time + _ROUNDING:
+                run.due += every
+
+
+@final
+class FleetRun:
+    """A run of a fleet, which can be saved and restored between rounds or time slices.
+
+    Attributes:
+        began: the wall-clock time at which play started.
+        due: the time of the next observation.
+    """
+
+    def __init__(self, players: "Clocks | Rounds", rng: np.random.Generator) -> None:
+        self._players, self._rng = players, rng
+        self.began, self.due = wall.perf_counter(), 0.0
+
+    @property
+    def time(self) -> float:
+        """How far the run has been played, in moves per player."""
+        return self._players.time
+
+    def state(self) -> dict[str, Any]:
+        """Returns the complete state. Its arrays are not copied, so save them before play continues."""
+        seconds, rng = wall.perf_counter() - self.began, self._rng.bit_generator.state
+        return {"fleet": self._players.state(), "due": self.due, "seconds": seconds, "rng": rng}
+
+    def load(self, state: Mapping[str, Any]) -> None:
+        """Restores the `state()` of a run with the same game, seed and schedule.
+
+        Raises:
+            CheckpointError: the state does not belong to such a run.
+        """
+        try:
+            self._players.load(state["fleet"])
+            self.began, self.due = wall.perf_counter() - state["seconds"], state["due"]
+            self._rng.bit_generator.state = state["rng"]
+        except (LookupError, TypeError, ValueError) as error:
+            raise CheckpointError(
+                f"the state does not belong to this fleet ({type(error).__name__}: {error!s:.200}); remove the "
+                "checkpoint to resume from the previous one"
+            ) from error
 
 
 def _measured(
@@ -234,7 +284,8 @@ class Rounds:
         self._listening = game.listening.astype(dtype, copy=False)
         self._anchored = aligned(self.mean.shape, dtype)
         self._law = law_of(game.family, dtype, stratified=game.stratified)
-        self._rngs = BlockStreams(seed, _NOISE).upto(game.size)
+        self._streams = BlockStreams(seed, _NOISE)
+        self._rngs = self._streams.upto(game.size)
         self._fresh = fresh
         self._edge_noise = None
         if fresh:
@@ -278,6 +329,18 @@ class Rounds:
     def staleness(self) -> float:
         """The mean age of the stored messages, in moves. The age is 1 after the first round."""
         return float(min(self.time, 1))
+
+    def state(self) -> dict[str, Any]:
+        """Returns everything that changes during play."""
+        batches = None if self._fresh else self._current
+        return {"time": self.time, "mean": self.mean, "batches": batches, "streams": self._streams.state()}
+
+    def load(self, state: Mapping[str, Any]) -> None:
+        """Restores a `state()`."""
+        self.time, self.mean[...] = state["time"], state["mean"]
+        if not self._fresh:
+            self._current[...] = state["batches"]
+        self._streams.load(state["streams"])
 
     def _open(self, number: int, rows: slice) -> None:
         game = self._game
@@ -377,6 +440,10 @@ class Deliveries:
         ordered = self.channel[order]
         starts = np.flatnonzero(np.diff(ordered, prepend=-1))
         return order, ordered[starts], starts, np.diff(starts, append=len(order))
+
+    def state(self) -> dict[str, Any]:
+        """Returns the arguments from which these deliveries can be created again."""
+        return {one.name: getattr(self, one.name) for one in fields(self)}
 
     def newest(self, channel: Ints, moment: NDArray[np.float64], channels: int) -> Ints:
         """Finds the newest delivery that arrived on a channel before each time at which the channel is read.
@@ -499,6 +566,37 @@ class Clocks:
                 self._hold(arriving)
             self.moves += np.bincount(player, minlength=self._game.size)
             self._slices += 1
+
+    def state(self) -> dict[str, Any]:
+        """Returns everything that changes during play, including messages in transit."""
+        return {
+            **self._arrays(),
+            "slices": self._slices,
+            "messages": int(self.messages),
+            "streams": self._streams.state(),
+            "rng": self._rng.bit_generator.state,
+            "transit": [one.state() for one in self._on_the_way],
+            "opening": None if self._opening is None else self._opening.state(),
+        }
+
+    def load(self, state: Mapping[str, Any]) -> None:
+        """Restores a `state()`."""
+        for name, array in self._arrays().items():
+            array[...] = state[name]
+        self._slices, self.messages, self._heard = state["slices"], state["messages"], self._arrivals > 0
+        self._streams.load(state["streams"])
+        self._rng.bit_generator.state = state["rng"]
+        self._on_the_way = deque(Deliveries(**one) for one in state["transit"])
+        self._opening = None if state["opening"] is None else Deliveries(**state["opening"])
+
+    def _arrays(self) -> dict[str, NDArray[Any]]:
+        return {
+            "mean": self.mean,
+            "moves": self.moves,
+            "steps": self._steps,
+            "held": self._held,
+            "arrivals": self._arrivals,
+        }
 
     def _announce(self, player: Ints, moment: NDArray[np.float64]) -> Deliveries:
         """Returns the `Deliveries` of the messages that these moves publish, after applying fan-out and loss.

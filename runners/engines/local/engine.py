@@ -12,7 +12,7 @@ from ....topology import GraphSequence
 from ....topology._support.units import Timed, quantity
 from ...network.settings import Link, Network, schedule_of
 from ..base import BuiltInEngine, StandIn, Traits
-from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage
+from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage, at_observations_and_pauses, before_rounds
 from ..compatibility import Setup, require_support
 from ..observation import Measurements
 from ..published import PublishedBatches
@@ -72,7 +72,7 @@ class Rounds(BuiltInEngine):
 
     def checkpointing(self, storage: RunStorage) -> Checkpointing:
         """Returns the object that saves and restores a run. It saves checkpoints before the moves of a round."""
-        return LocalCheckpointing(storage, self, in_rounds=True)
+        return LocalCheckpointing(storage, self, hooks=before_rounds)
 
     def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
         """Returns a copy of the engine that adds every delivered batch to `published`."""
@@ -108,6 +108,8 @@ class Virtual(BuiltInEngine):
         resume: a `Simulation.state()` to continue from, or a function that returns such a state.
         on_observation: a callback that gets the `Simulation` after each observation. At that point the simulation can
             be saved.
+        on_pause: a callback that gets the `Simulation` after each unit of the run's length between two observations.
+            At that point the simulation can be saved too.
         on_delivery: a callback that gets the sender, the receiver and the message of each delivery.
 
     Raises:
@@ -127,6 +129,7 @@ class Virtual(BuiltInEngine):
     time_limit: float | str | None = field(default=None, repr=False)
     resume: Resume | None = field(default=None, repr=False)
     on_observation: Callable[[Simulation], None] | None = field(default=None, repr=False)
+    on_pause: Callable[[Simulation], None] | None = field(default=None, repr=False)
     on_delivery: Callable[[Hashable, Hashable, Message], None] | None = field(default=None, repr=False)
 
     def __post_init__(self) -> None:
@@ -176,8 +179,8 @@ class Virtual(BuiltInEngine):
         return StandIn(engine, sizes_matter=network.has_bandwidth and network.message_size is None)
 
     def checkpointing(self, storage: RunStorage) -> Checkpointing:
-        """Returns the object that saves and restores a run. It saves checkpoints after an observation."""
-        return LocalCheckpointing(storage, self, in_rounds=False)
+        """Returns the object that saves and restores a run. It saves checkpoints at and between observations."""
+        return LocalCheckpointing(storage, self, hooks=at_observations_and_pauses)
 
     def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
         """Returns a copy of the engine that adds every delivered batch to `published`."""

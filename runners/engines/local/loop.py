@@ -96,6 +96,7 @@ class Simulation:
         network.require_players(list(self.players), edges)
         if server is not None:
             edges = {edge for player in self.players for edge in ((player, server), (server, player))}
+        self._observed_at = 0.0  # The time on the clock at the last observation.
         self.began = wall.perf_counter()
         self.on_delivery: Callable[[Hashable, Hashable, Message], None] | None = None
         self._graphs, self._each, self._alone = graphs, each, alone
@@ -142,13 +143,14 @@ class Simulation:
             self.load({**(resume() if callable(resume) else resume), **overrides})
 
         def on_the_clock() -> float:
-            """Returns the share of the time limit that has passed, times `moves`."""
-            return 0.0 if time_limit is None else moves * self._world.time * (self._unit or 1.0) / time_limit
+            """Returns the share of the time limit that had passed at the last observation, times `moves`."""
+            return 0.0 if time_limit is None else moves * self._observed_at * (self._unit or 1.0) / time_limit
 
         last = self.time >= moves
         while not last:
             before = max(self.observations * self.every, on_the_clock())
             advance(min(self.next_observation, float(moves)))
+            self._observed_at = self._world.time
             now = max(self.time, on_the_clock())
             due = measurements if measurements.due(before, now, moves) else None
             last = now >= moves
@@ -316,6 +318,7 @@ class Simulation:
         return {
             **self._world.state(),
             "every": self.every,
+            "observed_at": self._observed_at,
             "seconds": wall.perf_counter() - self.began,
             "players": [player.state() for player in players],
             "heard": [player.logged for player in players],
@@ -340,6 +343,7 @@ class Simulation:
                     "counts": counts,
                 }
             self.every, self.began = state["every"], wall.perf_counter() - state.get("seconds", 0.0)
+            self._observed_at = state.get("observed_at", state["time"])
             self._world.load(state)
             self._connect()
             for player, saved in zip(self._nodes.values(), state["players"], strict=True):
@@ -395,11 +399,12 @@ def virtual(
     time_limit: float | None = None,
     resume: Resume | None = None,
     on_observation: Callable[[Simulation], None] | None = None,
+    on_pause: Callable[[Simulation], None] | None = None,
     on_delivery: Callable[[Hashable, Hashable, Message], None] | None = None,
 ) -> Iterator[Observation]:
     """Plays a game as a discrete-event simulation. `Virtual` calls this function, and documents the modes.
 
-    Calls to models are deferred until their rows are needed, and at most until the next observation. If neural networks
+    Calls to models are deferred until their rows are needed, and at most for one unit of time. If neural networks
     have the same shape, their deferred calls are computed in one batch. Changing `every` can change these batches, and
     therefore the last digits of the results.
 
@@ -420,6 +425,8 @@ def virtual(
             are not repeated.
         on_observation: a callback that gets the simulation after the caller has processed an observation and asks for
             the next one. At that point the simulation can be saved.
+        on_pause: a callback that gets the `Simulation` after each unit of the run's length between two observations.
+            At that point the simulation can be saved too.
         on_delivery: a callback that gets the sender, the receiver and the message of each delivery.
 
     Yields:
@@ -439,7 +446,16 @@ def virtual(
     require_virtual(game, network, mode, deadline)
     simulation = Simulation(game, seed, network or Network(), graphs, timed=True, mode=mode, deadline=deadline)
     simulation.on_delivery = on_delivery
-    run = simulation._run(simulation.advance, moves, every, measurements, resume, keep_states, {}, time_limit)
+
+    def advance(until: float) -> None:
+        # A pause runs the deferred calls. Pauses are at fixed times, so that saving at one cannot change the results.
+        while simulation.time + 1 < until - 2e-9 * every:  # A later time would count as the observation itself.
+            simulation.advance(simulation.time + 1)
+            if on_pause is not None:
+                on_pause(simulation)
+        simulation.advance(until)
+
+    run = simulation._run(advance, moves, every, measurements, resume, keep_states, {}, time_limit)
     for observation in run:
         yield observation
         at_limit = time_limit is not None and (observation.simulated_time or 0.0) >= time_limit

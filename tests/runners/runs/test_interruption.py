@@ -102,6 +102,19 @@ def test_a_model_that_learns_on_is_named_and_given_up(quick: None) -> None:
     assert told == ["stopping: player Oslo is still training; interrupt again to end at once"]
 
 
+@pytest.mark.parametrize("seconds", ["600", "inf"])
+def test_variable_lengthens_the_wait(quick: None, seconds: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("NASHGOSSIP_STOP_SECONDS", seconds)
+    interrupted(signal.SIGTERM, until=lambda: threading.Event().wait(0.2))  # ten times the default wait
+
+
+@pytest.mark.parametrize("seconds", ["soon", "0", "nan"])
+def test_invalid_wait_is_refused(seconds: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("NASHGOSSIP_STOP_SECONDS", seconds)
+    with pytest.raises(ValueError, match="expected a number of seconds above 1, or inf"):
+        interrupted()
+
+
 def test_a_second_signal_ends_at_once_and_so_does_the_first_where_nothing_is_saved() -> None:
     before = signal.getsignal(signal.SIGHUP)
     with pytest.raises(KeyboardInterrupt):

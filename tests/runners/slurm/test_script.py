@@ -62,10 +62,10 @@ def test_run_at_a_url_is_resumed_with_the_trackers_that_the_user_allowed():
     assert work.later == ["resume", "memory://jobs/tracked", allowed]
 
 
-def test_engine_without_checkpoints_is_not_requeued_at_the_time_limit():
+def test_fleet_is_requeued_at_the_time_limit():
     options, work = written("run", "fleet")
     assert not work.ray
-    assert not any(option.startswith("--signal") for option in options)
+    assert any(option.startswith("--signal") for option in options)
 
 
 @pytest.mark.parametrize(

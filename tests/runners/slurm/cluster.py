@@ -18,7 +18,9 @@ AuthInfo=socket={shared}/munge.socket
 SlurmUser=root
 ProctrackType=proctrack/linuxproc
 SelectType=select/cons_tres
-SelectTypeParameters=CR_CPU
+SelectTypeParameters=CR_CPU_Memory
+DefMemPerNode=4000
+GresTypes=gpu
 PreemptType=preempt/partition_prio
 PreemptMode=REQUEUE
 MpiDefault=none
@@ -59,8 +61,17 @@ class Slurm:
     def temporary_folders(self):
         return [folder for host in ADDRESSES for folder in (self.shared / str(host)).glob("ng-*")]
 
+    def name_hosts_like_debian(self):
+        """Makes each host resolve its own name to 127.0.1.1."""
+        for host, address in ADDRESSES.items():
+            names = self.shared / f"names{host}"
+            names.write_text((self.shared / "names").read_text().replace(address, "127.0.1.1"))
+            assert self.hosts.told(host, "mount", "--bind", str(names), "/etc/hosts") == (0, "")
+
     def start(self):
-        nodes = "\n".join(f"NodeName=host{host} NodeAddr={address} CPUs=1" for host, address in ADDRESSES.items())
+        (self.shared / "gres.conf").write_text("Name=gpu File=/dev/null\nName=gpu File=/dev/zero\n")  # Any device will do.
+        size = "CPUs=1 RealMemory=8000 Gres=gpu:2"
+        nodes = "\n".join(f"NodeName=host{host} NodeAddr={address} {size}" for host, address in ADDRESSES.items())
         text = CONFIGURATION.format(head=ADDRESSES[1], shared=self.shared, disk=self.hosts.disk, nodes=nodes)
         (self.shared / "slurm.conf").write_text(text)
         (self.shared / "munge.key").write_bytes(os.urandom(1024))

@@ -117,7 +117,9 @@ def model_of(spec: PlayerSpec) -> GenerativeModel:
     )
 
 
-def blueprints(game: Game, seed: int, source: Callable[[Hashable], Reader] | None = None) -> list[Blueprint]:
+def blueprints(
+    game: Game, seed: int, source: Callable[[Hashable], Reader] | None = None, *, sharing: int | None = None
+) -> list[Blueprint]:
     """Returns the blueprints of a game, in the order of its players.
 
     If the players exchange parameters with a server, they are connected only to it, and its blueprint comes last.
@@ -126,37 +128,51 @@ def blueprints(game: Game, seed: int, source: Callable[[Hashable], Reader] | Non
         seed: the seed of the run, from which random streams are spawned by (player, purpose).
         source: a function that returns the loader of a given player's rows (`Blueprint.source`). The blueprints then
             hold no rows. Pass None if the game contains the rows.
+        sharing: the number of players that share the cores of a process; by default all of them.
     """
     releases_of(game)  # They are drawn here, so that all copies of a blueprint have the same release.
     graph, plan = game.graph, plan_of(game)
     position = {player: index for index, player in enumerate(graph)}
     result = []
     spaces: dict[Space, Space] = {}
+    between: dict[tuple[int, int], Space] = {}  # by the identities of the variables at both ends
+    variables = {player: spec.variables for player, spec in game.specs.items()}
+    edges: dict[tuple[float, int], Neighbour] = {}
 
     def travels(sender: Hashable, listener: Hashable) -> Space:
         """Returns the variables that are sent from `sender` to `listener`.
 
         Edges with equal variables share one `Space` object, so that one message can serve all their receivers.
         """
-        space = game.edge_space(sender, listener)
-        return spaces.setdefault(space, space)
+        ends = id(variables[sender]), id(variables[listener])
+        if ends not in between:
+            space = game.edge_space(sender, listener)
+            between[ends] = spaces.setdefault(space, space)
+        return between[ends]
+
+    def edge(alpha: float, space: Space) -> Neighbour:
+        """Returns an incoming edge. Equal edges share one object."""
+        return edges.get((alpha, id(space))) or edges.setdefault((alpha, id(space)), Neighbour(alpha, space))
 
     for index, player in enumerate(graph):
+        outgoing = graph.succ[player]
         weight, heard = heard_by(graph, player, Gossip() if plan else game.specs[player].gossip)
         neighbours = {  # a player with an echo receives all of its own variables
-            sender: Neighbour(float(heard[sender]), game.space(player) if sender == player else travels(sender, player))
+            sender: edge(float(heard[sender]), variables[player] if sender == player else travels(sender, player))
             for sender in sorted(heard, key=position.__getitem__)
         }
         listeners = {
             listener: travels(player, listener)
-            for listener in sorted(graph.succ[player], key=position.__getitem__)
-            if listener != player and graph.edges[player, listener]["alpha"] > 0
+            for listener in sorted(outgoing, key=position.__getitem__)
+            if listener != player and outgoing[listener]["alpha"] > 0
         }
         spec, reader = game.specs[player], None if source is None else source(player)
         if reader is not None:
             spec = without_rows(spec)
         result.append(
-            Blueprint(player, index, seed, spec, float(weight), neighbours, listeners, reader, len(graph), plan)
+            Blueprint(
+                player, index, seed, spec, float(weight), neighbours, listeners, reader, sharing or len(graph), plan
+            )
         )
     return result if plan is None or plan.server is None else _around_server(result, plan.server)
 

@@ -12,6 +12,7 @@ from ..games.game import sampling_warning
 from ..games.phases import Change
 from ..games.releases.privacy_warning import warn_of_privacy
 from ..games.rounding_warning import warn_of_rounding
+from ..games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ..topology._support.ignored import warn_ignored
 from .engines.base import BaseEngine
 from .engines.clocks import Clock
@@ -221,6 +222,16 @@ class Playthrough:
         first = Observation(0.0, 0.0, 0, 0, (), samples=self._before)
         outcome = conclude(self._runner, self._seed, self._game, self._monitor, first, last, self._examiner)
         return replace(outcome, clock=self._clock)
+
+    def _closed_form(self) -> ClosedForm | None:
+        """Returns the closed form of the game on its own graph, or None. It is solved only if the run has another."""
+        reference = self._monitor.reference
+        if reference.kind == "equilibrium" and isinstance(known := reference.closed_forms[0], ClosedForm):
+            return known
+        try:
+            return ClosedForm.of(self._game) if isinstance(self._game, Game) else None
+        except NoClosedFormError:
+            return None
 
     def _state(self) -> dict[str, Any]:
         """Returns what the outcome needs beyond records and measurements, for a checkpoint.

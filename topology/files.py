@@ -1,26 +1,23 @@
 """Reads and writes graph files: GraphML and similar formats, edge lists, adjacency lists and matrices."""
 
 import gzip
-import io
-import logging
 import os
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from functools import partial
-from numbers import Integral, Real
 from pathlib import Path
 from typing import Any, BinaryIO
-from xml.parsers import expat
 
 import networkx as nx
 
 from ._support.bounded_files import read_bounded
-from ._support.characters import NOT_IN_XML, escaped
+from ._support.characters import NOT_IN_XML
 from ._support.encodings import encoding_of
 from ._support.roles import Columns, RoleError, Roles
 from .formats.assembly import FileGraph, assembled, shown_names, with_named_weights
 from .formats.edge_lists import read_adjacency_list, read_edge_table
+from .formats.graphml_writer import graphml_of
 from .formats.programs import read_gexf, read_gml, read_graphml, read_json, read_pajek
 from .graph import AnyGraph, GraphFileError, name_some
 
@@ -194,37 +191,13 @@ def _graphml(name: str, G: AnyGraph) -> bytes:
             f"cannot write {name}, expected names that XML can hold: control characters are in "
             f"{', '.join(illegal[:5])}; rename them"
         )
-    H: AnyGraph = nx.DiGraph() if G.is_directed() else nx.Graph()
-    H.graph.update(_scalars(G.graph))
-    if shown_names(dict(G.nodes(data=True))) != {player: str(player) for player in G}:
-        H.graph[_IDS] = "ids"
-    H.add_nodes_from((player, _scalars(attributes)) for player, attributes in G.nodes(data=True))
-    H.add_edges_from((j, i, _scalars(attributes)) for j, i, attributes in G.edges(data=True))
-    buffer = io.BytesIO()
+    by_ids = shown_names(dict(G.nodes(data=True))) != {player: str(player) for player in G}
     try:
-        nx.write_graphml_xml(H, buffer)
-        expat.ParserCreate().Parse(buffer.getvalue(), True)
-    except (nx.NetworkXException, expat.ExpatError, TypeError, ValueError) as reason:
+        return graphml_of(G, G.graph | {_IDS: "ids"} if by_ids else G.graph)
+    except ValueError as reason:
         raise GraphFileError(
             f"cannot write {name}, expected names and attributes that XML can hold: {reason}; rename them"
         ) from reason
-    return buffer.getvalue().replace(b"\r", b"&#13;")  # parsers turn a literal one into a line feed
-
-
-def _scalars(attributes: Mapping[Any, Any]) -> dict[str, Any]:
-    """Returns the attributes that GraphML can store, with built-in number types so that no precision is lost."""
-    plain: dict[str, Any] = {}
-    for key, value in attributes.items():
-        if isinstance(value, str) and NOT_IN_XML.search(value):
-            logging.getLogger(__name__).warning("GraphML holds the control characters of %r as escapes", value[:40])
-            plain[str(key)] = escaped(value, NOT_IN_XML)
-        elif isinstance(value, bool | str):
-            plain[str(key)] = value
-        elif isinstance(value, Integral) and key != "alpha":
-            plain[str(key)] = int(value)
-        elif isinstance(value, Real):
-            plain[str(key)] = float(value)
-    return plain
 
 
 def _known_suffix(where: Path) -> str:

@@ -13,7 +13,8 @@ from numpy.typing import NDArray
 from ray.exceptions import RayError, RayTaskError
 
 from ...topology import trust
-from ..garbage import space_out_collections
+from ..garbage import allocating_in_bulk, space_out_collections
+from ..metrics.view_table import ViewTable, objects
 from ..metrics.views import mean_parameters, spending, view_player
 from ..models.protocol import ModelError, State
 from ..player import Player
@@ -250,17 +251,19 @@ class PlayerActor:
     async def report(self) -> Report:
         """Returns a `Report` with the actor's counters and failures, and a `PlayerView` of each of its players."""
         self._gossip.raise_if_crashed()
-        players = [
-            replace(
-                view_player(player, self._mean), name=name, sent=self._host.sent[name], bytes=self._host.bytes[name]
-            )
-            for name, player in list(self._host.players.items())
-        ]
+        players = self._host.players.copy()
+        table = replace(
+            ViewTable.of([view_player(player, self._mean) for player in players.values()]),
+            name=objects(players),
+            sent=np.array([self._host.sent[name] for name in players], np.int64),
+            bytes=np.array([self._host.bytes[name] for name in players], np.int64),
+        )
         return Report(
             process=os.getpid(),
             incarnation=self._checkpointer.incarnation,
             graph_index=self._host.graph_index,
-            players=players,
+            players=table,
+            positions=np.array([self._plan.positions[name] for name in players], np.int64),
             superseded=self._outbox.superseded,
             unreachable=self._outbox.unreachable,
             failure=self._failures.ended,
@@ -305,6 +308,23 @@ class PlayerActor:
 
         return await self._thread.run(ask_all)
 
+    async def measure_fields(
+        self, ask: Callable[..., Mapping[str, Mapping[Hashable, T]]], *arguments: Any
+    ) -> dict[str, dict[Hashable, T]]:
+        """Calls `measure` with a function that returns named mappings, and merges the mappings of all players."""
+        fields: dict[str, dict[Hashable, T]] = {}
+        for answer in (await self.measure(ask, *arguments)).values():
+            for name, values in answer.items():
+                fields.setdefault(name, {}).update(values)
+        return fields
+
+    async def models(self) -> dict[Hashable, State]:
+        """Returns the entries `model` and `ready` of each player's state, which suffice to generate rows."""
+        players = list(self._host.players.items())
+        return await self._thread.run(
+            lambda: {name: {"model": p.model.state(), "ready": p.ready} for name, p in players}
+        )
+
     async def state(self) -> dict[Hashable, State]:
         """Returns the `Player.state` of each player by name."""
         players = list(self._host.players.items())
@@ -336,7 +356,7 @@ def find_actor(namespace: str, run: str, index: int) -> Any:
 
 
 def fetch_plan(plan: Any) -> HostPlan:
-    """Returns the plan of the calling actor, fetching the plan from Ray's object store if given a reference.
+    """Returns the plan of the calling actor, given the driver's pickle and its large arrays, or a reference to them.
 
     If the actor requested no GPU, this function also hides all GPUs from the actor. Otherwise every actor would use the
     first GPU.
@@ -345,7 +365,9 @@ def fetch_plan(plan: Any) -> HostPlan:
         os.environ["CUDA_VISIBLE_DEVICES"] = ""
     if isinstance(plan, bytes):  # a pickled reference
         plan = pickle.loads(plan)
-    fetched: HostPlan = ray.get(plan) if isinstance(plan, ray.ObjectRef) else plan
+    pickled, *arrays = ray.get(plan) if isinstance(plan, ray.ObjectRef) else plan
+    with allocating_in_bulk():
+        fetched: HostPlan = pickle.loads(pickled, buffers=arrays)
     space_out_collections(len(fetched.blueprints_by_graph[0]))
     return fetched
 

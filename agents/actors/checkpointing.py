@@ -7,6 +7,7 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, cast, final
 
+from ..garbage import allocating_in_bulk
 from ..metrics.views import privacy_spent
 from ..models.protocol import ModelError
 from ..player import Player
@@ -43,6 +44,7 @@ class Checkpointer:
         self._tried, self._spacing, self._refused = time.monotonic(), plan.checkpoint_seconds, 0
 
     @sharing_rows()
+    @allocating_in_bulk()
     def save(self, number: int | None = None) -> None:
         """Saves a checkpoint with the given number. Call it only between two moves.
 

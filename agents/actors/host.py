@@ -6,6 +6,7 @@ from collections.abc import Callable, Container, Hashable, Iterable, Iterator, M
 from typing import Any, NoReturn, final
 
 from ..blueprint import Blueprint
+from ..garbage import allocating_in_bulk
 from ..messages import Message
 from ..metrics.views import spending
 from ..models.protocol import ModelError, State, accountant_of
@@ -40,6 +41,7 @@ class Host:
     the number and the total size of the delivered messages of each sender.
     """
 
+    @allocating_in_bulk()
     def __init__(
         self,
         blueprints_by_graph: Sequence[Sequence[Blueprint]],

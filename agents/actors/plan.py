@@ -6,6 +6,9 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal, Protocol
 
+import numpy as np
+from numpy.typing import NDArray
+
 from ..blueprint import Blueprint
 from ..messages import Message
 from ..metrics.views import PlayerView
@@ -197,12 +200,13 @@ class Report:
         process: the id of the actor's process.
         incarnation: the number of times that the actor has been restored from a checkpoint.
         graph_index: the index of the actor's current graph.
-        players: a `PlayerView` (a snapshot) of each player that is present, in order.
+        players: a `PlayerView` (a snapshot) of each player that is present, in order, stored as a `ViewTable`.
         superseded: the number of queued messages that were replaced by a newer message before they could be sent.
         unreachable: the number of messages that were not delivered because the receiver's actor was unreachable.
         failure: the failure that ended play in this actor, or None.
         aside: maps each player that was taken out of play after a failure to that failure.
         restarted: the number of model restarts.
+        positions: the position of each of `players` in the graph's order.
     """
 
     process: int
@@ -214,3 +218,4 @@ class Report:
     failure: Failure | None = None
     aside: Mapping[Hashable, Failure] = field(default_factory=dict)
     restarted: int = 0
+    positions: NDArray[np.int64] = field(default_factory=lambda: np.empty(0, np.int64))

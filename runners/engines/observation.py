@@ -12,8 +12,10 @@ from ...agents import Player, State
 from ...agents.metrics import measures
 from ...agents.metrics.baseline import Baseline, BaselineResult, compare_with_baseline
 from ...agents.metrics.personal import measure_personal
+from ...agents.metrics.ragged import Ragged
 from ...agents.metrics.regret import RegretEstimate, estimate_regret
 from ...agents.metrics.scores import Scores, score
+from ...agents.metrics.view_table import ViewTable
 from ...agents.metrics.views import PlayerView as PlayerView
 from ...games import Batch
 from ...games.space import is_text
@@ -30,7 +32,7 @@ class Observation:
         seconds: the wall-clock time since the first publication.
         messages: the number of messages delivered so far.
         bytes: the total size of the values in the delivered messages, in bytes.
-        players: a view of each player, in the order of the graph. It is a list or a `PlayerArrays`.
+        players: a view of each player, in the order of the graph. It is a list, a `ViewTable` or a `PlayerArrays`.
         undelivered: the number of messages that were lost, were replaced by newer ones before they were sent, or were
             dropped because the receiver was away or the sender had left.
         close: whether this observation includes a measurement; see `Measurements`. If not, `samples`, `figures`,
@@ -80,10 +82,7 @@ class Observation:
         """The mean parameters of all players, `[N, size]`, or None if any are missing or differ in size."""
         if self.mean_parameters is not None:
             return self.mean_parameters
-        means = [p.mean for p in self.players if p.mean is not None]
-        if len(means) < len(self.players) or len({m.shape for m in means}) > 1:
-            return None
-        return np.stack(means)
+        return mean_column(self.players).stacked()
 
 
 Engine: TypeAlias = Callable[..., Iterator[Observation]]
@@ -176,22 +175,18 @@ class PlayerArrays(Sequence[PlayerView]):
         """
         if isinstance(views, PlayerArrays):
             return views
-        here = np.ones(len(views), bool) if present is None else present
-        means = [view.mean for view, is_here in zip(views, here, strict=True) if is_here and view.mean is not None]
+        table, here = ViewTable.of(views), np.ones(len(views), bool) if present is None else present
         mean: NDArray[Any] | None = None
-        if len(means) == np.count_nonzero(here) and len({mean.shape for mean in means}) == 1:
-            mean = np.full((len(views), *means[0].shape), np.nan)
+        if (means := table.mean.take(here).stacked()) is not None:
+            mean = np.full((len(table), *means.shape[1:]), np.nan)
             mean[here] = means
         return PlayerArrays(
-            np.array([view.moves for view in views]),
+            table.moves,
             mean,
-            {
-                name: np.array([view.received.get(name, 0) for view in views])
-                for name in dict.fromkeys(name for view in views for name in view.received)
-            },
-            np.array([view.staleness for view in views], np.float64),
-            np.array([sum(view.rejected.values()) for view in views]),
-            staleness_since_sent=np.array([view.staleness_since_sent for view in views], np.float64),
+            {name: np.maximum(counts, 0) for name, counts in table.received.items()},
+            table.staleness,
+            table.rejections,
+            staleness_since_sent=table.staleness_since_sent,
         )
 
     def __len__(self) -> int:
@@ -215,18 +210,21 @@ class PlayerArrays(Sequence[PlayerView]):
         )
 
 
+def mean_column(players: Sequence[PlayerView]) -> Ragged:
+    """Returns the mean parameters of each player."""
+    return players.mean if isinstance(players, ViewTable) else Ragged.of([view.mean for view in players])
+
+
 def total_moves(players: Sequence[PlayerView]) -> int:
     """Returns the total number of moves of all players."""
-    if isinstance(players, PlayerArrays):
+    if isinstance(players, PlayerArrays | ViewTable):
         return int(players.moves.sum())
     return sum(p.moves for p in players)
 
 
 def total_rejected(players: Sequence[PlayerView]) -> int:
     """Returns the total number of messages that the players rejected."""
-    if isinstance(players, PlayerArrays):
-        return int(players.rejected.sum())
-    return sum(sum(p.rejected.values()) for p in players)
+    return int(PlayerArrays.of(players).rejected.sum())
 
 
 @final

@@ -7,6 +7,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ...agents.metrics.view_table import ViewTable
 from ...games import Game
 from ...games.theory.costs import honest_players
 from ...games.theory.replay import MoveLog
@@ -139,7 +140,7 @@ class Monitor:
             self.trace.append(replace(record, players=()))
             return record
         self.shares.add(record.time, views)
-        heard = views.heard if isinstance(views, PlayerArrays) else [view.heard for view in views]
+        heard = views.heard if isinstance(views, PlayerArrays | ViewTable) else [view.heard for view in views]
         for k, rows in enumerate(heard or [None]):
             self.log.add(k, rows)
         without_errors = reference.reason is not None or reference.closed_form_at(record.time) is None

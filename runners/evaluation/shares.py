@@ -1,13 +1,15 @@
 """The weights that weighting rules chose over the course of a run."""
 
 from collections import deque
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, TypeAlias, final
 
 import numpy as np
 from numpy.typing import NDArray
 
+from ...agents.metrics.view_table import ViewTable
 from ...agents.metrics.views import PlayerView
+from ..engines.observation import PlayerArrays
 
 Share: TypeAlias = tuple[float, Hashable, Hashable, float]
 """One recorded aggregation weight, as a tuple (time, player, neighbour, weight).
@@ -33,9 +35,7 @@ class SharesTrace:
 
     def add(self, time: float, views: Sequence[PlayerView]) -> None:
         """Adds the weights of one record, if any player has a weighting rule."""
-        if not isinstance(views, list):  # the players of a fleet are arrays, and have no weighting rules
-            return
-        shares = {(i, j): share for i, v in enumerate(views) for j, share in (v.shares or {}).items()}
+        shares = {(i, j): share for i, own in shares_of(views).items() for j, share in own.items()}
         if not shares:
             return
         if isinstance(next(iter(shares))[1], str):  # a stored record has the names of senders as text
@@ -80,6 +80,15 @@ class SharesTrace:
         for i in defended:
             mean[i, i] = 1.0 - mean[i].sum()
         return mean
+
+
+def shares_of(views: Sequence[PlayerView]) -> dict[int, Mapping[Hashable, float]]:
+    """Returns the aggregation weights of the players that have a weighting rule, by the player's position."""
+    if isinstance(views, ViewTable):
+        return {i: views.shares[i] for i in np.flatnonzero(views.shares).tolist()}
+    if isinstance(views, PlayerArrays):  # These have no weighting rules.
+        return {}
+    return {i: view.shares for i, view in enumerate(views) if view.shares}
 
 
 def weights_frame(shares: Iterable[Share]) -> Any:

@@ -255,7 +255,8 @@ def deployment_of(plan: Experiment) -> Deployment:
     settings = {key: value for key, value in plan.cluster if key != "metrics"}
     settings |= {key: getattr(plan.play, key) for key in ("workers", "rate", "patience", "checkpoint_seconds")}
     for key in ("nodes", "players"):
-        players_named(settings[key], topology_graph(plan), f"cluster.{key}")
+        if settings[key]:
+            players_named(settings[key], topology_graph(plan), f"cluster.{key}")
     if plan.data.where == "players":
         settings |= {"source": spec_sources(plan), "settled": forget_specs}
     return Deployment(**settings)

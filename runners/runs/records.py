@@ -16,15 +16,17 @@ from ...agents.metrics.declaration import (
 )
 from ...agents.metrics.gains import Gain, Gains
 from ...agents.metrics.measures import MEASURES
+from ...agents.metrics.ragged import Ragged
 from ...agents.metrics.recorded import COUNTERS, PRIVACY, STALENESS
 from ...agents.metrics.regret import RegretEstimate
 from ...agents.metrics.scores import Scores
-from ...agents.metrics.views import PlayerView
+from ...agents.metrics.view_table import MISSING, ViewTable
 from ...games.theory.replay import Replay
 from ...topology._compat.adapters import warn_old
 from ..engines.observation import PlayerArrays
 from ..evaluation.outcome import Outcome
 from ..evaluation.quality.examiner import Measurement, Variety
+from ..evaluation.shares import shares_of
 from ..evaluation.trace import RECORD_METRICS, Record
 from ..storage.directory import format_of, require_readable
 from ..storage.growing_table import GrowingTable, RecordsError, read_table, table_parts
@@ -202,7 +204,7 @@ class RecordWriter:
         directory = run_path(directory)
         directory.mkdir(parents=True, exist_ok=True)
         self._players, self._timed = players, timed
-        self._names: list[str] = []  # built on first use, because a fleet can have millions of players
+        self._names: Any = None  # built on first use, because a fleet can have millions of players
         self._spent = PRIVACY if private else ()
         self.dropped = 0
         if resume:
@@ -226,10 +228,12 @@ class RecordWriter:
 
     def write(self, record: Record, *, means: bool = True) -> None:
         """Appends a record. If `means` is False, it gets no row in the table `means`."""
-        if not (isinstance(record.players, PlayerArrays) and len(record.players) > MOST_PLAYERS):
-            self._write_players(record)
         if not isinstance(record.players, PlayerArrays):
-            self._tables["moves"].add({"time": [record.time], "heard": [_pack_heard(record.players)]})
+            table = ViewTable.of(record.players)
+            self._write_players(record, table)
+            self._tables["moves"].add({"time": [record.time], "heard": [_pack_heard(table.heard)]})
+        elif len(record.players) <= MOST_PLAYERS:
+            self._write_players(record, ViewTable.of(record.players))
         self._write_shares(record)
         mean = PlayerArrays.of(record.players, record.present).mean if means and "means" in self._tables else None
         if mean is not None:
@@ -270,28 +274,27 @@ class RecordWriter:
         for table in self._tables.values():
             table.close()
 
-    def _write_players(self, record: Record) -> None:
-        views, count = record.players, len(record.players)
-        self._names = self._names or [str(player) for player in self._players]
+    def _write_players(self, record: Record, table: ViewTable) -> None:
+        if self._names is None:
+            self._names = pa.array([str(player) for player in self._players], pa.string())
+        count = len(table)
         self._tables["players"].add(
             {
-                "time": [record.time] * count,
+                "time": np.full(count, float(record.time)),
                 "player": self._names,
-                "moves": [view.moves for view in views],
+                "moves": table.moves,
                 "regret": _to_column(record.regrets, count),
                 "error": _to_column(record.errors, count),
-                **{name: [view.received.get(name) for view in views] for name in RECEIVED},
-                "rejected": [sum(view.rejected.values()) for view in views],
-                **{age.name: [_nan_to_none(getattr(view, age.name)) for view in views] for age in STALENESS},
-                **{one.name: [getattr(view.privacy, one.name, None) for view in views] for one in self._spent},
+                **{name: _to_column(table.received.get(name), count) for name in RECEIVED},
+                "rejected": table.rejections,
+                **{age.name: _to_column(getattr(table, age.name), count) for age in STALENESS},
+                **{one.name: [getattr(spent, one.name, None) for spent in table.privacy] for one in self._spent},
             }
         )
 
     def _write_shares(self, record: Record) -> None:
-        if not isinstance(record.players, list):
-            return
-        guarded = [(name, v.shares) for name, v in zip(self._players, record.players, strict=False) if v.shares]
-        rows = [(str(listener), str(sender), share) for listener, held in guarded for sender, share in held.items()]
+        guarded = shares_of(record.players).items()
+        rows = [(str(self._players[i]), str(sender), share) for i, held in guarded for sender, share in held.items()]
         if rows:
             listeners, senders, shares = map(list, zip(*rows, strict=True))
             self._tables["shares"].add(
@@ -299,17 +302,19 @@ class RecordWriter:
             )
 
 
-def _pack_heard(views: Sequence[PlayerView]) -> NDArray[np.int32] | None:
+def _pack_heard(logs: Ragged) -> NDArray[np.int32] | None:
     """Packs the players' logs into one array; see `MOVE_SCHEMA`. A log lists the messages that each move used.
 
     The result is None if a player has no such log.
     """
-    parts = []
-    for view in views:
-        if view.heard is None:
-            return None
-        parts += [np.array(view.heard.shape, np.int32), view.heard.reshape(-1)]
-    return np.concatenate(parts) if parts else None
+    if not logs or not logs.known.all():
+        return None
+    sizes = np.array([2 + block.shape[1] * block.shape[2] for block in logs.blocks])[logs.block]
+    starts, packed = np.cumsum(sizes) - sizes, np.empty(sizes.sum(), np.int32)
+    for at, stacked in logs.groups():
+        places = starts[at, None] + np.arange(sizes[at[0]])
+        packed[places[:, :2]], packed[places[:, 2:]] = stacked.shape[1:], stacked.reshape(len(at), -1)
+    return packed
 
 
 def _unpack_means(rows: pa.Table | None, players: int) -> NDArray[np.float64] | None:
@@ -341,12 +346,11 @@ def _rows_to_keep(directory: RunPath, players: int) -> tuple[dict[str, int], int
     return rows, player_rows - rows["players"]
 
 
-def _to_column(values: NDArray[np.float64] | None, count: int) -> list[float | None]:
-    """Converts one metric of all players to a list, with None for players without a value."""
+def _to_column(values: NDArray[Any] | None, count: int) -> Any:
+    """Converts one metric of all players to an Arrow array, in which NaN and `MISSING` counts are null."""
     if values is None:
-        return [None] * count
-    plain = values.tolist()
-    return [_nan_to_none(value) for value in plain] if np.isnan(values).any() else plain
+        return pa.nulls(count)
+    return pa.array(values, mask=np.isnan(values) if values.dtype.kind == "f" else values == MISSING)
 
 
 def _nan_to_none(value: float | None) -> float | None:

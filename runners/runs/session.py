@@ -10,11 +10,10 @@ from ...agents.releases import releases_of
 from ...agents.saved_rows import sharing_rows
 from ...games import Game, Prediction
 from ...games.privacy import PrivacyError
-from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
 from .._compat.upgrade import upgrade_run
 from ..engines.base import BaseEngine
 from ..engines.clocks import Clock
-from ..engines.observation import Observation, total_moves
+from ..engines.observation import Observation, PlayerArrays, mean_column, total_moves
 from ..engines.published import NoBatchesError, PublishedBatches, read_published
 from ..evaluation.columns import metric_names
 from ..evaluation.label_flow import label_flow
@@ -219,7 +218,7 @@ class Session:
             if evaluation:
                 steps._load(evaluation)
             self._write_prediction(steps.prediction)
-            observers = stack.enter_context(open_observers(plan, run.path, game.players, self._metrics(engine)))
+            observers = stack.enter_context(open_observers(plan, run.path, game.players, self._metrics(engine, steps)))
             show = stack.enter_context(
                 showing_play(self._progress, plan, len(game.players), in_process=self._traits.in_process)
             )
@@ -324,9 +323,9 @@ class Session:
         """Returns whether a record's mean parameters are stored in place of errors, to test convergence on resuming."""
         if record.errors is not None or self._plan.data.where != "driver":  # Remote models may reveal private rows.
             return False
-        return isinstance(record.players, list) and (
-            sum(view.mean.size for view in record.players if view.mean is not None) <= _MOST_MEANS
-        )
+        if isinstance(record.players, PlayerArrays):
+            return False
+        return sum(means.size for _, means in mean_column(record.players).groups()) <= _MOST_MEANS
 
     def _write_prediction(self, prediction: Prediction) -> None:
         game, play = self._game, self._plan.play
@@ -404,7 +403,7 @@ class Session:
                 published.merge(read_published(self._run.folder, self._game))
         return published
 
-    def _metrics(self, engine: BaseEngine) -> list[Observer]:
+    def _metrics(self, engine: BaseEngine, steps: Playthrough) -> list[Observer]:
         """Returns a list with the observer that exports the run's metrics through Ray.
 
         The list is empty if the run does not use Ray, or if `cluster.metrics` is disabled.
@@ -412,10 +411,7 @@ class Session:
         name = engine.traits.ray_run
         if name is None or not self._plan.cluster.metrics or not isinstance(self._game, Game):
             return []
-        closed_form = None
-        with contextlib.suppress(NoClosedFormError):
-            closed_form = ClosedForm.of(self._game)
-        return [PlayerMetrics(name, self._game.players, closed_form)]
+        return [PlayerMetrics(name, self._game.players, steps._closed_form())]
 
 
 def _record_inputs(run: Run, plan: Experiment) -> None:

@@ -10,6 +10,7 @@ import numpy as np
 
 from ...agents import Commons, ExponentialFamilyModel, GenerativeModel
 from ...agents.blueprint import model_of
+from ...agents.garbage import allocating_in_bulk
 from ...games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space, Variable, family_for
 from ...games.data.tables.columns import Column
 from ...games.data.tables.gap_variables import without_gaps
@@ -54,6 +55,7 @@ def keep_columns(run: RunPath, game: Game | FleetGame) -> None:
         write_whole(run / _COLUMNS, f"{text}\n".encode())
 
 
+@allocating_in_bulk()
 def keep_models(run: RunPath, game: Game | FleetGame, last: Observation) -> None:
     """Writes the model of each player, and its variables, to `models/`.
 

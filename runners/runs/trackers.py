@@ -23,7 +23,7 @@ from ...agents.metrics.measures import MEASURES, Measure, own_metrics
 from ...agents.metrics.recorded import COUNTERS
 from ...games.theory.equilibrium import ClosedForm
 from ...topology._compat.adapters import released, warn_old
-from ..engines.observation import PlayerArrays, total_moves, total_rejected
+from ..engines.observation import PlayerArrays, mean_column, total_moves, total_rejected
 from ..evaluation.outcome import Outcome
 from ..evaluation.trace import Record
 from ..experiments.experiment import Experiment, ExperimentError
@@ -490,9 +490,8 @@ class PlayerMetrics:
         if time.monotonic() - self._published < _EVERY_S:
             return
         self._published = time.monotonic()
-        means = [view.mean for view in step.record.players if view.mean is not None]
-        closed_form = self._closed_form if len(means) == len(step.record.players) else None
-        self.publish(step.record, None if closed_form is None else closed_form.utilities(np.stack(means)))
+        closed_form, means = self._closed_form, mean_column(step.record.players).stacked()
+        self.publish(step.record, None if closed_form is None or means is None else closed_form.utilities(means))
 
     def close(self, outcome: Outcome | None) -> None:
         """Does nothing. The gauges keep their values until this process ends."""

@@ -87,9 +87,10 @@ class GrowingTable:
         """The number of rows."""
         return self._rows
 
-    def add(self, columns: Mapping[str, Sequence[Any]]) -> None:
-        """Appends rows, given as a mapping from column names to values."""
-        arrays = [pa.array(columns[field.name], field.type) for field in self._schema]
+    def add(self, columns: Mapping[str, Any]) -> None:
+        """Appends rows, given as a mapping from column names to lists, NumPy arrays or Arrow arrays."""
+        typed = ((columns[field.name], field.type) for field in self._schema)
+        arrays = [one if isinstance(one, pa.Array) else pa.array(one, kind) for one, kind in typed]
         batch = pa.RecordBatch.from_arrays(arrays, schema=self._schema)
         if self._file is None:
             self._file = self._path.open("ab")

@@ -34,6 +34,11 @@ _CODES = {
 _TYPES = {**{name: name for name in _CODES}, _TREE: "uint8", _SUM: "uint32", _FORMAT: "uint32"}
 """The NumPy data type of each tensor that a checkpoint file may contain."""
 
+_NAMES = {np.dtype(name).newbyteorder("<"): name for name in _CODES}
+"""The names of the data types as they are stored. NumPy takes microseconds to compute a name."""
+
+_PLAIN = frozenset((bool, int, float, str, type(None)))
+
 _LONGEST_HEADER = 2**16
 
 _MOST_REFERENCES = 1000
@@ -66,7 +71,7 @@ class EncodedTree:
         self._tensors: _Tensors = {}
         self._references: list[int] = []  # the number of references to each stored array
         self._positions: dict[int, int] = {}  # of read-only arrays, by id; `_tensors` keeps them alive
-        text = json.dumps(self._flatten(tree)).encode()
+        text = json.dumps(self._flatten(tree), check_circular=False).encode()
         self._tensors[_TREE] = [np.frombuffer(text, np.uint8)]
         self._tensors[_SUM] = [np.array([_checksum(self._tensors)], np.uint32)]
         self._tensors[_FORMAT] = [np.array([FORMAT], np.uint32)]
@@ -87,18 +92,24 @@ class EncodedTree:
                 file.write(_bytes_of(array))
 
     def _flatten(self, value: Any) -> Any:
+        # Most leaves are plain values, and testing for them in place saves most calls.
+        if isinstance(value, dict):
+            flat = {}
+            for key, inner in value.items():
+                if not isinstance(key, str) or key == _REFERENCE:
+                    raise TypeError(
+                        f"keys of a checkpoint are strings other than {_REFERENCE!r}, got {list(value)[:5]}"
+                    )
+                flat[key] = inner if type(inner) in _PLAIN else self._flatten(inner)
+            return flat
+        if isinstance(value, (list, tuple)):
+            return [inner if type(inner) in _PLAIN else self._flatten(inner) for inner in value]
+        if isinstance(value, np.ndarray):
+            return self._placeholder(value)
         if isinstance(value, np.generic):
             return value.item()
         if value is None or isinstance(value, (int, float, str)):
             return value
-        if isinstance(value, dict):
-            if not all(isinstance(key, str) for key in value) or _REFERENCE in value:
-                raise TypeError(f"keys of a checkpoint are strings other than {_REFERENCE!r}, got {list(value)[:5]}")
-            return {key: self._flatten(inner) for key, inner in value.items()}
-        if isinstance(value, list | tuple):
-            return [self._flatten(inner) for inner in value]
-        if isinstance(value, np.ndarray):
-            return self._placeholder(value)
         raise TypeError(
             f"a checkpoint cannot hold {type(value).__name__}; give arrays, numbers, strings, booleans or None"
         )
@@ -108,7 +119,7 @@ class EncodedTree:
         if position is not None and self._references[position] < _MOST_REFERENCES:
             self._references[position] += 1
             return {_REFERENCE: position}
-        name = array.dtype.name
+        name = _NAMES.get(array.dtype) or array.dtype.name
         if name not in _CODES:
             raise TypeError(f"a checkpoint cannot hold an array of {array.dtype}; give booleans, integers or floats")
         if not array.flags.writeable:  # Each occurrence of a writable array must be loaded as a separate array.

@@ -1,4 +1,4 @@
-"""Starting, calling and ending the Ray actors of a run, and handling actors that die or stall."""
+"""Starting, calling and ending the Ray actors of a run."""
 
 import contextlib
 import copy
@@ -9,11 +9,11 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from pickle import PickleBuffer
-from time import perf_counter
-from typing import Any, NoReturn, final
+from typing import Any, final
 
+import numpy as np
 import ray
+from numpy.typing import NDArray
 from ray.exceptions import (
     ActorUnavailableError,
     NodeDiedError,
@@ -27,19 +27,19 @@ from ray.util import list_named_actors
 
 from ....agents import ModelError, PlayerActor
 from ....agents.actors.actor import fetch_plan, find_actor, was_restarted
-from ....agents.actors.plan import Failure, Report
 from ....agents.actors.synchronous import OutOfStepError
-from ....agents.actors.transport import LARGE
+from ....agents.garbage import allocating_in_bulk
 from ....agents.models.protocol import WaitingFor
 from ...storage.checkpoints import CheckpointError
 from .capacity import equal_share, start_limit
 from .cluster_state import survey
-from .errors import PlayerLostError, StallError, StartError, StoreError, named
+from .errors import StartError, StoreError, named
 from .layout import Layout
 from .nodes import RESOLUTION
 from .placement import describe
 from .provisioning import turn_to_start
 from .session import FEW_S, answers
+from .shipping import shipped
 
 _RETRY_S = 0.2
 """The delay in seconds before a call to an unavailable actor is retried."""
@@ -139,12 +139,12 @@ class ActorPool:
 
     # --- starting and ending actors -------------------------------------------------------------------------------
 
-    def admit(self, indices: Sequence[int], moves: Mapping[Hashable, int]) -> None:
+    def admit(self, indices: Sequence[int], moves: NDArray[np.int64]) -> None:
         """Starts actors, and waits until each has published its first messages or has loaded its checkpoint.
 
         Arguments:
             indices: the numbers of the actors.
-            moves: the number of recorded moves of each player.
+            moves: the number of recorded moves of each player, `[N]`.
 
         Raises:
             StartError: the resources for the actors did not become free, or an actor did not start in time, died while
@@ -167,6 +167,7 @@ class ActorPool:
         except Silent as error:
             raise self._start_error(error.indices, len(indices), limit) from None
 
+    @allocating_in_bulk()
     def start(self, indices: Iterable[int]) -> None:
         """Creates the actors with these numbers that do not exist yet, without waiting for them to start.
 
@@ -187,11 +188,9 @@ class ActorPool:
                     )
                 time.sleep(_RETRY_S / 10)
             finder = partial(find_actor, namespace, run)
-            plan: Any = self.layout.plan(index, find=finder, put=ray.put, restarted=was_restarted)
-            if _size(plan) > LARGE / 2:  # Ray discards large arguments, and could then not restart the actor.
-                self._plans[index] = ray.put(plan)
-                plan = _as_bytes(self._plans[index])
-            self.handles[index] = self._class.options(**self._options(index)).remote(partial(fetch_plan, plan))
+            plan = self.layout.plan(index, find=finder, put=ray.put, restarted=was_restarted)
+            argument, self._plans[index] = shipped(plan)
+            self.handles[index] = self._class.options(**self._options(index)).remote(partial(fetch_plan, argument))
 
     def end(self, index: int) -> None:
         """Kills one actor permanently."""
@@ -253,7 +252,7 @@ class ActorPool:
         `StartError` instead.
         """
         if error.forever or (self._deployment.on_failure != "restart" and not error.lives):
-            raise StartError(f"an actor died while starting: {_reason_of(error.error)}") from error.error
+            raise StartError(f"an actor died while starting: {reason_of(error.error)}") from error.error
         return True
 
     def _start_error(self, silent: Sequence[int], wanted: int, limit: float) -> StartError:
@@ -269,7 +268,7 @@ class ActorPool:
             "cluster.start_timeout if the nodes are slow, or else request less or add nodes"
         )
 
-    def _require_storage(self, found: Mapping[int, tuple[str, bool, bool]], moves: Mapping[Hashable, int]) -> None:
+    def _require_storage(self, found: Mapping[int, tuple[str, bool, bool]], moves: NDArray[np.int64]) -> None:
         """Raises StartError if an actor cannot see the shared storage of the run.
 
         Every actor must see the run's files. If an actor's players have already moved, the actor must also see its
@@ -278,7 +277,7 @@ class ActorPool:
         lacking: dict[str, list[Hashable]] = {}
         for index, (node, shared, saved) in found.items():
             players = self.layout.players_of(index)
-            if not shared or (not saved and any(moves[player] for player in players)):
+            if not shared or (not saved and moves[self.layout.positions_of(players)].any()):
                 lacking.setdefault(node, []).extend(players)
         if lacking:
             resumed = self._deployment.persistence.resume is not None
@@ -404,29 +403,6 @@ class ActorPool:
             raise Lost(index, error, lives=True) from error  # If the process is dead, the next call detects it.
 
 
-def _size(plan: Any) -> int:
-    """Returns the serialised size, in bytes, of the `HostPlan` from which an actor is built."""
-    arrays: list[PickleBuffer] = []
-    dumps: Any = ray.cloudpickle.dumps
-    return len(dumps(plan, protocol=5, buffer_callback=arrays.append)) + sum(array.raw().nbytes for array in arrays)
-
-
-def _as_bytes(reference: Any) -> Any:
-    """Returns a reference to an object as bytes, which are valid while the caller keeps the reference.
-
-    If a restartable actor gets a reference as an argument, Ray prints an error about objects that go out of scope,
-    although the pool keeps them. The reference of a Ray Client has no such form, and is returned as it is.
-    """
-    from ray._private import worker
-
-    if type(reference) is not ray.ObjectRef:
-        return reference
-    modules: Any = ray.cloudpickle, worker.global_worker
-    pickled = modules[0].dumps(reference)
-    modules[1].core_worker.remove_object_ref_reference(reference)  # Pickling would keep the object for ever.
-    return pickled
-
-
 def ready_of(calls: Iterable[Any], count: int, seconds: float) -> list[Any]:
     """Waits until `count` of the Ray calls have finished, or until `seconds` have passed.
 
@@ -443,135 +419,8 @@ def ready_of(calls: Iterable[Any], count: int, seconds: float) -> list[Any]:
 _NODE = re.compile(r"\bip(?:=|: )([\w.:]+)")
 
 
-def _reason_of(error: Exception) -> str:
+def reason_of(error: Exception) -> str:
     """Returns the last line of a Ray error, followed by the node on which it occurred."""
     text = str(error).strip()
     node = _NODE.search(text)
     return text.splitlines()[-1].strip() + (f" (on node {node[1]})" if node else "")
-
-
-# --- when an actor dies or stalls ------------------------------------------------------------------------------------
-
-
-@final
-class FailurePolicy:
-    """Applies `Deployment.on_failure` when an actor dies, and ends the run when players stall.
-
-    Arguments:
-        tell: a function that writes an event to the journal.
-
-    `away` holds the actors that are being restarted, and `skipped` those that are lost permanently. `aside` maps each
-    player that was dropped from the run to the failure of its model, or to None if its process died.
-    """
-
-    def __init__(self, pool: ActorPool, tell: Callable[..., None]) -> None:
-        self.away: set[int] = set()
-        self.skipped: set[int] = set()
-        self.aside: dict[Hashable, Failure | None] = {}
-        self._layout, self._pool, self._deployment, self._tell = pool.layout, pool, pool.layout.deployment, tell
-        self._moved: dict[Hashable, tuple[int, float]] = {}  # player → its moves, and the time of the last increase
-
-    def lost(self, error: Lost) -> bool:
-        """Handles a call that failed because its actor was dead or unreachable, and returns whether to retry it.
-
-        Raises:
-            Rollback: the actor is restarted in synchronous play, so all actors must roll back.
-            PlayerLostError: the failure policy is `fail`, or the policy is `skip` and play is synchronous, or the actor
-                has no restarts left.
-        """
-        again = self.lost_at_restore(error)
-        if again and self._layout.synchronous and self._deployment.on_failure == "restart":
-            raise Rollback
-        return again
-
-    def lost_at_restore(self, error: Lost) -> bool:
-        """Handles a call that failed during a rollback because its actor was dead or unreachable.
-
-        It returns whether to retry the call. Unlike the method `lost`, it never raises `Rollback`.
-        """
-        players, policy = self._layout.players_of(error.index), self._deployment.on_failure
-        loss = {"level": "warning", "actor": error.index, "players": [str(player) for player in players]}
-        if error.lives and policy != "restart":  # The retry reaches the same process.
-            return True
-        if getattr(error.error, "actor_init_failed", False):
-            raise PlayerLostError(
-                f"the process of {named(players)} could not start again: {_reason_of(error.error)}"
-            ) from error.error
-        if policy == "restart" and not error.forever:
-            if error.index not in self.away:
-                self.away.add(error.index)
-                self._tell("away", **loss, cause=str(error.error))
-            return True
-        if policy == "skip" and not self._layout.synchronous:
-            for player in players:
-                self.aside.setdefault(player, None)
-            self._pool.handles.pop(error.index, None)
-            self.skipped.add(error.index)
-            self._tell("aside", **loss, cause="its process died")
-            return False
-        more = {
-            "fail": "",
-            "skip": ", and rounds need all players (on_failure restart restarts the process)",
-            "restart": f" {self._deployment.restarts + 1} times, so its restarts are used up",
-        }[policy]
-        raise PlayerLostError(
-            f"the process of {named(players)} died{more}; if memory is short, play fewer players or smaller models"
-        ) from error.error
-
-    def read(self, index: int, report: Report) -> None:
-        """Records that an actor has sent a report, and notes any of its players that were dropped after a failure."""
-        if index in self.away:
-            self.away.remove(index)
-            self._tell("back", actor=index, incarnation=report.incarnation)
-        for name, failure in report.aside.items():
-            if name not in self.aside:
-                self.aside[name] = failure
-                self._tell("aside", player=str(name), move=failure.move, cause=failure.cause)
-
-    @property
-    def causes(self) -> dict[Hashable, str]:
-        """For each player that was dropped from the run, the cause of its failure."""
-        return {p: "its process died" if f is None else str(f.error) for p, f in self.aside.items()}
-
-    def require_players(self, present: Sequence[Hashable]) -> None:
-        """Raises an error if all players have been dropped from the run.
-
-        The error is the first failure of a model, or PlayerLostError if no model has failed.
-        """
-        if present or not self.aside:
-            return
-        failure = next((f for f in self.aside.values() if f is not None), None)
-        if failure is not None:
-            raise failure.error
-        raise PlayerLostError("the processes of all players died; if memory is short, play fewer or smaller models")
-
-    def require_progress(self, moves: Mapping[Hashable, int]) -> None:
-        """Raises StallError if a player has made no move within the timeout `patience`.
-
-        `moves` maps each player that should be moving to its number of moves so far. If a player was not in `moves` at
-        the previous call, its timeout starts now.
-        """
-        now = perf_counter()
-        before, self._moved = self._moved, {}
-        for player, count in moves.items():
-            last = before.get(player)
-            self._moved[player] = (count, now) if last is None or count > last[0] else last
-        stuck = [player for player, (_, since) in self._moved.items() if now - since > self._deployment.patience]
-        if stuck:
-            self.give_up(stuck)
-
-    def excuse(self, seconds: float) -> None:
-        """Gives every player `seconds` more time to move before the player counts as stalled.
-
-        This compensates for a period in which the players were deliberately paused.
-        """
-        self._moved = {player: (moves, since + seconds) for player, (moves, since) in self._moved.items()}
-
-    def give_up(self, players: Sequence[Hashable]) -> NoReturn:
-        """Raises a StallError that names these players, and the cause if it is known."""
-        homes = {self._layout.homes[player] for player in players}
-        cause = self._pool.why_silent(homes & self._pool.handles.keys())
-        raise StallError(
-            f"{named(players)} did not move or answer for {self._deployment.patience:g} s"
-            + (f": {cause}" if cause else "; check its model, or raise play.patience if its moves take longer")
-        )

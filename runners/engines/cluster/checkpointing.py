@@ -79,7 +79,13 @@ class ClusterCheckpointing:
             )
             storage.upload()
 
-        persistence = Persistence(resume=resume, on_observation=on_observation, on_checkpoint=on_checkpoint)
+        persistence = Persistence(
+            resume=resume,
+            on_observation=on_observation,
+            on_checkpoint=on_checkpoint,
+            whole_states=False,
+            stop_requested=stop_requested,
+        )
         deployment = replace(self._deployment, run=self._name, storage=storage.path.absolute(), persistence=persistence)
         return self._engine.with_options(deployment=deployment)
 

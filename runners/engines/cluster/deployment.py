@@ -63,6 +63,10 @@ class Persistence:
             be stopped and resumed later.
         on_checkpoint: a callback that is called in synchronous play when all actors have saved a checkpoint. It gets
             the checkpoint's number and the progress for `resume`.
+        whole_states: whether `keep_states` fetches the whole state of each player. Otherwise the mailboxes and random
+            streams stay with the actors, and only the models are fetched.
+        stop_requested: a function that is asked between observations. If it returns True, `on_observation` is called
+            without waiting for the next observation.
     """
 
     resume: Mapping[str, Any] | None = None
@@ -71,6 +75,8 @@ class Persistence:
     say: Callable[[str], None] = _to_standard_error
     on_observation: Callable[[Callable[[], None]], None] | None = None
     on_checkpoint: Callable[[int, dict[str, Any]], None] | None = None
+    whole_states: bool = True
+    stop_requested: Callable[[], bool] = lambda: False
 
 
 @dataclass(frozen=True)

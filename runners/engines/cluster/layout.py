@@ -2,14 +2,17 @@
 
 import math
 from bisect import bisect_right
-from collections.abc import Callable, Hashable, Sequence
-from dataclasses import replace
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from functools import cached_property, partial
 from typing import Any, final
+
+import numpy as np
+from numpy.typing import NDArray
 
 from ....agents import Blueprint, blueprints
 from ....agents.actors.plan import HostPlan
 from ....agents.exchange.plan import server_of
+from ....agents.garbage import allocating_in_bulk
 from ....games import Game
 from ....games.game import game_on
 from ....topology import GraphSequence, trusted
@@ -104,6 +107,16 @@ class Layout:
         players = (player for index in set(indices) for player in self._members.get(index, ()) if player != self.server)
         return sorted(players, key=self._positions.__getitem__)
 
+    def positions_of(self, players: Iterable[Hashable]) -> list[int]:
+        """Returns the positions of players in the graph's order. A server is left out."""
+        return [self._positions[player] for player in players if player != self.server]
+
+    def present(self, graph_index: int, without: Iterable[Hashable] = ()) -> NDArray[np.bool_]:
+        """Returns a mask of the players that take part in the graph with this index, and are not in `without`."""
+        mask = np.ones(len(self.game.graph), bool)
+        mask[self.positions_of([*self.absent[graph_index], *without])] = False
+        return mask
+
     @cached_property
     def listening(self) -> list[dict[int, list[int]]]:
         """For each graph, a mapping from each actor to the other actors to which it may send messages or requests.
@@ -153,10 +166,11 @@ class Layout:
         )
 
     @cached_property
+    @allocating_in_bulk()
     def _blueprints_by_graph(self) -> list[Sequence[Blueprint]]:
         built = dict[Any, Sequence[Blueprint]]()
         for graph in dict.fromkeys(self._graphs):  # A cycle repeats its graphs.
             played = self.game if graph is self.game.graph else game_on(self.game, graph)
             # Ray limits the threads of a process to the CPUs that it requested.
-            built[graph] = [replace(one, players=1) for one in blueprints(played, self._seed, self.deployment.source)]
+            built[graph] = blueprints(played, self._seed, self.deployment.source, sharing=1)
         return [built[graph] for graph in self._graphs]

@@ -3,9 +3,11 @@
 from bisect import bisect_right
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from itertools import compress
 from typing import Any, Literal, TypeAlias
 
+import numpy as np
+
+from ....agents.metrics.view_table import ViewTable
 from ....games import FleetGame, Game, Prediction
 from ....games.families.base import Array
 from ....games.fleet.closed_form import FleetClosedForm
@@ -94,7 +96,7 @@ class Reference:
         period, phases = self.period_at(observed.time), self.phases
         closed_form, present = self.closed_forms[period], observed
         if phases is not None:
-            views = list(compress(observed.players, phases.present[period]))
+            views = ViewTable.of(observed.players).take(np.flatnonzero(phases.present[period]))
             present = replace(observed, players=views, mean_parameters=None)
         mode = self.prediction.mode if period == len(self.starts) - 1 else None
         regrets = errors = amplitude = means = None

@@ -19,6 +19,8 @@ def players_named(names: Iterable[str], players: Iterable[Hashable], key: str) -
     Raises:
         ExperimentError: a name matches no player. The message suggests the closest player name.
     """
+    if not (names := list(names)):
+        return []
     exact = {str(player): player for player in players}
     normalized = {plain_name(name): player for name, player in exact.items()}
     nodes = []

@@ -1,0 +1,103 @@
+"""A sequence of arrays of different shapes that is stored as a few stacked arrays."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import Any, final, overload
+
+import numpy as np
+from numpy.typing import NDArray
+
+
+@final
+@dataclass(frozen=True, eq=False)
+class Ragged(Sequence[NDArray[Any] | None]):
+    """One array or None for each of N players. Arrays of the same shape and type are stacked into one block.
+
+    Selecting, concatenating and pickling take one NumPy operation per block instead of one per player.
+
+    Arguments:
+        blocks: the stacked arrays.
+        block: the number of each player's block, or -1 for None, `[N]`.
+        row: the position of each player's array in its block, `[N]`.
+
+    >>> arrays = Ragged.of([np.zeros(2), None, np.ones(3), np.ones(2)])
+    >>> [block.shape for block in arrays.blocks], list(arrays.take(np.array([3, 1])))
+    ([(2, 2), (1, 3)], [array([1., 1.]), None])
+    """
+
+    blocks: Sequence[NDArray[Any]]
+    block: NDArray[np.int64]
+    row: NDArray[np.int64]
+
+    @staticmethod
+    def of(arrays: Sequence[NDArray[Any] | None]) -> "Ragged":
+        """Stacks copies of the arrays. A `Ragged` is returned as it is."""
+        if isinstance(arrays, Ragged):
+            return arrays
+        members: dict[Any, list[int]] = {}
+        for k, array in enumerate(arrays):
+            if array is not None:
+                members.setdefault((array.shape, array.dtype), []).append(k)
+        groups = [(np.array(at), np.array([arrays[k] for k in at])) for at in members.values()]
+        return Ragged.assemble(len(arrays), groups)
+
+    @staticmethod
+    def assemble(n: int, groups: Sequence[tuple[NDArray[np.int64], NDArray[Any]]]) -> "Ragged":
+        """Builds a sequence of length `n` from pairs of positions and stacked arrays. A later pair takes precedence."""
+        block, row = np.full(n, -1), np.zeros(n, np.int64)
+        kinds: dict[Any, int] = {}
+        stacks: list[list[NDArray[Any]]] = []
+        sizes: list[int] = []
+        for at, stacked in groups:
+            number = kinds.setdefault((stacked.shape[1:], stacked.dtype), len(kinds))
+            if number == len(stacks):
+                stacks.append([])
+                sizes.append(0)
+            block[at], row[at] = number, sizes[number] + np.arange(len(at))
+            stacks[number].append(stacked)
+            sizes[number] += len(at)
+        return Ragged([np.concatenate(parts) for parts in stacks], block, row)
+
+    @staticmethod
+    def concatenate(parts: Sequence["Ragged"]) -> "Ragged":
+        """Joins several sequences, and drops the arrays that none of them refers to."""
+        starts = np.cumsum([0, *map(len, parts)])
+        groups = [(at + starts[k], stacked) for k, part in enumerate(parts) for at, stacked in part.groups()]
+        return Ragged.assemble(int(starts[-1]), groups)
+
+    @property
+    def known(self) -> NDArray[np.bool_]:
+        """Whether each player has an array, `[N]`."""
+        return self.block >= 0
+
+    def groups(self) -> Iterator[tuple[NDArray[np.int64], NDArray[Any]]]:
+        """Yields, for each shape, the ascending positions of its players and their stacked arrays."""
+        for number, stacked in enumerate(self.blocks):
+            if len(at := np.flatnonzero(self.block == number)):
+                yield at, stacked[self.row[at]]
+
+    def take(self, at: NDArray[Any]) -> "Ragged":
+        """Returns the players that an array of positions or a mask selects."""
+        return Ragged(self.blocks, self.block[at], self.row[at])
+
+    def stacked(self) -> NDArray[Any] | None:
+        """Returns all arrays as one, `[N, *shape]`, or None if any are missing or differ in shape."""
+        groups = list(self.groups())
+        if not self.known.all() or len({part.shape[1:] for _, part in groups}) != 1:
+            return None
+        if len(groups) == 1:
+            return groups[0][1]
+        return np.concatenate([part for _, part in groups])[np.argsort(np.concatenate([at for at, _ in groups]))]
+
+    def __len__(self) -> int:
+        return len(self.block)
+
+    @overload
+    def __getitem__(self, at: int) -> NDArray[Any] | None: ...
+    @overload
+    def __getitem__(self, at: slice) -> "Ragged": ...
+    def __getitem__(self, at: int | slice) -> "NDArray[Any] | Ragged | None":
+        if isinstance(at, slice):
+            return Ragged(self.blocks, self.block[at], self.row[at])
+        number = self.block.item(at)
+        return None if number < 0 else self.blocks[number][self.row.item(at), ...]

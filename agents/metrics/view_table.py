@@ -1,0 +1,134 @@
+"""The snapshots of many players, stored by column."""
+
+import math
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, TypeAlias, final, overload
+
+import numpy as np
+from numpy.typing import NDArray
+
+from .ragged import Ragged
+from .views import PlayerView
+
+MISSING = -1
+"""The entry of a column of counts for a player that does not have this count."""
+
+CountColumns: TypeAlias = Mapping[str, NDArray[np.int64]]
+
+
+@final
+@dataclass(frozen=True, eq=False)
+class ViewTable(Sequence[PlayerView]):
+    """A sequence of `PlayerView` with one column, `[N]`, for each field. A view is created when it is accessed.
+
+    An actor reports its players in this form, so that the driver handles a few arrays per process instead of several
+    objects per player. Unlike the engines' `PlayerArrays`, the table keeps every field. A count that is None or absent
+    is `MISSING`, and an unknown age is NaN.
+
+    >>> table = ViewTable.of([PlayerView(3, None, {"accepted": 2}, {}, 0.5), PlayerView(4, None, {}, {}, 1.0)])
+    >>> table.moves, table.received, table[1].received
+    (array([3, 4]), {'accepted': array([ 2, -1])}, {})
+    """
+
+    moves: NDArray[np.int64]
+    mean: Ragged
+    received: CountColumns
+    rejected: CountColumns
+    staleness: NDArray[np.float64]
+    bytes: NDArray[np.int64]
+    shares: NDArray[np.object_]
+    privacy: NDArray[np.object_]
+    heard: Ragged
+    name: NDArray[np.object_]
+    sent: NDArray[np.int64]
+    staleness_since_sent: NDArray[np.float64]
+
+    @staticmethod
+    def of(views: Sequence[PlayerView]) -> "ViewTable":
+        """Collects views into columns. A table is returned as it is."""
+        if isinstance(views, ViewTable):
+            return views
+        views = list(views)
+        return ViewTable(
+            moves=np.array([view.moves for view in views], np.int64),
+            mean=Ragged.of([view.mean for view in views]),
+            received=_columns([view.received for view in views]),
+            rejected=_columns([view.rejected for view in views]),
+            staleness=np.array([view.staleness for view in views], np.float64),
+            bytes=np.array([MISSING if view.bytes is None else view.bytes for view in views], np.int64),
+            shares=objects(view.shares for view in views),
+            privacy=objects(view.privacy for view in views),
+            heard=Ragged.of([view.heard for view in views]),
+            name=objects(view.name for view in views),
+            sent=np.array([view.sent for view in views], np.int64),
+            staleness_since_sent=np.array([view.staleness_since_sent for view in views], np.float64),
+        )
+
+    @staticmethod
+    def concatenate(tables: Sequence["ViewTable"]) -> "ViewTable":
+        """Joins the rows of at least one table."""
+
+        def joined(parts: list[Any]) -> Any:
+            if isinstance(parts[0], Mapping):
+                filled = list(zip(parts, (np.full(len(table), MISSING) for table in tables), strict=True))
+                return {key: joined([part.get(key, missing) for part, missing in filled]) for key in _keys(parts)}
+            return Ragged.concatenate(parts) if isinstance(parts[0], Ragged) else np.concatenate(parts)
+
+        return ViewTable(**{name: joined([getattr(table, name) for table in tables]) for name in vars(tables[0])})
+
+    def take(self, at: NDArray[np.int64]) -> "ViewTable":
+        """Returns the rows at the given positions."""
+
+        def taken(column: Any) -> Any:
+            return {key: one[at] for key, one in column.items()} if isinstance(column, Mapping) else column.take(at)
+
+        return ViewTable(**{name: taken(column) for name, column in vars(self).items()})
+
+    @property
+    def rejections(self) -> NDArray[np.int64]:
+        """The number of messages that each player rejected for any reason, `[N]`."""
+        return sum((np.maximum(counts, 0) for counts in self.rejected.values()), np.zeros(len(self), np.int64))
+
+    def __len__(self) -> int:
+        return len(self.moves)
+
+    @overload
+    def __getitem__(self, at: int) -> PlayerView: ...
+    @overload
+    def __getitem__(self, at: slice) -> list[PlayerView]: ...
+    def __getitem__(self, at: int | slice) -> PlayerView | list[PlayerView]:
+        if isinstance(at, slice):
+            return [self[k] for k in range(len(self))[at]]
+        size, age = self.bytes.item(at), self.staleness_since_sent.item(at)
+        return PlayerView(
+            self.moves.item(at),
+            self.mean[at],
+            _row(self.received, at),
+            _row(self.rejected, at),
+            self.staleness.item(at),
+            None if size == MISSING else size,
+            self.shares[at],
+            self.privacy[at],
+            self.heard[at],
+            self.name[at],
+            self.sent.item(at),
+            None if math.isnan(age) else age,
+        )
+
+
+def objects(values: Iterable[Any]) -> NDArray[np.object_]:
+    """Returns a column of Python objects. A tuple stays one entry."""
+    return np.fromiter(values, object)
+
+
+def _keys(mappings: Iterable[Mapping[str, Any]]) -> Iterable[str]:
+    return dict.fromkeys(key for mapping in mappings for key in mapping)
+
+
+def _columns(rows: Sequence[Mapping[str, int]]) -> CountColumns:
+    return {key: np.array([row.get(key, MISSING) for row in rows], np.int64) for key in _keys(rows)}
+
+
+def _row(columns: CountColumns, at: int) -> dict[str, int]:
+    return {key: count for key, counts in columns.items() if (count := counts.item(at)) != MISSING}

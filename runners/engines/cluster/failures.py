@@ -1,0 +1,135 @@
+"""The response of a run to actors that die or stall."""
+
+from collections.abc import Callable, Hashable, Sequence
+from itertools import compress
+from time import perf_counter
+from typing import NoReturn, final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ....agents.actors.plan import Failure, Report
+from .actors import ActorPool, Lost, Rollback, reason_of
+from .errors import PlayerLostError, StallError, named
+
+
+@final
+class FailurePolicy:
+    """Applies `Deployment.on_failure` when an actor dies, and ends the run when players stall.
+
+    Arguments:
+        tell: a function that writes an event to the journal.
+
+    `away` holds the actors that are being restarted, and `skipped` those that are lost permanently. `aside` maps each
+    player that was dropped from the run to the failure of its model, or to None if its process died.
+    """
+
+    def __init__(self, pool: ActorPool, tell: Callable[..., None]) -> None:
+        self.away: set[int] = set()
+        self.skipped: set[int] = set()
+        self.aside: dict[Hashable, Failure | None] = {}
+        self._layout, self._pool, self._deployment, self._tell = pool.layout, pool, pool.layout.deployment, tell
+        self._moves = np.full(len(pool.layout.game.graph), -1)  # -1 for a player that is not expected to move
+        self._since = np.zeros(len(self._moves))  # the time at which each player's moves last increased
+
+    def lost(self, error: Lost) -> bool:
+        """Handles a call that failed because its actor was dead or unreachable, and returns whether to retry it.
+
+        Raises:
+            Rollback: the actor is restarted in synchronous play, so all actors must roll back.
+            PlayerLostError: the failure policy is `fail`, or the policy is `skip` and play is synchronous, or the actor
+                has no restarts left.
+        """
+        again = self.lost_at_restore(error)
+        if again and self._layout.synchronous and self._deployment.on_failure == "restart":
+            raise Rollback
+        return again
+
+    def lost_at_restore(self, error: Lost) -> bool:
+        """Handles a call that failed during a rollback because its actor was dead or unreachable.
+
+        It returns whether to retry the call. Unlike the method `lost`, it never raises `Rollback`.
+        """
+        players, policy = self._layout.players_of(error.index), self._deployment.on_failure
+        loss = {"level": "warning", "actor": error.index, "players": [str(player) for player in players]}
+        if error.lives and policy != "restart":  # The retry reaches the same process.
+            return True
+        if getattr(error.error, "actor_init_failed", False):
+            raise PlayerLostError(
+                f"the process of {named(players)} could not start again: {reason_of(error.error)}"
+            ) from error.error
+        if policy == "restart" and not error.forever:
+            if error.index not in self.away:
+                self.away.add(error.index)
+                self._tell("away", **loss, cause=str(error.error))
+            return True
+        if policy == "skip" and not self._layout.synchronous:
+            for player in players:
+                self.aside.setdefault(player, None)
+            self._pool.handles.pop(error.index, None)
+            self.skipped.add(error.index)
+            self._tell("aside", **loss, cause="its process died")
+            return False
+        more = {
+            "fail": "",
+            "skip": ", and rounds need all players (on_failure restart restarts the process)",
+            "restart": f" {self._deployment.restarts + 1} times, so its restarts are used up",
+        }[policy]
+        raise PlayerLostError(
+            f"the process of {named(players)} died{more}; if memory is short, play fewer players or smaller models"
+        ) from error.error
+
+    def read(self, index: int, report: Report) -> None:
+        """Records that an actor has sent a report, and notes any of its players that were dropped after a failure."""
+        if index in self.away:
+            self.away.remove(index)
+            self._tell("back", actor=index, incarnation=report.incarnation)
+        for name, failure in report.aside.items():
+            if name not in self.aside:
+                self.aside[name] = failure
+                self._tell("aside", player=str(name), move=failure.move, cause=failure.cause)
+
+    @property
+    def causes(self) -> dict[Hashable, str]:
+        """For each player that was dropped from the run, the cause of its failure."""
+        return {p: "its process died" if f is None else str(f.error) for p, f in self.aside.items()}
+
+    def require_players(self, present: NDArray[np.bool_]) -> None:
+        """Raises an error if all players have been dropped from the run.
+
+        The error is the first failure of a model, or PlayerLostError if no model has failed.
+        """
+        if present.any() or not self.aside:
+            return
+        failure = next((f for f in self.aside.values() if f is not None), None)
+        if failure is not None:
+            raise failure.error
+        raise PlayerLostError("the processes of all players died; if memory is short, play fewer or smaller models")
+
+    def require_progress(self, moves: NDArray[np.int64], moving: NDArray[np.bool_]) -> None:
+        """Raises StallError if a player has made no move within the timeout `patience`.
+
+        `moves` holds the number of moves so far, `[N]`, and `moving` is a mask of the players that should be moving.
+        The timeout of a player that was not in the mask at the previous call starts now.
+        """
+        now = perf_counter()
+        self._since[moves > self._moves] = now
+        self._moves = np.where(moving, np.maximum(moves, self._moves), -1)
+        if (stuck := moving & (now - self._since > self._deployment.patience)).any():
+            self.give_up(list(compress(self._layout.game.players, stuck)))
+
+    def excuse(self, seconds: float) -> None:
+        """Gives every player `seconds` more time to move before the player counts as stalled.
+
+        This compensates for a period in which the players were deliberately paused.
+        """
+        self._since += seconds
+
+    def give_up(self, players: Sequence[Hashable]) -> NoReturn:
+        """Raises a StallError that names these players, and the cause if it is known."""
+        homes = {self._layout.homes[player] for player in players}
+        cause = self._pool.why_silent(homes & self._pool.handles.keys())
+        raise StallError(
+            f"{named(players)} did not move or answer for {self._deployment.patience:g} s"
+            + (f": {cause}" if cause else "; check its model, or raise play.patience if its moves take longer")
+        )

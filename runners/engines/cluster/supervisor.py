@@ -1,0 +1,437 @@
+"""The supervisor, which starts, directs, observes and stops the actors of a run."""
+
+import contextlib
+import logging
+import time
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+from typing import Any, final
+
+import numpy as np
+import ray
+from numpy.typing import NDArray
+
+from ....agents import Player
+from ....agents.actors.plan import Report, tell
+from ....agents.metrics.view_table import ViewTable
+from ....games import Batch
+from ...storage.journal import Journal
+from ..observation import Measurements, Observation, measured
+from .actors import ActorPool, Lost, Rollback, Silent, ready_of
+from .counts import Counts
+from .errors import StoreError, named
+from .failures import FailurePolicy
+from .views import LatestViews
+
+_ANSWER_S = 2.0
+"""The timeout in seconds for the actors' reports at an observation in asynchronous play."""
+
+_REST_S = 5.0
+"""The seconds that players get to finish their current move when the run is asked to stop."""
+
+
+@final
+class Supervisor:
+    """Starts, directs, observes and stops the players. The `FailurePolicy` decides what to do when an actor dies.
+
+    If the run has storage, the supervisor writes events to the journal `logs/laboratory.jsonl`. Every entry has the
+    fields `time`, `level`, `event` and `player`. Each actor has its own journal, such as `logs/actor-00003.jsonl`,
+    whose events are listed in `HostPlan.tell`.
+
+    The event `away` reports that an actor is being restarted, with the fields `actor`, `players` and `cause`. The event
+    `back` reports that the actor answers again, with the fields `actor` and `incarnation`. The event `taken back`
+    reports a rollback of all actors, and its field `checkpoint` is the number of the checkpoint.
+
+    The event `aside` reports that players were dropped from the run. If a model failed, its fields are `player`, `move`
+    and `cause`. If a process died, its fields are `actor`, `players` and `cause`.
+
+    The event `not saved` lists the `players` that were still training when the run was stopped. The event
+    `checkpoint failed` reports that the final checkpoint could not be saved, and the event `ray` reports a warning from
+    Ray. Both have the text of the error or warning in the field `cause`.
+
+    Arguments:
+        measurements: the metrics to compute for the players, and when to compute them.
+        moves: the length of the run, in moves per player.
+        keep_states: whether the last observation holds the players' states.
+
+    `graph_index` is the number of the current graph, and `counts` holds the progress of the run.
+    """
+
+    def __init__(self, pool: ActorPool, measurements: Measurements, moves: int, *, keep_states: bool) -> None:
+        layout, deployment = pool.layout, pool.layout.deployment
+        self._game, self._layout, self._pool, self._synchronous = layout.game, layout, pool, layout.synchronous
+        self._measurements, self._budget, self._keep_states = measurements, moves, keep_states
+        self._patience, self._storage = deployment.patience, deployment.storage
+        self._persistence = deployment.persistence
+        self._log = None if self._storage is None else Journal(self._storage / "logs" / "laboratory.jsonl")
+        self._tell = partial(tell, self._log, "laboratory")
+        self._policy = FailurePolicy(pool, self._tell)
+        self.graph_index = layout.first_graph
+        earlier, players = layout.absent[: self.graph_index], len(self._game.graph)
+        left = [p for p in layout.absent[self.graph_index] if any(p not in absent for absent in earlier)]
+        self.counts = Counts(players, self._persistence.resume or {}, layout.positions_of(left))
+        self._saved: Counts  # the counts at `start`, and later at the last checkpoint
+        self._observed_at = self.counts.time
+        self._views = LatestViews(players)
+        self._own_moves = np.zeros(players + 1, np.int64)  # as last reported, so lower after a rollback
+        self._pending: dict[int, Any] = {}  # actor → the call of `report` that it has not answered yet
+        self._processes: dict[int, int] = {}  # actor → its process, which changes if the actor was restarted
+        self._parcels: dict[int, list[Any]] = {}  # actor → references to its incoming messages for the next phase
+        self._listening = layout.listening if layout.synchronous else []
+        tests = {player: rows for player in self._game.players if (rows := measurements.test_of(player)) is not None}
+        distinct = {id(rows): rows for rows in tests.values()}  # players may share their test rows
+        references = {key: ray.put(rows) for key, rows in distinct.items()}
+        self._tests: dict[int, dict[Hashable, Any]] = {}  # by actor and player
+        for player, own in tests.items():
+            self._tests.setdefault(layout.homes[player], {})[player] = references[id(own)]
+
+    # --- the start and the end ------------------------------------------------------------------------------------
+
+    def start(self) -> None:
+        """Starts the present players' actors. Each actor makes its first publications or resumes from a checkpoint.
+
+        Raises:
+            StartError: the actors did not start in time, or died while starting.
+            ModelError: a model failed.
+        """
+        self._pool.admit(self._living(self.graph_index), self.counts.moves)
+        if not self._synchronous:  # Asynchronous checkpoints may be from an earlier graph. Rounds share one checkpoint.
+            self.call("connect", self.graph_index)
+        self.counts.begin()
+        self._saved = self.counts.copy()
+
+    def introduce(self) -> None:
+        """Makes the actors deliver their players' first messages, and then lets the players start moving."""
+        self.call("introduce")
+        self.call("start")
+
+    def has_caught_up(self) -> bool:
+        """Returns whether every player of a resumed asynchronous run has made as many moves as the last record shows.
+
+        A player's checkpoint may be older than the last record. The player then repeats the moves that it made after
+        the checkpoint, and these moves are not counted again.
+        """
+        self.counts = self._saved.copy()
+        moving, moves = self.poll() & self._views.seen, self._own_moves[:-1]
+        if (moves >= self._saved.moves)[moving].all():
+            self.counts.begin()
+            return True
+        self._policy.require_progress(moves, moving)
+        return False
+
+    def save(self, number: int | None = None, *, last: bool = False) -> bool:
+        """Makes every actor save a checkpoint, and returns whether all actors succeeded.
+
+        It is called between rounds, or after gossip has stopped.
+
+        Raises:
+            StoreError: the write failed. If `last` is set, the failure is only logged, so that the result of the run is
+                not lost.
+        """
+        if self._storage is None:
+            return False
+        try:
+            self.call("save", number)
+        except StoreError as error:
+            if not last:
+                raise
+            self._tell("checkpoint failed", level="error", cause=str(error))
+            return False
+        self._saved = self.counts.copy()
+        return True
+
+    def save_and_stop(self) -> None:
+        """Stops every actor, and saves a checkpoint of each actor that halts within a few seconds.
+
+        An actor will resume from its previous checkpoint if its process is dead or its model is still training.
+        """
+        resting = list(self._pool.handles)
+
+        def call_resting(method: str, *arguments: Any, patience: float = self._patience) -> dict[int, Any]:
+            return self._pool.call(method, *arguments, on=resting, patience=patience, lost=lambda error: False)
+
+        try:
+            call_resting("halt", patience=_REST_S)
+        except Silent as error:
+            resting = [index for index in resting if index not in error.indices]
+            players = self._layout.players_of(*error.indices)
+            self._tell("not saved", players=[str(player) for player in players])
+            self._persistence.say(f"a model is still training, so the previous checkpoint of {named(players)} is kept")
+        with contextlib.suppress(Silent):
+            call_resting("stop", True)
+            self.collect(call_resting)
+
+    def collect(self, call: Callable[[str], Mapping[int, Any]] | None = None) -> None:
+        """Fetches the published batches that the actors keep for an audit, if they keep any.
+
+        `call` is the function that calls a method on the actors. By default all actors are called.
+        """
+        if self._persistence.kept is not None:
+            for batches in (call or self.call)("published").values():
+                self._persistence.kept.merge(batches)
+
+    # --- players that join and leave ------------------------------------------------------------------------------
+
+    def connect(self, graph_index: int, done: int = 0) -> None:
+        """Switches to another graph after `done` rounds, and starts or ends actors as players join or leave."""
+        needed = set(self._living(graph_index))
+        waits = not self._synchronous and not needed <= self._pool.handles.keys()
+        began = time.perf_counter()
+        # Halt the running players while new actors start. That takes seconds, in which the run could otherwise advance
+        # past the time at which the new players leave again.
+        if waits:
+            self.call("halt")
+        self._take_reports()  # the last report of players that leave
+        before, self.graph_index = set(self._pool.handles), graph_index
+        self._parcels = {}
+        self.counts.mark()
+        self.call("connect", graph_index)
+        joining = [index for index in self._living(graph_index) if index not in before]
+        self._pool.admit(joining, self.counts.moves)
+        if self._synchronous:
+            if self._storage is not None:  # After a rollback, later checkpoints may exist.
+                self.call("restore", 0, on=joining)
+            self.call("enter", done, on=joining)
+        self.call("connect", graph_index, on=joining)
+        if self.counts.unreported[:-1][self._layout.present(graph_index)].any():
+            # A player that left before the resume is returning, and its first report is the baseline for its counts.
+            # Request that report at once, because in asynchronous play the messages that it sends earlier are not
+            # counted.
+            self._take_reports()
+        if waits:
+            self.call("introduce", on=joining)
+            self.call("start")
+            self._policy.excuse(time.perf_counter() - began)
+        leaving = before - set(self._living(graph_index))
+        self.collect(partial(self.call, on=sorted(leaving)))
+        self._end(leaving)
+
+    def _living(self, graph_index: int) -> list[int]:
+        """Returns the numbers of the actors that should be running while the graph with this index applies."""
+        return [index for index in self._layout.living(graph_index) if index not in self._policy.skipped]
+
+    def _end(self, indices: Iterable[int]) -> None:
+        for index in indices:
+            if index in self._pool.handles:
+                self._pool.end(index)
+            self._pending.pop(index, None)
+            self._processes.pop(index, None)
+
+    # --- rounds ---------------------------------------------------------------------------------------------------
+
+    def play_round(self, done: int) -> None:
+        """Plays round number `done` + 1, in which each player receives messages, answers requests, and moves."""
+        if (graph_index := self._layout.in_force(done)) != self.graph_index:
+            self.connect(graph_index, done)
+        if not self._parcels:
+            self._beat("publish", done)
+        if self._layout.pulls:
+            self._beat("answer", done)
+        self._beat("move", done)
+
+    def _beat(self, method: str, done: int) -> None:
+        """Runs one phase of a round by calling `method` on every actor.
+
+        Each actor receives the messages that were sent to it in the previous phase. The supervisor keeps Ray references
+        to each actor's outgoing messages for the next phase. `done` is the number of rounds played so far.
+        """
+        listening = self._listening[self.graph_index]
+        homes = {index: [home for home in listening[index] if home in self._pool.handles] for index in listening}
+        incoming, self._parcels = self._parcels, {}
+        outgoing = self.call(
+            method,
+            each=lambda index: (done, homes[index], *incoming.get(index, ())),
+            kept=lambda index: len(homes[index]),
+        )
+        self._parcels = {index: [] for index in outgoing}
+        for index, parcels in outgoing.items():
+            for home, parcel in zip(homes[index], parcels, strict=True):
+                self._parcels[home].append(parcel)
+
+    def take_back(self, number: int) -> None:
+        """Rolls every actor back to a checkpoint, including the actors that were restarted.
+
+        The replayed rounds are identical to the original ones, and are counted once.
+        """
+        self._tell("taken back", checkpoint=number)
+        self.graph_index, self._observed_at, self._parcels = self._layout.saved_in(number), float(number), {}
+        living = self._layout.living(self.graph_index)
+        self._end(set(self._pool.handles) - set(living))
+        self._pool.admit([index for index in living if index not in self._pool.handles], self.counts.moves)
+        self.call("restore", number, lost=self._policy.lost_at_restore)
+        self.counts = self._saved.copy()
+        self._processes.clear()
+        self._pending.clear()
+
+    # --- calls ----------------------------------------------------------------------------------------------------
+
+    def call(self, method: str, *arguments: Any, **options: Any) -> dict[int, Any]:
+        """Calls one method on all actors, and retries lost calls as the failure policy decides; see `ActorPool.call`.
+
+        Raises:
+            Rollback: a process died in synchronous play, and is being restarted.
+            ModelError: a model failed.
+            PlayerLostError: a process died.
+            StallError: no actor answered within the timeout `patience`. The error names the players concerned.
+        """
+        options.setdefault("lost", self._policy.lost)
+        options.setdefault("patience", self._patience)
+        try:
+            return self._pool.call(method, *arguments, **options)
+        except Silent as error:
+            self._policy.give_up(self._layout.players_of(*error.indices))
+
+    def _in_order(self, parts: Iterable[Mapping[Hashable, Any]]) -> dict[Hashable, Any]:
+        """Merges the results of the actors into one mapping, whose players are in the order of the game."""
+        answers: dict[Hashable, Any] = {}
+        for part in parts:
+            answers.update(part)
+        return {p: answers[p] for p in self._game.players if p in answers}
+
+    def warned(self, warning: str) -> None:
+        """Writes a warning from Ray to the run's event log, or to Python's `logging` if the run has no event log."""
+        if self._log is None:
+            logging.getLogger(__name__).info("Ray: %s", warning)
+        self._tell("ray", level="warning", cause=warning)
+
+    # --- reports --------------------------------------------------------------------------------------------------
+
+    def follow(self, *, thorough: bool) -> None:
+        """Polls the actors in asynchronous play, and switches to the next graph when it is due.
+
+        Raises:
+            StallError: a player has made no move within the timeout `patience`.
+        """
+        present = self.poll(thorough=thorough)
+        # Players keep moving while the graph is switched, so the time of the next change may have come by then.
+        while (graph_index := self._layout.in_force(self.counts.time)) != self.graph_index:
+            self.connect(graph_index)
+            present = self.poll()
+            if not any(self._layout.absent):
+                break  # Graphs that change at every move would leave no time for observations.
+        if not thorough:
+            self._policy.require_progress(self.counts.moves, present & self._views.seen)
+
+    def poll(self, *, rounds: int | None = None, thorough: bool = True) -> NDArray[np.bool_]:
+        """Collects the actors' reports, advances the time, and returns a mask of the present and active players.
+
+        Arguments:
+            rounds: the number of rounds played so far. If it is None, the time advances by the mean number of new moves
+                per present player.
+            thorough: whether to wait for every actor.
+
+        Raises:
+            ModelError: a model failed.
+            PlayerLostError: a process died.
+        """
+        self._take_reports(thorough=thorough)
+        present = self._layout.present(self.graph_index, without=self._policy.aside)
+        self._policy.require_players(present)
+        if rounds is None:
+            self.counts.tick(present)
+        else:
+            self.counts.time = float(rounds)
+        return present
+
+    def _take_reports(self, *, thorough: bool = True) -> None:
+        """Collects the reports of the actors.
+
+        If `thorough` is set, the method waits for every actor. Otherwise it skips actors that do not answer within 2 s.
+        """
+        if thorough:
+            # Read the pending reports first, because they are older and have lower counts.
+            self._await_reports(self._patience, thorough=True)
+            for index, report in self.call("report").items():
+                self._take_report(index, report)
+        else:
+            for index, handle in self._pool.handles.items():
+                if index not in self._pending:
+                    self._pending[index] = handle.report.remote()
+            self._await_reports(_ANSWER_S)
+
+    def _await_reports(self, seconds: float, *, thorough: bool = False) -> None:
+        """Collects the requested reports that arrive within `seconds`.
+
+        Unless `thorough` is set, the method does not wait for actors that are being restarted.
+        """
+        calls = {call: index for index, call in self._pending.items() if index in self._pool.handles}
+        waited = [call for call, index in calls.items() if thorough or index not in self._policy.away]
+        ready_of(waited, len(waited), seconds if waited else 0.0)
+        for call in ready_of(calls, len(calls), 0.0):
+            index = calls[call]
+            del self._pending[index]
+            try:
+                self._take_report(index, self._pool.result(index, call))
+            except Lost as error:
+                self._policy.lost(error)
+
+    def _take_report(self, index: int, report: Report) -> None:
+        if report.failure is not None:
+            raise report.failure.error
+        if self._synchronous and self._processes.setdefault(index, report.process) != report.process:
+            raise Rollback
+        self._policy.read(index, report)
+        self.counts.take(index, report)
+        self._views.take(index, report)
+        self._own_moves[report.positions] = ViewTable.of(report.players).moves
+        if report.graph_index != self.graph_index:
+            self._pool.handles[index].connect.remote(self.graph_index)
+
+    # --- observations ---------------------------------------------------------------------------------------------
+
+    def observe(self, *, first: bool = False, last: bool = False) -> Observation:
+        """Returns an observation of all players as of the last `poll`, with a measurement if one is due.
+
+        For a player whose actor is being restarted, the observation holds the values of the player's last report.
+
+        Arguments:
+            first: whether this is the observation before the first move.
+            last: whether this is the observation after the last move.
+        """
+        now, totals = self.counts.time, self.counts.totals
+        close = first or last or (now < self._budget and self._measurements.due(self._observed_at, now, self._budget))
+        self._observed_at = now
+        views = self._views.observe(self.counts, self._layout.present(self.graph_index))
+        if not self._synchronous:  # An actor cannot know how many moves a player made while a message was in transit.
+            views = replace(views, staleness_since_sent=np.full(len(views), np.nan))
+        states = "state" if self._persistence.whole_states else "models"
+        return Observation(
+            time=now,
+            players=views,
+            **{name: totals[name] for name in ("seconds", "messages", "bytes", "undelivered")},
+            close=close,
+            **(self._measure(first=first, last=last) if close else {}),
+            states=self._in_order(self.call(states).values()) if last and self._keep_states else {},
+            aside=self._policy.causes,
+        )
+
+    def _measure(self, *, first: bool, last: bool) -> dict[str, Any]:
+        """Measures the players inside their actors, and returns the results as fields of an `Observation`.
+
+        Each actor calls the function `measured` separately for each of its players.
+        """
+        without_tests = replace(self._measurements, test=None)
+        states = self._layout.deployment.source is None  # a driver without rows gets only aggregates
+        personal = sum(spec.personal is not None for spec in self._game.specs.values())
+
+        # Ray sends this function by value, with all that it refers to: it must not refer to `self`.
+        def ask(player: Player, tests: Mapping[Hashable, int], *rows: Batch | Sequence[Batch]) -> dict[str, Any]:
+            test = {player.name: rows[tests[player.name]]} if player.name in tests else None
+            asked = replace(without_tests, test=test)
+            return measured({player.name: player}, asked, first=first, last=last, states=states, personal=personal > 0)
+
+        def arguments(index: int) -> tuple[Any, ...]:
+            tests = self._tests.get(index, {})
+            distinct = list(dict.fromkeys(tests.values()))  # Ray resolves only references that are arguments themselves
+            return ask, {p: distinct.index(rows) for p, rows in tests.items()}, *distinct
+
+        self.collect()
+        fields: dict[str, Any] = {"samples": dict.fromkeys(self._game.players)} if self._measurements.rows else {}
+        # A requested baseline repeats all moves of a player within this one call.
+        repeated = self._budget if last and self._measurements.baseline is True else 0
+        repeated += 0 if first else personal  # One actor may have to train all personal models.
+        answers = self.call("measure_fields", each=arguments, patience=self._patience * (1 + repeated)).values()
+        for name in dict.fromkeys(name for answer in answers for name in answer):
+            fields.setdefault(name, {}).update(self._in_order(answer.get(name, {}) for answer in answers))
+        return fields

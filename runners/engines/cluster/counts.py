@@ -118,6 +118,11 @@ class Counts:
             began, moves = self._marked
             self.time = max(self.time, began + float((self.moves - moves)[present].mean()))
 
+    def catch_up(self) -> None:
+        """Raises the totals to those of the resumed run. Its actors may have rolled back, and its players left."""
+        for name, least in self._least.items():
+            self._sums[name] = max(self._sums[name], least)
+
     @property
     def totals(self) -> dict[str, Any]:
         """The progress of the run, in the format of `Persistence.resume`.
@@ -125,7 +130,6 @@ class Counts:
         The keys are `time`, `seconds`, `messages`, `bytes`, `undelivered` and `moves`. The value of `moves` is a list
         with each player's number of moves.
         """
-        for name, least in self._least.items():  # Actors may have rolled back to before the resumed totals.
-            self._sums[name] = max(self._sums[name], least)
+        self.catch_up()
         seconds = self._seconds + time.perf_counter() - self._began
         return {"time": self.time, "seconds": seconds, "moves": self.moves.tolist(), **self._sums}

@@ -52,6 +52,7 @@ class Persistence:
             moves. The keys `time`, `messages`, `bytes`, `undelivered` and `seconds` hold the totals of the run. In
             synchronous play, `checkpoint` is the number of the common checkpoint. In asynchronous play, the optional
             key `heard` holds each player's message counts in the last record. The actors start from their checkpoints.
+            A checkpoint between two observations also needs the keys `observed_at` and `logged` of `on_checkpoint`.
         kept: an archive for a privacy audit. The actors keep published batches. These batches are merged into the
             archive at each measurement and at the end.
         on_start: a callback that gets the estimated cost of the start, before any actor is created.

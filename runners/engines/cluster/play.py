@@ -201,7 +201,7 @@ def _in_rounds(supervisor: Supervisor, deployment: Deployment, moves: int, every
             now = time.monotonic()
             saved, due = done, now + max(deployment.checkpoint_seconds, _LEAST_SPACING * (now - began))
             if persistence.on_checkpoint is not None:
-                persistence.on_checkpoint(done, supervisor.counts.totals)
+                persistence.on_checkpoint(done, supervisor.progress)
 
     def leave() -> None:
         save()
@@ -215,12 +215,14 @@ def _in_rounds(supervisor: Supervisor, deployment: Deployment, moves: int, every
             elif shown >= 0:  # the first observation comes before any round
                 supervisor.play_round(done)
                 done += 1
-                if done % every and done < moves:
-                    if done > shown and persistence.on_observation is not None and persistence.stop_requested():
-                        persistence.on_observation(leave)
-                    if done > shown and time.monotonic() > due:
-                        save()
-                    continue
+            if done % every and done < moves:
+                if done > shown and persistence.on_observation is not None and persistence.stop_requested():
+                    supervisor.poll(rounds=done)
+                    persistence.on_observation(leave)
+                if done > shown and deployment.storage is not None and time.monotonic() > due:
+                    supervisor.poll(rounds=done)
+                    save()
+                continue
             supervisor.poll(rounds=done)
             observed = supervisor.observe(first=shown < 0, last=done == moves)
             if done > shown:

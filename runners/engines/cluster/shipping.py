@@ -2,7 +2,7 @@
 
 import io
 from pickle import PickleBuffer
-from typing import Any
+from typing import Any, ClassVar
 
 import numpy as np
 import ray
@@ -33,7 +33,7 @@ def _pickled(plan: HostPlan) -> list[Any]:
     file, large = io.BytesIO(), list[Any]()
 
     class Pickler(base):  # type: ignore[misc]
-        dispatch_table = dict(base.dispatch_table)
+        dispatch_table: ClassVar = dict(base.dispatch_table)
 
     def stays_in_pickle(buffer: PickleBuffer) -> bool:
         if (raw := buffer.raw()).nbytes > LARGE / 2:

@@ -70,9 +70,11 @@ class Supervisor:
         self.graph_index = layout.first_graph
         earlier, players = layout.absent[: self.graph_index], len(self._game.graph)
         left = [p for p in layout.absent[self.graph_index] if any(p not in absent for absent in earlier)]
-        self.counts = Counts(players, self._persistence.resume or {}, layout.positions_of(left))
+        before = self._persistence.resume or {}
+        self.counts = Counts(players, before, layout.positions_of(left))
         self._saved: Counts  # the counts at `start`, and later at the last checkpoint
-        self._observed_at = self.counts.time
+        self._observed_at = before.get("observed_at", self.counts.time)
+        self._unobserved = self._observed_at, before.get("logged", [])  # as at the last checkpoint
         self._views = LatestViews(players)
         self._own_moves = np.zeros(players + 1, np.int64)  # as last reported, so lower after a rollback
         self._pending: dict[int, Any] = {}  # actor → the call of `report` that it has not answered yet
@@ -138,8 +140,14 @@ class Supervisor:
                 raise
             self._tell("checkpoint failed", level="error", cause=str(error))
             return False
-        self._saved = self.counts.copy()
+        self._saved, self._unobserved = self.counts.copy(), (self._observed_at, self._views.logged)
         return True
+
+    @property
+    def progress(self) -> dict[str, Any]:
+        """The value of `Persistence.resume` for a synchronous checkpoint that has just been saved."""
+        observed_at, logged = self._unobserved
+        return self.counts.totals | {"observed_at": observed_at, "logged": logged}
 
     def save_and_stop(self) -> None:
         """Stops every actor, and saves a checkpoint of each actor that halts within a few seconds.
@@ -255,7 +263,7 @@ class Supervisor:
         The replayed rounds are identical to the original ones, and are counted once.
         """
         self._tell("taken back", checkpoint=number)
-        self.graph_index, self._observed_at, self._parcels = self._layout.saved_in(number), float(number), {}
+        self.graph_index, self._parcels = self._layout.saved_in(number), {}
         living = self._layout.living(self.graph_index)
         self._end(set(self._pool.handles) - set(living))
         self._pool.admit([index for index in living if index not in self._pool.handles], self.counts.moves)
@@ -263,6 +271,9 @@ class Supervisor:
         self.counts = self._saved.copy()
         self._processes.clear()
         self._pending.clear()
+        self._observed_at, self._views.logged = self._unobserved
+        self.poll(rounds=number)
+        self.counts.catch_up()
 
     # --- calls ----------------------------------------------------------------------------------------------------
 

@@ -1,7 +1,7 @@
 """The assembly of the actors' reports into one table of all players."""
 
 from dataclasses import replace
-from typing import final
+from typing import Any, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -59,6 +59,17 @@ class LatestViews:
             privacy=self._table.privacy,
             heard=heard,
         )
+
+    @property
+    def logged(self) -> list[Any]:
+        """The moves that were reported but not observed yet, as lists and arrays for a checkpoint."""
+        self._merge()
+        return [] if self._heard is self._no_moves else list(self._heard.groups())
+
+    @logged.setter
+    def logged(self, groups: list[Any]) -> None:
+        self._merge()
+        self._heard = Ragged.assemble(len(self.seen), groups) if groups else self._no_moves
 
     def _merge(self) -> None:
         """Replaces the rows of the players that have new reports, and appends their moves to their logs."""

@@ -19,8 +19,8 @@ from nashgossip.games import Batch, Game, Space
 from nashgossip.runners import Deployment, Measurements, Outcome, play
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.engines.cluster import PlayerLostError
+from nashgossip.runners.engines.cluster.counts import Counts
 from nashgossip.runners.engines.cluster.deployment import PACKING
-from nashgossip.runners.engines.cluster.play import Counts
 from nashgossip.runners.experiments import prepare as preparing
 from nashgossip.runners.storage import read_journal
 from nashgossip.topology import membership
@@ -99,12 +99,12 @@ def session() -> Iterator[None]:
 @pytest.fixture
 def after_the_failure(monkeypatch: pytest.MonkeyPatch) -> None:
     """Time counts the moves of the slowest player since player 2 was set aside: no process can outrun another."""
-    before: dict[Any, int] = {}
+    before: dict[str, Any] = {}
 
     def tick(counts: Counts, present: Sequence[Any]) -> None:
-        if 2 in present:
+        if present[2]:
             return
-        counts.time = float(min(counts.moves[p] - before.setdefault(p, counts.moves[p]) for p in present))
+        counts.time = float((counts.moves - before.setdefault("moves", counts.moves.copy()))[present].min())
 
     monkeypatch.setattr(Counts, "tick", tick)
 

@@ -1,8 +1,9 @@
 """The largest games: 100,000 players in Ray actors, and 15 million on `fleet`, played by `nashgossip run`.
 
 Both games have Gaussian players with 4 statistics, self-weight 0.5 and 4 neighbours, and are played in rounds. The
-script prints the command, the time to start, the moves per second, the peak memory of all processes, and the error in
-the run's summary divided by the predicted noise floor. It needs Linux and psutil.
+script prints the command, the time to start, the moves per second, the peak memory of all processes, the driver's part
+of the costs, and the error in the run's summary divided by the predicted noise floor. It counts only processes that the
+command starts, and needs Linux and psutil.
 
 Run: python benchmarks/scale.py ray | fleet [--players N] [--moves M] [--set KEY=VALUE] [--out FOLDER]
 """
@@ -10,6 +11,7 @@ Run: python benchmarks/scale.py ray | fleet [--players N] [--moves M] [--set KEY
 import argparse
 import contextlib
 import json
+import re
 import resource
 import shlex
 import subprocess
@@ -19,6 +21,7 @@ import time
 from datetime import datetime
 from pathlib import Path
 
+import numpy as np
 import psutil
 
 PLAYERS = {"ray": 100_000, "fleet": 15_000_000}
@@ -55,6 +58,19 @@ def sample(process: psutil.Process) -> dict[int, tuple[int, float]]:
     return found
 
 
+def peak_of(process: int) -> int:
+    """Returns the largest resident set size of a process so far, in bytes, or 0 if it has ended."""
+    found = re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{process}/status").read_text())
+    return 1024 * int(found[1]) if found else 0
+
+
+def driver_share(history: list[tuple[float, float, float]], begin: float, end: float) -> str:
+    """Describes the driver's CPU time between two Unix times, given samples of (time, driver, all processes)."""
+    times, *columns = zip(*history, strict=True)
+    driver, total = (np.diff(np.interp([begin, end], times, column, left=0))[0] for column in columns)
+    return f"{driver:.1f} of {total:.0f} CPU seconds ({driver / max(total, 1e-9):.1%})"
+
+
 def play_began(run: Path) -> float:
     """Returns the Unix time at which the prediction was written and all actors, if there are any, were ready."""
     events = [json.loads(line) for log in run.glob("logs/actor-*.jsonl") for line in log.read_text().splitlines()]
@@ -66,11 +82,14 @@ def measure(arguments: list[str], run: Path) -> None:
     """Runs the command, and prints its costs and its result."""
     print(shlex.join(["nashgossip", "run", *arguments]), flush=True)
     began, peak, cpu = time.time(), 0, dict[int, float]()
+    driver_peak, history = 0, list[tuple[float, float, float]]()
     with psutil.Popen([sys.executable, "-m", "nashgossip.runners", "run", *arguments, "--out", run]) as command:
         while command.poll() is None:
             found = sample(command)
             peak = max(peak, sum(size for size, _ in found.values()))
             cpu |= {pid: seconds for pid, (_, seconds) in found.items()}
+            driver_peak = max(driver_peak, peak_of(command.pid))
+            history.append((time.time(), cpu.get(command.pid, 0.0), sum(cpu.values())))
             with contextlib.suppress(psutil.TimeoutExpired, subprocess.TimeoutExpired):
                 command.wait(SAMPLING_S)
     seconds, usage = time.time() - began, resource.getrusage(resource.RUSAGE_CHILDREN)
@@ -84,6 +103,9 @@ def measure(arguments: list[str], run: Path) -> None:
     print(f"play                {summary['seconds']:.0f} s, {summary['moves'] / summary['seconds']:,.0f} moves/s")
     print(f"whole command       {seconds:.0f} s, {sum(cpu.values()):.0f} CPU seconds")
     print(f"peak memory         {peak / 1e9:.2f} GB")
+    print(f"driver's memory     {driver_peak / 1e9:.2f} GB")
+    print(f"driver during play  {driver_share(history, play_began(run), play_began(run) + summary['seconds'])}")
+    print(f"driver in all       {driver_share(history, began, began + seconds)}")
     print(f"error ÷ prediction  {f'{error:.6g} ÷ {floor:.6g} = {error / floor:.4f}' if floor else 'no prediction'}")
     print(f"outcome             {summary['outcome']}")
 

@@ -72,7 +72,9 @@ class Game:
                 f"players {next(iter(self.specs))} and {others[0]} have different exchanges, expected the same for all"
             )
         _require_private(self.specs)
-        encoded = {f"player {p}": (list(spec.encoders), spec.encoders) for p, spec in self.specs.items()}
+        encoded = {
+            f"player {p}": (list(spec.encoders), spec.encoders) for p, spec in self.specs.items() if spec.encoders
+        }
         require_same_encoders(encoded)
         alone = [player for player, spec in self.specs.items() if spec.gossip.echo == 1]
         if self.anchored and alone:
@@ -166,7 +168,7 @@ class Game:
         if (known := self._edge_spaces.get((sender, listener))) is not None:
             return known
         edge, theirs, mine = f"edge {sender} -> {listener}", self.space(sender), self.space(listener)
-        if theirs == mine and all(variable.publish for variable in mine):
+        if (theirs is mine or theirs == mine) and all(variable.publish for variable in mine):
             return mine
         shared = []
         for variable in mine:
@@ -217,6 +219,8 @@ class Game:
             )
         space = self.space(player)
         for part in row_spaces(spec):
+            if part is space:
+                continue
             held = ", ".join(part.names)
             if not _is_part(part, space):
                 raise GameError(
@@ -242,10 +246,12 @@ class Game:
                 f"player {player} gives all rows equal weight, but its defence weights messages; leave out gossip "
                 "weights or the defence"
             )
-        longest = max((self.specs[j].samples for j in self._heard(player)), default=0)
-        if gossip.keeps.budget is not None and gossip.keeps.budget < longest:
+        budget = gossip.keeps.budget
+        if budget is not None and budget < (
+            longest := max((self.specs[j].samples for j in self._heard(player)), default=0)
+        ):
             raise GameError(
-                f"player {player} keeps {gossip.keeps.budget} rows of a neighbour, fewer than the {longest} of one "
+                f"player {player} keeps {budget} rows of a neighbour, fewer than the {longest} of one "
                 "message; give its memory a larger budget, or let players send fewer samples"
             )
         if gossip.fan_out is None:

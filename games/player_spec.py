@@ -334,7 +334,9 @@ class PlayerSpec:
 
         In training, the self-weight α_ii is divided among the batches in proportion to their numbers of rows.
         """
-        batches = self.data if isinstance(self.data, tuple) else (self.data,)
+        if isinstance(self.data, Batch):
+            return (self.data,) if self.data else ()
+        batches = self.data if isinstance(self.data, tuple) else ()
         return tuple(batch for batch in batches if isinstance(batch, Batch) and batch)
 
     @property

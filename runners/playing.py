@@ -243,7 +243,7 @@ class Playthrough:
                 "space": [asdict(variable) for variable in rows.space],
                 "arrays": [rows[n] for n in rows.space.names],
             }
-            for player, rows in (self._before.items() if checks_copies(self._game) else ())
+            for player, rows in (self._before.items() if self._before and checks_copies(self._game) else ())
             if rows is not None
         }
         return {"late_means": self._monitor.late_means._state(), "before": before}

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from functools import partial
+from functools import lru_cache, partial
 from typing import Literal, TypeAlias, cast
 
 import numpy as np
@@ -90,7 +90,7 @@ def compare_with_baseline(
             is cheap to train.
     """
     if (obstacle := _obstacle(player, baseline, test)) is not None:
-        return BaselineResult(Gains(note=obstacle))
+        return _unmeasured(obstacle)
     model, held_out = player.model, player.spec.holdout_parts
     try:
         with model_failures(player, "the baseline"):
@@ -103,6 +103,12 @@ def compare_with_baseline(
     if not states or not is_cheap(model):
         return BaselineResult(gains)
     return BaselineResult(gains, (model.state(), alone.state()), None if noisy is None else noisy.state())
+
+
+@lru_cache
+def _unmeasured(note: str) -> BaselineResult:
+    """Returns the result of a player without a baseline. Players share it, so that an actor sends it once."""
+    return BaselineResult(Gains(note=note))
 
 
 def compare_on_own_rows(

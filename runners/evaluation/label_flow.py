@@ -72,7 +72,6 @@ def label_flow(game: Game) -> LabelFlow | None:
     """
     if game.exchange is not None:
         return None
-    patterns = {player: _patterns(game.specs[player]) for player in game.players}
     spaces = {game.space(player) for player in game.players}
     own = {player: own_variables(game.specs[player]) for player in game.players}
     kinds = {frozenset(space.names) for space in spaces} | {frozenset(names) for names in own.values() if names}
@@ -84,6 +83,7 @@ def label_flow(game: Game) -> LabelFlow | None:
         label = None
     weighted = ((j, i) for j, i, edge in game.graph.edges(data=True) if j != i and edge["alpha"])
     edges = {(j, i): game.edge_space(j, i).names for j, i in weighted}
+    patterns = {player: _patterns(game.specs[player]) for player in game.players}
     linked = _linked(patterns, edges)
 
     def reached(player: Hashable) -> bool:

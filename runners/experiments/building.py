@@ -5,6 +5,7 @@ from typing import Any, cast
 
 import numpy as np
 
+from ...agents.garbage import allocating_in_bulk
 from ...games import FleetGame, Game, PlayerSpec
 from ...games.fleet.game import synthetic_fleet
 from ...games.fleet.graphs import ARRAY_GRAPHS, array_graph
@@ -33,6 +34,7 @@ def build_game(experiment: Experiment) -> Game | FleetGame:
     return game_and_parts(experiment)[0]
 
 
+@allocating_in_bulk()
 def game_and_parts(experiment: Experiment) -> tuple[Game | FleetGame, dict[int, Part]]:
     """Builds the game of an experiment as `build_game` does, and also returns the data that was loaded for it.
 

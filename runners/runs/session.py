@@ -10,6 +10,7 @@ from ...agents.releases import releases_of
 from ...agents.saved_rows import sharing_rows
 from ...games import Game, Prediction
 from ...games.privacy import PrivacyError
+from ...topology import self_weights
 from .._compat.upgrade import upgrade_run
 from ..engines.base import BaseEngine
 from ..engines.clocks import Clock
@@ -272,7 +273,8 @@ class Session:
         """Prints the name and description of the experiment, and notes on how its graph and data were interpreted."""
         plan, game, say = self._plan, self._game, self._progress.say
         say(f"{plan.name}: {plan.description or f'players: {len(game.players):,}'}")
-        if isinstance(game, Game):
+        # A generated graph has notes only on isolated players, and generating a large one again takes seconds.
+        if isinstance(game, Game) and (plan.topology.file is not None or self_weights(game.graph).max() == 1):
             graph = designed_graph(plan, game.specs)
             for note in graph_notes(graph, plan.alpha, own=plan.topology.file is not None):
                 say(note)

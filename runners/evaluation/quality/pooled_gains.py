@@ -30,10 +30,11 @@ def with_pooled_gains(game: Game, results: Mapping[Hashable, BaselineResult]) ->
     """
     pool, gains = _pooled_rows(game) if results else [], {}
     for player, result in results.items():
-        own, pooled = result.gains, Gains()
+        own = result.gains
         if pool and result.states is not None and player in game.specs and all(g.rows != "test" for g in own.measured):
             pooled = _on_pool(game.specs[player], result.states, result.noisy_state, pool)
-        gains[str(player)] = Gains(own.measured + pooled.measured, own.note or pooled.note)
+            own = Gains(own.measured + pooled.measured, own.note or pooled.note)
+        gains[str(player)] = own
     return gains
 
 

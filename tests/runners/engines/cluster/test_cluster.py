@@ -238,7 +238,7 @@ class TestInOneSession:
     def test_a_player_that_hangs_in_gossip_is_named(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         """The clock of patience goes on by 100 s whenever both others have moved, however long that takes."""
         ticks = [[0, 0]]
-        monkeypatch.setattr("nashgossip.runners.engines.cluster.actors.perf_counter", lambda: 100.0 * len(ticks))
+        monkeypatch.setattr("nashgossip.runners.engines.cluster.failures.perf_counter", lambda: 100.0 * len(ticks))
 
         def tick(record: Any) -> None:
             moves = [view.moves for view in record.players[:2]]

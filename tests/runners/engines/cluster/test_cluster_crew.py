@@ -11,6 +11,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 import pytest
 import ray
 from ray.exceptions import ActorDiedError, ActorUnavailableError, NodeDiedError, OutOfMemoryError
@@ -109,17 +110,17 @@ def test_an_actor_without_its_files_is_named_before_it_saves_anything(tmp_path: 
     deployment = Deployment(run="apart", storage=tmp_path, players_per_actor=2, cpus=0.25)
     with pool_of(deployment) as pool:
         with pytest.raises(StartError) as caught:
-            pool.admit([0], {0: 0, 1: 0})
+            pool.admit([0], np.array([0, 0]))
         assert str(caught.value) == (
             f"{tmp_path} holds no file of this run on node 127.0.0.1 for player 0, 1; --out must be storage that all "
             "nodes share"
         )
         (tmp_path / PACKING).touch()
         with pytest.raises(StartError, match="on node 127.0.0.1 for player 0, 1; --out must be storage that all nodes"):
-            pool.admit([0], {0: 0, 1: 7})  # who has moved has had a checkpoint
+            pool.admit([0], np.array([0, 7]))  # who has moved has had a checkpoint
         assert not (tmp_path / "checkpoints").exists()
-        pool.admit([0], {0: 0, 1: 0})
-        pool.admit([0], {0: 0, 1: 7})
+        pool.admit([0], np.array([0, 0]))
+        pool.admit([0], np.array([0, 7]))
 
 
 @pytest.mark.kills

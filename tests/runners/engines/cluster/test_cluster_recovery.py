@@ -16,13 +16,15 @@ from typer.testing import CliRunner
 
 from nashgossip.agents import ExponentialFamilyModel, ModelError, Source, State
 from nashgossip.games import Batch, Game, Space
-from nashgossip.runners import Deployment, Measurements, Outcome, play
+from nashgossip.runners import Deployment, Measurements, Outcome, cluster, play
 from nashgossip.runners.cli import main as command
+from nashgossip.runners.engines.checkpointing import Interrupted
 from nashgossip.runners.engines.cluster import PlayerLostError
 from nashgossip.runners.engines.cluster.counts import Counts
-from nashgossip.runners.engines.cluster.deployment import PACKING
+from nashgossip.runners.engines.cluster.deployment import PACKING, Persistence
 from nashgossip.runners.experiments import prepare as preparing
 from nashgossip.runners.storage import read_journal
+from nashgossip.runners.storage.checkpoints import CheckpointStore
 from nashgossip.topology import membership
 
 from ....ray_runs import PAIR, alive, process_of, ray_session, ring_game, wait_until
@@ -162,6 +164,41 @@ def test_rounds_in_which_actors_are_killed_leave_what_undisturbed_ones_do(
     losses = [one for one in read_journal(tmp_path / "logs" / "laboratory.jsonl") if one["event"] == "away"]
     assert {one["level"] for one in losses} == {"warning"}  # A report lists only warnings and errors.
     assert wait_until(lambda: not any(alive(process) for process in killed))
+
+
+@pytest.mark.parametrize("changes", [[], pytest.param([(6.0, 0, "leave")], marks=pytest.mark.slow)])
+def test_rounds_that_stop_between_observations_resume_exactly(changes, tmp_path):
+    game, saved, observed = ring_game(), [], []
+    options = {"seed": SEED, "moves": 15, "every": 5, "mode": "synchronous", "keep_states": True}
+    options |= {"measurements": Measurements(6, count=6), "graphs": membership(game.graph, changes)}
+    deployment = Deployment(players_per_actor=4, checkpoint_seconds=1e9)
+    expected = list(cluster(game, deployment=deployment, **options))
+    asked, store = [], CheckpointStore(tmp_path, "driver")
+
+    def stop_requested():  # It is asked after each round that is not observed.
+        asked.append(True)
+        return len(asked) == 8
+
+    def on_observation(save):
+        if len(asked) == 8:
+            save()
+            raise Interrupted
+
+    def on_checkpoint(number, progress):
+        saved.append(number)
+        store.save(progress | {"checkpoint": number}, number)
+
+    stopping = Persistence(on_observation=on_observation, on_checkpoint=on_checkpoint, stop_requested=stop_requested)
+    deployment = replace(deployment, storage=tmp_path, persistence=stopping)
+    with pytest.raises(Interrupted):
+        observed.extend(cluster(game, deployment=deployment, **options))
+    assert saved == [0, 9]
+    observed += cluster(game, deployment=replace(deployment, persistence=Persistence(store.load(9))), **options)
+
+    def content(one):
+        return frozen([one.time, one.messages, one.close, one.states, [vars(view) for view in one.players]])
+
+    assert list(map(content, observed)) == list(map(content, expected))
 
 
 @pytest.mark.slow

@@ -1,7 +1,9 @@
 """Result directories: their format version, their write lock, and the local copy of a directory at a URL."""
 
 import contextlib
+import inspect
 import json
+import logging
 import os
 import secrets
 import shutil
@@ -16,6 +18,7 @@ from typing import Any, final
 from filelock import FileLock, Timeout
 from upath import UPath
 
+from ...topology._support.file_locks import has_file_locks
 from ...topology._support.json_text import load_json
 from .atomic import DRAFT, write_whole
 from .paths import RunPath, StorageError, listing, reaching
@@ -103,6 +106,12 @@ def _write_note(folder: RunPath, key: str, value: int) -> None:
 
 _LOCK = ".lock"
 
+_LEASE = ".lease"
+"""The lease in a local folder. It has its own name, because a lock file remains after its holder has ended."""
+
+_SETTLE_S = 1.0
+"""The time in seconds after which, of several processes that wrote a lease at once, the last one is known."""
+
 _RENEWED_S = 10.0
 """The interval, in seconds, at which a lease is renewed. A lease replaces the write lock on storage without locks."""
 
@@ -121,8 +130,8 @@ class BusyError(ValueError):
 def only_writer(folder: RunPath) -> Iterator[None]:
     """Locks an existing directory for writing, until the block or this process ends for any reason.
 
-    On a file system, including NFS, the operating system holds the lock. Other storage has no locks, so a small object
-    serves as a lease. The lease is renewed every 10 seconds, and expires after 30 seconds without renewal.
+    If the file system has locks, the operating system holds the lock. On other file systems and on remote storage, a
+    small file serves as a lease. The lease is renewed every 10 seconds, and expires after 30 seconds without renewal.
 
     Raises:
         BusyError: another process holds the lock.
@@ -134,11 +143,16 @@ def only_writer(folder: RunPath) -> Iterator[None]:
             yield
         return
     _require_inside(folder)
-    try:
-        lock = FileLock(folder / _LOCK, timeout=0, thread_local=False).acquire()
-    except Timeout:
-        raise _busy(folder) from None
-    with lock:
+    with contextlib.ExitStack() as stack:
+        if locks := has_file_locks(folder):
+            try:
+                stack.enter_context(FileLock(folder / _LOCK, timeout=0, thread_local=False))
+            except Timeout:
+                raise _busy(folder) from None
+        else:
+            logging.getLogger(__name__).warning("the file system of %s has no locks, so a lease is used", folder)
+        if not locks or (folder / _LEASE).exists():  # Another node may have mounted the folder without locks.
+            stack.enter_context(_leased(UPath(folder.absolute() / _LEASE)))
         yield
 
 
@@ -147,7 +161,7 @@ def is_vacant(folder: RunPath) -> bool:
 
     A directory is free if it holds nothing but a lock file and temporary files.
     """
-    return all(file.name == _LOCK or file.suffix == DRAFT for file in listing(folder))
+    return all(file.name in (_LOCK, _LEASE) or file.suffix == DRAFT for file in listing(folder))
 
 
 def _busy(folder: RunPath) -> BusyError:
@@ -168,7 +182,7 @@ def _require_inside(folder: Path) -> None:
 
 @contextlib.contextmanager
 def _leased(lock: UPath) -> Iterator[None]:
-    """Locks a directory on remote storage with a lease, which is a lock file that expires unless it is renewed.
+    """Locks a directory with a lease, which is a lock file that expires unless it is renewed.
 
     The lease is renewed until the `with` block ends.
     """
@@ -181,6 +195,19 @@ def _leased(lock: UPath) -> Iterator[None]:
     def taken_by_another() -> bool:
         return token.encode() not in (_lease(lock) or token.encode())
 
+    def acquire() -> bool:
+        # Older versions of fsspec have no exclusive creation, and for local files it is not atomic.
+        if not isinstance(lock, Path) and "mode" in inspect.signature(storage.pipe_file).parameters:
+            with contextlib.suppress(FileExistsError):
+                if _lease(lock) is None:
+                    renew(mode="create")
+                    return True
+        if _is_renewed(lock):
+            return False
+        renew()
+        time.sleep(_SETTLE_S)  # Another process may have taken the lease at the same time. The last write wins.
+        return not taken_by_another()
+
     def keep_renewing() -> None:
         while not ended.wait(_RENEWED_S):
             with contextlib.suppress(Exception):  # After a temporary outage, the next renewal tries again.
@@ -189,15 +216,7 @@ def _leased(lock: UPath) -> Iterator[None]:
                 renew()
 
     with reaching(lock.parent, "written to"):
-        try:
-            renew(mode="create")
-            taken = False
-        except FileExistsError:
-            taken = _is_renewed(lock)
-            if not taken:
-                renew()
-                time.sleep(1.0)  # Another process may have taken the lease at the same time. The last write wins.
-                taken = taken_by_another()
+        taken = not acquire()
     if taken:
         raise _busy(lock.parent)
     renewing = threading.Thread(target=keep_renewing, daemon=True)
@@ -213,15 +232,15 @@ def _leased(lock: UPath) -> Iterator[None]:
 
 
 def _is_renewed(lock: UPath) -> bool:
-    """Returns whether a process still holds a lock on remote storage.
+    """Returns whether a process still holds a lease.
 
     The holder rewrites the lock file regularly. This function waits up to 30 seconds for the file to change.
     """
     content, until = _lease(lock), time.monotonic() + _SILENT_S
-    while time.monotonic() < until:
+    while content is not None and time.monotonic() < until:
         time.sleep(_RENEWED_S / 10)
-        if _lease(lock) != content:
-            return True
+        if (current := _lease(lock)) != content:
+            return current is not None
     return False
 
 

@@ -1,5 +1,6 @@
 """Causal language models from the transformers library, which are fine-tuned in full or with LoRA."""
 
+import contextlib
 import re
 import shutil
 import tempfile
@@ -20,6 +21,7 @@ from ....games.data.texts import decode_texts, encode_texts, load_python_texts, 
 from ....games.model_traits import BUILDING_ON_CPU
 from ....games.space import is_text
 from ....topology import require_name
+from ....topology._support.file_locks import has_file_locks
 from ..protocol import Source
 from .language_memory import MemoryEstimate, estimate_memory, of_parameters, require_room
 from .pretrained import PretrainedError, loading, without_progress
@@ -586,7 +588,8 @@ def tiny_language_model(name: str) -> Path | None:
     cache.mkdir(parents=True, exist_ok=True)
     seed = int(match[1] or 0)
     folder = cache / f"tiny-{seed}{match[2] or ''}-version-{_VERSION}"
-    with FileLock(f"{folder}.lock"):  # players in other processes may request it at the same time
+    # Players in other processes may request it at the same time. Without locks, each trains the same model.
+    with FileLock(f"{folder}.lock") if has_file_locks(cache) else contextlib.nullcontext():
         if folder.exists():
             return folder
         with tempfile.TemporaryDirectory(dir=cache) as place:
@@ -598,7 +601,11 @@ def tiny_language_model(name: str) -> Path | None:
                 model.save(draft)
             else:
                 train_language_model(_texts_of_base(), draft, seed=seed)
-            shutil.move(draft, folder)
+            try:
+                draft.rename(folder)
+            except OSError:
+                if not folder.exists():
+                    raise
     return folder
 
 

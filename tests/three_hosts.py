@@ -32,18 +32,21 @@ SETTINGS = {
 
 
 class ThreeHosts:
-    """Hosts 1 (the head), 2 and 3, of one CPU each; use it as a context manager.
+    """Hosts 1 (the head), 2 and 3; use it as a context manager.
 
     Each is a process in namespaces of its own, with which all others of the host end. They end with this process too,
     however it ends. The network joins these hosts alone, and leads nowhere else. Files are the same on all of them,
-    but for the folder `disk`. With `ray=False` no Ray is started on them.
+    but for the folder `disk`. With `ray=False` no Ray is started on them. `cpus` and `store` are the CPUs and the
+    bytes of the object store of each Ray node, and `settings` are environment variables for all commands.
 
     Raises:
         pytest.skip.Exception: this machine makes no such hosts.
     """
 
-    def __init__(self, *, ray: bool = True) -> None:
-        self._with_ray = ray
+    def __init__(
+        self, *, ray: bool = True, cpus: int = 1, store: int = 100_000_000, settings: dict[str, str] = SETTINGS
+    ) -> None:
+        self._with_ray, self._cpus, self._store, self._settings = ray, cpus, store, settings
         self.folder = Path(tempfile.mkdtemp(prefix="hosts-", dir="/tmp"))  # sockets allow for 107 characters
         self.disk = self.folder / "disk"
         self._processes: dict[int, subprocess.Popen[str]] = {}
@@ -67,7 +70,7 @@ class ThreeHosts:
         """Runs a command on a host, with this environment of Python; see `subprocess.Popen`."""
         inside = ["nsenter", f"--target={self._first(host)}", "--mount", "--uts", "--ipc", "--net", "--pid"]
         return subprocess.Popen(
-            [*inside, *command], env={**os.environ, **SETTINGS}, text=True, stdin=subprocess.DEVNULL, **options
+            [*inside, *command], env={**os.environ, **self._settings}, text=True, stdin=subprocess.DEVNULL, **options
         )
 
     def told(self, host: int, *command: str, seconds: float = 300.0) -> tuple[int, str]:
@@ -141,7 +144,7 @@ class ThreeHosts:
             place = [f"--address={ADDRESSES[1]}:6379"]
             if host == 1:
                 place = ["--head", "--port=6379", "--include-dashboard=false", f"--temp-dir={self.disk}"]
-            size = ["--num-cpus=1", "--object-store-memory=100000000", "--disable-usage-stats"]
+            size = [f"--num-cpus={self._cpus}", f"--object-store-memory={self._store}", "--disable-usage-stats"]
             start = [sys.executable, "-c", RAY_COMMAND, "start", f"--node-ip-address={address}"]
             status, said = self.told(host, *start, *place, *size)
             assert status == 0, f"Ray did not start on host {host}: {said}"

@@ -6,6 +6,7 @@ the nodes that it is starting.
 """
 
 import json
+import os
 import re
 from collections import Counter
 from collections.abc import Mapping
@@ -18,6 +19,9 @@ _TIMEOUT_S = 60
 
 _MANUAL_NODE = re.compile(r"node_[0-9a-f]{56}")
 """The pattern of the node type names that Ray's monitor generates in a cluster without an autoscaler."""
+
+_KUBERAY = ("KUBERAY_GEN_RAY_START_CMD", "RAY_USAGE_STATS_KUBERAY_IN_USE")
+"""Environment variables that the KubeRay operator sets in its pods."""
 
 
 @dataclass(frozen=True)
@@ -55,11 +59,15 @@ class ClusterState:
 
     `nodes` holds the live nodes, and `free` holds the unused resources of each node. `autoscaler` is the state of the
     autoscaler, or None if the cluster has no autoscaler.
+
+    `kuberay` is whether KubeRay manages the cluster. It starts workers of which Ray knows nothing until they join. In
+    such a cluster of fixed size, Ray's read-only monitor looks like an autoscaler that declines every request.
     """
 
     nodes: tuple[Node, ...]
     free: tuple[Node, ...]
     autoscaler: Autoscaler | None = None
+    kuberay: bool = False
 
     @property
     def idle(self) -> bool:
@@ -89,6 +97,7 @@ def survey() -> ClusterState:
         nodes=tuple(_node(node["Resources"], node["Labels"]) for node in alive),
         free=tuple(_node(available.get(node["NodeID"], {}), node["Labels"]) for node in alive),
         autoscaler=read_autoscaler(status, report),
+        kuberay=any(name in os.environ for name in _KUBERAY),
     )
 
 

@@ -58,6 +58,7 @@ def provide(needed: Demand, wanted: Demand, deployment: Deployment, *, private: 
     The cluster must provide `needed`, and should provide as much of `wanted` as it can. Resources count here even if
     other runs use them. A cluster without an autoscaler is expected to grow only if it has no CPU yet, or if
     `deployment.oversubscribe` is set. A cluster is `private` if this process started it. Such a cluster never grows.
+    A KubeRay cluster is always expected to grow, because its workers may still be starting.
 
     Raises:
         ShortageError: the cluster cannot provide what is `needed`.
@@ -70,7 +71,7 @@ def provide(needed: Demand, wanted: Demand, deployment: Deployment, *, private: 
     if shortage is not None and private:
         raise ShortageError(f"{shortage}; {_REMEDIES[shortage.resource]}")
     wait = _Wait(deployment)
-    if shortage is not None and not deployment.oversubscribe:
+    if shortage is not None and not deployment.oversubscribe and not state.kuberay:
         if state.autoscaler is None and any(node.cpus for node in state.nodes):
             raise ShortageError(
                 f"{shortage}; {_REMEDIES[shortage.resource]}; to wait for nodes that are about to join, set "
@@ -184,6 +185,7 @@ def _grow(needed: Demand, wanted: Demand, wait: "_Wait") -> Sequence[Node]:
     with _placement_groups([[request] for request, count in wanted.items() for _ in range(count)]) as groups:
         verdict, first = _Verdict(groups), survey()
         known, changed = first.nodes, time.monotonic()
+        starting = first.kuberay and find_shortage(needed, first.nodes) is not None
         while True:
             state = survey()
             autoscaler, shortage = state.autoscaler, find_shortage(needed, state.nodes)
@@ -194,7 +196,7 @@ def _grow(needed: Demand, wanted: Demand, wait: "_Wait") -> Sequence[Node]:
             if shortage is None:
                 granted = autoscaler is not None and find_shortage(wanted, state.nodes) is None
                 declined = verdict.declined(state)
-                if autoscaler is not None and autoscaler.version == 2 and not failing:
+                if autoscaler is not None and autoscaler.version == 2 and not failing and not starting:
                     exhausted = not launching and declined == verdict.pending(state)
                 else:
                     exhausted = time.monotonic() - changed > QUIET_S
@@ -204,7 +206,7 @@ def _grow(needed: Demand, wanted: Demand, wait: "_Wait") -> Sequence[Node]:
 
 
 def _awaited(wanted: Demand, state: ClusterState, shortage: Shortage | None) -> str:
-    if state.autoscaler is None:
+    if state.autoscaler is None or (state.kuberay and not (state.autoscaler.launching or state.autoscaler.failures)):
         return f"workers to join; {shortage or f'the cluster has {_total(state.nodes)} so far'}"
     return f"nodes for {describe(wanted)}; the cluster has {_total(state.nodes)}, and {state.autoscaler}"
 

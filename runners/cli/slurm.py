@@ -2,20 +2,22 @@
 
 import os
 import shlex
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 from ...topology import require_name
 from ...topology._support.names import trusted
+from ..engines.cluster.session import named_while
 from ..experiments.conditions import require_game, require_play
 from ..experiments.engine_settings import engine_uses
 from ..experiments.experiment import Experiment, ExperimentError
 from ..experiments.files.inputs import SEARCH
-from ..experiments.files.loading import load_experiment
+from ..experiments.files.loading import experiment_of, load_experiment
 from ..runs.run import Run
 from ..slurm.job import Work
+from ..slurm.preloading import preload
 from ..slurm.script import Request, batch_script
 from ..storage.file_names import readable
 from ..storage.paths import run_path
@@ -30,11 +32,13 @@ from .terminal import Terminal
 class _Checked:
     """The result of checking the command of a Slurm job.
 
-    `directory` is the output directory of the command, or None if a new directory must be created.
+    `directory` is the output directory of the command, or None if a new directory must be created. `plans` are the
+    experiments that the command plays.
     """
 
     name: str
     directory: str | None
+    plans: Iterable[Experiment]
     ray: bool = True
     resumable: bool = True
 
@@ -46,14 +50,17 @@ def write_job(
     settings: Sequence[str],
     request: Request,
     script: Path | None,
+    *,
+    load: bool = True,
 ) -> None:
-    """Checks a `nashgossip` command as far as possible without loading its data, and writes its Slurm batch script.
+    """Checks a `nashgossip` command, and writes its Slurm batch script.
 
     Arguments:
         command: the arguments of `nashgossip`, beginning with `run`, `resume`, `study` or `reproduce`.
         options: the parsed arguments and options of the command.
         settings: the command's overrides of the experiment or the study, as `key=value`.
         script: the file to write. By default, the file is in the current directory and is named after the run or study.
+        load: whether to load the data, and to download what the job needs; see `preload`.
     """
     is_study = command[0] in ("study", "reproduce")
     if options.get("address") not in (None, "auto"):
@@ -65,6 +72,11 @@ def write_job(
     checked = _check_study(options, settings) if is_study else _check_run(options, settings)
     if request.nodes > 1 and not checked.ray:
         raise ValueError(f"--nodes is {request.nodes}, but this run is played in one process; add --runner ray")
+    if load:
+        with named_while("loading the data and models; --no-load skips this", term.say):
+            preload(checked.plans, lambda warning: term.say(f"warning: {warning}", "yellow"))
+    if command[0] == "run" and checked.directory is not None:
+        Run(checked.directory)  # This raises an error if the directory is already in use.
     directory, first = checked.directory, list(command)
     if directory is None:  # Every start of the job must find the same directory.
         directory = str(new_study_folder(checked.name) if is_study else Run.fresh(checked.name).path)
@@ -91,10 +103,9 @@ def _check_run(options: Mapping[str, Any], settings: Sequence[str]) -> _Checked:
     load_experiment(source, list(settings))  # This raises an error for remote trackers that the user has not allowed.
     require_game(plan)
     require_play(plan)
-    if options.get("out") is not None:
-        Run(options["out"])  # This raises an error if the directory is already in use.
+    plans = [plan] if resumed is None else []  # The inputs of a resumed run were loaded when it began.
     uses_ray, saves = engine_uses(plan, "cluster"), engine_uses(plan, "play.checkpoint_seconds")
-    return _Checked(plan.name, resumed or options.get("out"), uses_ray, saves)
+    return _Checked(plan.name, resumed or options.get("out"), plans, uses_ray, saves)
 
 
 def _require_own_cluster(plan: Experiment) -> None:
@@ -110,7 +121,8 @@ def _check_study(options: Mapping[str, Any], settings: Sequence[str]) -> _Checke
     source, out = options.get("claim") or options["source"], options["out"]
     written = load_study(source, settings)
     file, (search, _) = written.whole(), study_search(source, written.experiment, None)
-    plan_trials(file, file.base() | {SEARCH: vars(search)})
+    base = file.base() | {SEARCH: vars(search)}
+    trials = [trial for trial in plan_trials(file, base) if trial.replicate == 0]
     if out is not None:
         require_place(run_path(out))
     elif (run_path(source) / "study.yaml").is_file():
@@ -119,7 +131,7 @@ def _check_study(options: Mapping[str, Any], settings: Sequence[str]) -> _Checke
         raise ValueError(f"{out} holds a study already; choose another --out, or resume it with: study {out}")
     if out == source and (settings or options["measure"] or options["objective"] or options["seed"] is not None):
         raise ValueError(f"a job resumes the study in {out} as it was begun; leave out the options that change it")
-    return _Checked(file.name, out)
+    return _Checked(file.name, out, (experiment_of(dict(base), settings=trial.settings) for trial in trials))
 
 
 def _kept(options: Mapping[str, Any]) -> list[str]:

@@ -67,6 +67,7 @@ def batch_script(name: str, request: Request, work: Work, *, resumable: bool) ->
         *([f"--mem={request.memory}"] if request.memory else []),
         f"--time={request.time}",
         *([f"--signal=B:USR1@{notice}"] if resumable else []),
+        *(["--no-kill"] if request.nodes > 1 else []),  # Ray restarts the work of a lost node on the others.
         "--requeue",
         "--open-mode=append",
         *request.options,
@@ -78,7 +79,7 @@ def batch_script(name: str, request: Request, work: Work, *, resumable: bool) ->
         "set -eo pipefail",
         "trap '' USR1  # This signal would end the job before Python handles it.",
         "",
-        "# Load modules and export variables here.",
+        "# Load modules and export variables here, such as HF_HUB_OFFLINE=1 if the nodes have no internet access.",
         f"cd {shlex.quote(str(Path.cwd()))}",
         "",
         "# The job runs `nashgossip` with the arguments after --first, or those after --later if the directory holds",

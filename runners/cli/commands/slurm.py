@@ -31,6 +31,9 @@ def slurm(
         typer.Option(metavar="OPTION", help="Pass an option to sbatch, as in --sbatch=--partition=gpu. Repeatable."),
     ] = None,
     script: Annotated[Path | None, typer.Option(help="Script file to write. By default, NAME.sbatch.")] = None,
+    load: Annotated[
+        bool, typer.Option(help="Load the data now, to check them and to download data sets and pretrained models.")
+    ] = True,
 ) -> None:
     """Write a Slurm batch script for a run or a study.
 
@@ -47,4 +50,4 @@ def slurm(
         options = group.get_command(context, command[0]).make_context(command[0], command[1:], context).params
         keys = run_keys(*map(options.get, ("runner", "seed", "moves", "address"))) if "moves" in options else {}
         settings = [*overrides(options["settings"], keys), *map(varying, options.get("vary") or ())]
-        write_job(term, command, options, settings, request, script)
+        write_job(term, command, options, settings, request, script, load=load)

@@ -17,6 +17,7 @@ from nashgossip.runners.slurm.job import Work
 from nashgossip.topology._support import names
 
 SMALL = ["ring", "--runner", "rounds", "--moves", "3", "--set", "play.samples=20"]
+TOO_MANY = "'data.split={kind: label, options: {classes_per_player: 11}}'"
 
 
 @pytest.fixture(autouse=True)
@@ -40,7 +41,7 @@ def test_script_requests_the_resources_and_keeps_the_arguments():
     size = ["--nodes=3", "--cpus=8", "--gpus=2", "--memory=16G", "--time=1-0", "--sbatch=--partition=gpu"]
     options, work = written(*size, "run", "ring", "--runner", "ray", "--set", setting)
     wanted = {"--nodes=3", "--cpus-per-task=8", "--gres=gpu:2", "--mem=16G", "--time=1-0", "--partition=gpu"}
-    assert wanted | {"--signal=B:USR1@120", "--requeue"} <= set(options)
+    assert wanted | {"--signal=B:USR1@120", "--requeue", "--no-kill"} <= set(options)
     assert work.ray
     assert work.first == ["run", "ring", "--runner", "ray", "--set", setting, "--out", work.directory]
     assert work.later == ["resume", work.directory]
@@ -82,6 +83,8 @@ def test_fleet_is_requeued_at_the_time_limit():
         ("run ring --set play.mvoes=3", "play.moves"),
         ("run ring --runner ray --address head:6379", "a job starts its own cluster; leave it out"),
         ("run ring --runner ray --set cluster.address=local", "add --address auto"),
+        (f"run digits --out new --set {TOO_MANY}", "nashgossip slurm --no-load"),
+        (f"study digits --set {TOO_MANY}", "nashgossip slurm --no-load"),
         ("run ring --out taken", "taken exists already"),
         ("--script taken/file run ring", "exists already; choose another --script"),
         ("--script missing/job.sh run ring", "the script cannot be written to"),
@@ -98,6 +101,27 @@ def test_wrong_request_is_refused_before_anything_is_written(arguments, message)
     assert result.exit_code == 2
     assert message in " ".join(result.output.split())
     assert os.listdir() == ["taken"]
+
+
+def test_data_are_not_checked_with_no_load():
+    command = ["run", "digits", "--set", *shlex.split(TOO_MANY)]
+    assert CliRunner().invoke(app, command).exit_code == 2
+    written("--no-load", *command)
+
+
+def test_study_with_one_impossible_point_gets_a_warning():
+    result = CliRunner().invoke(
+        app,
+        [
+            "slurm",
+            "study",
+            "digits",
+            "--set",
+            *shlex.split(TOO_MANY),
+            "--vary=data.split.options.classes_per_player=2,11",
+        ],
+    )
+    assert (result.exit_code, "some trials will fail" in result.output) == (0, True), result.output
 
 
 def test_temporary_folder_is_the_first_short_one(monkeypatch, tmp_path):

@@ -1,0 +1,21 @@
+"""`nashgossip slurm` downloads what the job needs."""
+
+from typer.testing import CliRunner
+
+from nashgossip.games.data import load_mnist_format
+from nashgossip.runners.cli.main import app
+
+from ...games.data.conftest import serve as serve
+from ...games.data.test_datasets import places as places
+from ...games.data.test_datasets import publish as publish
+from ...games.data.test_datasets import tiny, write
+
+
+def test_data_set_is_in_the_cache_when_the_script_is_written(places, publish, serve, monkeypatch):
+    monkeypatch.chdir(places)
+    publish("mnist", tiny())
+    url = serve(write(places / "server", tiny()))
+    data = f"{{source: mnist, options: {{base_url: '{url}'}}, split: {{kind: whole}}, holdout: 0.0}}"
+    result = CliRunner().invoke(app, ["slurm", "run", "digits", f"--set=data={data}", "--set=model={kind: empirical}"])
+    assert result.exit_code == 0, result.output
+    assert load_mnist_format("mnist").batch == load_mnist_format("mnist", root=places / "server").batch

@@ -17,7 +17,10 @@ from ..engines.cluster.session import nodes, start_reaper
 from ..runs.interruption import PATIENCE_VARIABLE
 from ..storage.checkpoints import CheckpointStore
 from ..storage.paths import run_path
+from .head_address import head_address
+from .inheritance import RESOURCE_VARIABLES, stale_variables
 from .notice import seconds_to_save
+from .queries import QueryError, job_fields
 
 _INTERRUPTED = 130
 """The exit status of a command that was asked to stop."""
@@ -73,10 +76,21 @@ def main(arguments: Sequence[str]) -> int:
             raise ValueError("this is not a Slurm job; submit the script with sbatch")
         if arguments[:1] == ["--join"]:
             return join_cluster(*arguments[1:])
+        _drop_inherited()
         return _supervise(Work.of(arguments), received)
     except (StartError, ValueError) as error:
         _say(f"error: {error}")
         return 1 if isinstance(error, StartError) else 2
+
+
+def _drop_inherited() -> None:
+    """Removes the memory and GPU variables of an enclosing allocation from the environment."""
+    if present := RESOURCE_VARIABLES & os.environ.keys():
+        try:
+            for name in present & stale_variables(job_fields()):
+                del os.environ[name]
+        except QueryError as error:
+            _say(f"warning: {', '.join(sorted(present))} cannot be compared with the allocation ({error})")
 
 
 def _supervise(work: Work, received: set[int]) -> int:
@@ -90,7 +104,7 @@ def _supervise(work: Work, received: set[int]) -> int:
             variables = start_reaper(stack)  # The command must not outlive this process, even if that is killed.
         if work.ray:
             join = [sys.executable, "-m", __package__, "--join"]
-            variables["RAY_ADDRESS"] = stack.enter_context(job_cluster(join, lambda: bool(received)))
+            variables["RAY_ADDRESS"] = stack.enter_context(job_cluster(join, lambda: bool(received), head_address))
             cpus, gpus = sum(node.cpus for node in nodes()), sum(node.gpus for node in nodes())
             _say(f"Ray at {variables['RAY_ADDRESS']}: nodes {len(nodes())}, CPUs {cpus:g}, GPUs {gpus:g}")
         command = work.first if before is None else work.later
@@ -133,7 +147,7 @@ def _await_save(process: "subprocess.Popen[bytes]") -> None:
     begun = time.monotonic()
     try:
         seconds = seconds_to_save()
-    except (OSError, subprocess.SubprocessError, ValueError) as error:
+    except QueryError as error:
         _say(f"warning: the remaining time is unknown ({error}); waiting until the progress is saved")
         return
     if seconds < math.inf:

@@ -5,6 +5,7 @@ It also finishes by calling `ray stop`, which would end the user's other Ray job
 """
 
 import contextlib
+import ipaddress
 import logging
 import os
 import secrets
@@ -15,9 +16,11 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from ....topology._support.machine_limits import usable_cpus
+from . import worker_node
+from .amd_gpus import hip_variables
 from .errors import StartError
 from .session import limited_memory, loopback, nodes, own_handlers, start_head, start_reaper, warnings_of_ray, why_not
 
@@ -36,6 +39,15 @@ _LONGEST_PARENT = 24
 Ray creates its sockets in that folder, and the path of a socket is limited to 107 bytes.
 """
 
+_REQUESTS = (
+    "CPU_BIND", "CPUS_PER_GPU", "DISTRIBUTION", "EXACT", "EXCLUSIVE", "GPU", "GRES", "HINT", "JOB_GPUS", "MEM_BIND",
+    "MEM_PER_GPU", "NTASKS_PER_", "STEP_", "THREADS", "TRES_",
+)  # fmt: skip
+"""The prefixes, after `SLURM_`, of variables that `srun` reads as requests, or that describe only this node."""
+
+_HEAD = "NASHGOSSIP_HEAD_NODE"
+"""The environment variable that gives the tasks of `srun` the name of the node on which Ray already runs."""
+
 
 @contextlib.contextmanager
 def job_signals_blocked() -> Iterator[None]:
@@ -52,7 +64,9 @@ def job_signals_blocked() -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def job_cluster(join: Sequence[str], stop_requested: Callable[[], bool]) -> Iterator[str]:
+def job_cluster(
+    join: Sequence[str], stop_requested: Callable[[], bool], own_address: Callable[[], str]
+) -> Iterator[str]:
     """Starts Ray on all nodes of the Slurm allocation, and yields the address of the head, which is this node.
 
     The cluster has its own authentication token and uses free ports. If the job has one node, Ray listens only on
@@ -65,9 +79,11 @@ def job_cluster(join: Sequence[str], stop_requested: Callable[[], bool]) -> Iter
     the ID of the job.
 
     Arguments:
-        join: the command that is run on each other node. The address of the head and the temporary folder are appended
+        join: the command that is run on each node. The address of the head and the temporary folder are appended
             to the command. The command must pass them to `join_cluster`.
         stop_requested: a function that returns whether to stop waiting for the other nodes.
+        own_address: a function that returns the IP address of this node. It is called if Ray would advertise a loopback
+            address to other nodes.
 
     Raises:
         StartError: Ray did not start, or a node did not join.
@@ -79,6 +95,8 @@ def job_cluster(join: Sequence[str], stop_requested: Callable[[], bool]) -> Iter
         )
         token = secrets.token_hex(32)  # Other users can read a command line, but not the environment.
         os.environ.update(RAY_AUTH_MODE="token", RAY_AUTH_TOKEN=token, RAY_TMPDIR=folder, RAY_USAGE_STATS_ENABLED="0")
+        of_step = _step_variables(os.environ)
+        os.environ.update(hip_variables(os.environ))
         import ray  # It reads these variables when it is imported.
 
         if count > 1 and not hasattr(ray.exceptions, "AuthenticationError"):
@@ -87,6 +105,8 @@ def job_cluster(join: Sequence[str], stop_requested: Callable[[], bool]) -> Iter
         if count == 1:
             stack.enter_context(loopback())
         options = {"address": "local", "num_gpus": _gpus(), "log_to_driver": False, "logging_level": logging.WARNING}
+        if count > 1 and ipaddress.ip_address(ray.util.get_node_ip_address()).is_loopback:
+            options["_node_ip_address"] = own_address()
         try:
             with job_signals_blocked(), own_handlers():
                 start_head(stack, None, options, joinable=count > 1)
@@ -98,7 +118,7 @@ def job_cluster(join: Sequence[str], stop_requested: Callable[[], bool]) -> Iter
         stack.callback(ray.shutdown)
         address = str(ray.get_runtime_context().gcs_address)
         if count > 1:
-            step = stack.enter_context(_on_other_nodes([*join, address, folder], count - 1))
+            step = stack.enter_context(_on_all_nodes([*join, address, folder], count, of_step))
             _await_nodes(count, step, stop_requested)
         yield address
 
@@ -107,14 +127,19 @@ def join_cluster(address: str, folder: str) -> int:
     """Runs a Ray node that joins the cluster at `address`, and returns an exit status.
 
     The node runs until standard input is closed (status 0), or until the node exits by itself (status 1). The node's
-    remaining processes are then killed. The temporary `folder` is removed if this function created it.
+    remaining processes are then killed. The temporary `folder` is removed if this function created it. On the node of
+    the head, the function returns at once.
     """
+    if os.environ["SLURMD_NODENAME"] == os.environ.get(_HEAD):
+        return 0
+    os.environ.update(hip_variables(os.environ))
     size = [f"--num-cpus={usable_cpus()}", f"--num-gpus={_gpus()}"]
     if (memory := limited_memory()) is not None:
         size += [f"--memory={memory[0]}", f"--object-store-memory={memory[1]}"]
     # By default these ports are fixed, so that two jobs on one node would collide.
     ports = ["--min-worker-port=0", "--max-worker-port=0", "--dashboard-agent-listen-port=0"]
-    command = [sys.executable, "-m", "ray.scripts.scripts", "start", "--block", f"--address={address}", *size, *ports]
+    command = [sys.executable, "-P", worker_node.__file__, "start", "--block", f"--address={address}", *size, *ports]
+    command.append(f"--temp-dir={folder}/{os.environ['SLURM_NODEID']}")  # The nodes may share `folder`.
     closed = threading.Event()
 
     def await_end_of_input() -> None:
@@ -174,16 +199,27 @@ def _short_parent() -> str:
     return next((one for one in folders if len(one.encode()) <= _LONGEST_PARENT and os.path.isdir(one)), "/tmp")
 
 
+def _step_variables(variables: Mapping[str, str]) -> dict[str, str]:
+    """Returns the environment for `srun`, in which a step gets all resources that the job has on each node.
+
+    A job that was submitted from another job inherits that job's requests, which may not fit these nodes.
+    """
+    requests = tuple(f"SLURM_{name}" for name in _REQUESTS)
+    return {name: value for name, value in variables.items() if not name.startswith(requests)}
+
+
 @contextlib.contextmanager
-def _on_other_nodes(command: Sequence[str], count: int) -> Iterator["subprocess.Popen[bytes]"]:
-    """Runs a command once on every other node of the job, and closes the command's standard input after the block."""
-    where = [f"--nodes={count}", f"--ntasks={count}", f"--exclude={os.environ['SLURMD_NODENAME']}"]
+def _on_all_nodes(command: Sequence[str], count: int, variables: dict[str, str]) -> Iterator["subprocess.Popen[bytes]"]:
+    """Runs a command once on every node of the job, and closes the command's standard input after the block.
+
+    This node is included, because a step on fewer nodes cannot satisfy a request for the whole job, such as `--gpus`.
+    """
+    where = [f"--nodes={count}", f"--ntasks={count}", "--ntasks-per-node=1"]
     # The run survives the loss of a node, and a step does not inherit --cpus-per-task in all versions of Slurm.
     options = ["--export=ALL", "--no-kill", "--kill-on-bad-exit=0", "--wait=0"]
     if cpus := os.environ.get("SLURM_CPUS_PER_TASK"):
         options.append(f"--cpus-per-task={cpus}")
-    # A job that was submitted from an interactive one inherits its CPU binding, which may not fit these nodes.
-    variables = {name: value for name, value in os.environ.items() if not name.startswith("SLURM_CPU_BIND")}
+    variables = variables | {_HEAD: variables["SLURMD_NODENAME"]}
     with subprocess.Popen(["srun", *where, *options, *command], stdin=subprocess.PIPE, env=variables) as step:
         try:
             yield step

@@ -24,6 +24,7 @@ from typing import Any, TypeVar
 from ....topology._support.machine_limits import memory_limit, usable_cpus
 from ....topology._support.names import trusted, trusting
 from . import reaper
+from .amd_gpus import hip_variables
 from .capacity import wait_limit
 from .cluster_state import survey
 from .deployment import Deployment
@@ -46,6 +47,7 @@ def ray_session(deployment: Deployment) -> Iterator[None]:
         LoopbackError: this version of Ray cannot be restricted to the loopback interface; see `loopback`.
     """
     os.environ.setdefault("RAY_USAGE_STATS_ENABLED", "0")  # no telemetry
+    os.environ.update(hip_variables(os.environ))
     import ray
 
     for module in trusted():  # The user's own modules are sent to the actors by value.

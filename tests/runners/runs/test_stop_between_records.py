@@ -18,6 +18,7 @@ from ..cli.pictures import pictures as pictures
 RING = "ring topology.arguments.n=4 play.samples=20 play.measure=5"
 POISSON = "network.compute.kind=exponential network.latency=1.5 network.loss=0.1"
 CASES = {
+    "fleet on clocks": f"{RING} play.runner=fleet play.mode=asynchronous {POISSON}",
     "rounds": f"{RING} play.runner=rounds",
     "virtual": f"{RING} play.runner=virtual {POISSON}",
     "barrier": f"{RING} play.runner=virtual play.mode=synchronous {POISSON}",
@@ -25,12 +26,12 @@ CASES = {
     "time limit": f"{RING} play.runner=virtual play.time_limit=10 play.measurements=4",
     "fleet": f"{RING} play.runner=fleet play.mode=synchronous",
     "fresh fleet": f"{RING} play.runner=fleet play.mode=synchronous gossip.fresh=true",
-    "fleet on clocks": f"{RING} play.runner=fleet play.mode=asynchronous {POISSON}",
     "arrays": "fleet-million topology.arguments.n=50",
     "arrays without player records": "fleet-million topology.arguments.n=10002 model.dimension=1",
 }
 
 
+@pytest.mark.slow_after(3)
 @pytest.mark.parametrize("case", CASES)
 def test_run_stops_between_records_and_resumes_exactly(case, tmp_path, monkeypatch):
     name, *settings = f"{CASES[case]} play.moves=18 play.every=6 play.checkpoint_seconds=3600".split()

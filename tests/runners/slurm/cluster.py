@@ -69,7 +69,7 @@ class Slurm:
             assert self.hosts.told(host, "mount", "--bind", str(names), "/etc/hosts") == (0, "")
 
     def start(self):
-        (self.shared / "gres.conf").write_text("Name=gpu File=/dev/null\nName=gpu File=/dev/zero\n")  # Any device will do.
+        (self.shared / "gres.conf").write_text("Name=gpu File=/dev/null\nName=gpu File=/dev/zero\n")  # fake GPUs
         size = "CPUs=1 RealMemory=8000 Gres=gpu:2"
         nodes = "\n".join(f"NodeName=host{host} NodeAddr={address} {size}" for host, address in ADDRESSES.items())
         text = CONFIGURATION.format(head=ADDRESSES[1], shared=self.shared, disk=self.hosts.disk, nodes=nodes)

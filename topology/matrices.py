@@ -22,8 +22,11 @@ SparseMatrix: TypeAlias = "sp.csr_array[np.float64, tuple[int, int]]"
 _ACCURACY = 1e-11
 """The target accuracy of iterative linear solvers and of the spectral radius."""
 
-_DENSE = 1000
-"""The largest number of players for which a linear system is solved with a dense matrix."""
+_ALWAYS_DENSE, _DENSE = 300, 1000
+"""The numbers of players up to which a linear system is solved with a dense matrix: always, and if that is faster."""
+
+_SPARSE_COST = 3000
+"""The approximate cost of an iterative solution per edge and right-hand side, where a dense one costs N³."""
 
 _FEW_STEPS = 40.0
 """The threshold up to which `solve_listening` uses fixed-point iteration instead of BiCGSTAB.
@@ -343,7 +346,7 @@ def solve_listening(W: SparseMatrix, rhs: Array, *, transpose: bool = False) -> 
     """
     n = W.shape[0]
     M = W.T.tocsr() if transpose else W
-    if n <= _DENSE:
+    if n <= _ALWAYS_DENSE or (n <= _DENSE and _SPARSE_COST * W.nnz * rhs.shape[1] > n**3):
         direct: Array = np.linalg.solve(np.eye(n) - M.toarray(), rhs).astype(np.float64)
         return _clipped_like(rhs, direct)
     scale = _norms(rhs, transpose)

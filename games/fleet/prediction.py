@@ -2,32 +2,21 @@
 
 from collections.abc import Collection
 from dataclasses import dataclass, replace
-from typing import Any, Literal
+from typing import Literal
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ...topology import spectral_radius
 from ...topology.matrices import left_eigenvector
 from ..families.base import Array
 from ..theory.prediction import ABOVE_NOISE, Mode, Prediction, lasts
+from ..theory.sampled_floor import Floor as Floor
+from ..theory.sampled_floor import probed_floor, sign_probes, walked_floor
 from ..theory.schedule import Schedule, mode_rates, settling_time
 from .blocks import Blocks
 from .closed_form import FleetClosedForm
 from .game import FleetGame
 from .message_noise import fresh_variances
-
-_PROBES = (4, 64)
-"""The minimum and maximum number of random sign vectors for Hutchinson's trace estimator."""
-
-_SIGNS = 4_000_000
-"""The random sign vectors of Hutchinson's trace estimator should have about this many entries in total."""
-
-_PAIRS = 250_000
-"""Under Poisson clocks, the noise floor is estimated from this many pairs of random walks."""
-
-_LEFT = 1e-4
-"""The series for the noise floor is truncated when its remainder is below this fraction of its sum."""
 
 
 @dataclass(frozen=True)
@@ -79,18 +68,6 @@ class FleetSchedule:
         return Schedule(self.clock, delay=self.delay, delivery=arrives, fresh=self.fresh)
 
 
-@dataclass(frozen=True)
-class Floor:
-    """An estimate of the noise floor, with its standard error.
-
-    The noise floor is the distance from the equilibrium that remains in the long run because messages are random
-    samples. It is a root mean square over all players and sufficient statistics.
-    """
-
-    rms: float
-    standard_error: float
-
-
 def predict_fleet(
     game: FleetGame, schedule: FleetSchedule, *, closed_form: FleetClosedForm | None = None, seed: int = 0
 ) -> tuple[Prediction, Floor | None]:
@@ -131,101 +108,40 @@ def predict_fleet(
     if schedule.clock == "rounds":
         floor = _rounds_floor(game, eta, noise, schedule.fresh, rng, closed_form.threads)
     elif eta == 1 and schedule == FleetSchedule("poisson"):
-        floor = _clocks_floor(game, noise, rng)
+        floor = walked_floor(game.listening, noise, rng)
     slope = next(iter(mode_rates(rho, eta, played)), None)
     mode = None if slope is None else _slowest_mode(game, closed_form, noise, rho, slope, schedule)
     mode = mode and replace(mode, after=settling_time(rho, eta, played))
-    return Prediction(played, rho, slope, slope, noise_floor_rms=floor.rms if floor else None, mode=mode), floor
+    rms, error = (floor.rms, floor.standard_error) if floor else (None, 0.0)
+    return Prediction(played, rho, slope, slope, noise_floor_rms=rms, mode=mode, floor_error=error), floor
 
 
 def _rounds_floor(
     game: FleetGame, eta: float, noise: Array, fresh: bool, rng: np.random.Generator, threads: int | None
 ) -> Floor:
-    """Estimates the noise floor √(tr S / N) of N players that move in rounds, without forming the N × N matrix S.
-
-    S = Σ_t W_η^t Q W_η^tᵀ is the stationary covariance of the players' parameters. Q is the covariance of the noise
-    that one round adds, and W_η = (1 − η)I + ηW for the step size η and the weights W of the neighbours.
-
-    A random sign vector z has E zzᵀ = I, so tr W_η^t Q W_η^tᵀ = E ‖W_η^t Q^½ z‖². A few such vectors are multiplied by
-    W_η repeatedly. The sum stops when less than 10⁻⁴ of it remains, and the remainder is added as a geometric tail.
-    """
+    """Estimates the noise floor in rounds by `probed_floor`, with the matrix products divided among threads."""
     n, w = game.size, game.listening.astype(np.float64)
-    probes = int(np.clip(_SIGNS // n, *_PROBES))
-    signs = rng.integers(0, 2, size=(n, probes)) * 2.0 - 1.0
+    signs = sign_probes(n, rng)
     if fresh:
         x = eta * np.sqrt(fresh_variances(w, noise))[:, None] * signs
     else:
         x = eta * (w @ (np.sqrt(noise)[:, None] * signs))
-    following = np.empty_like(x)
-    total, ratio = np.zeros(probes), 0.999
-    last: Array | None = None
+    spare = [np.empty_like(x)]  # Two arrays take turns, which saves memory.
 
-    def sweep(_: int, rows: slice) -> None:
-        following[rows] = w[rows] @ x
-        if eta != 1:
-            following[rows] *= eta
-            following[rows] += (1 - eta) * x[rows]
+    def step(now: Array) -> Array:
+        following, spare[0] = spare[0], now
+
+        def sweep(_: int, rows: slice) -> None:
+            following[rows] = w[rows] @ now
+            if eta != 1:
+                following[rows] *= eta
+                following[rows] += (1 - eta) * now[rows]
+
+        blocks.run(n, sweep)
+        return following
 
     with Blocks(threads) as blocks:
-        while True:
-            now = np.einsum("ij,ij->j", x, x)
-            total += now
-            if last is not None:
-                ratio = min(float((now / np.maximum(last, 1e-300)).max()), 0.999)
-            if now.max() * ratio / (1 - ratio) <= _LEFT * max(total.min(), 1e-300):
-                break
-            last = now
-            blocks.run(n, sweep)
-            x, following = following, x
-    return _estimate((total + now * ratio / (1 - ratio)) / n)
-
-
-def _clocks_floor(game: FleetGame, noise: Array, rng: np.random.Generator) -> Floor:
-    """Estimates the noise floor √(tr S / N) under Poisson clocks, for step size 1 and messages without delay.
-
-    S is the stationary covariance of the parameters of the N players, and W holds the weights of the neighbours. v_i =
-    V_i/n_i is the variance of the mean of a message of player i, which has n_i rows of variance V_i.
-
-    The covariance T of the players' latest messages solves 2T_ik = (WT)_ik + (TWᵀ)_ik for i ≠ k and T_ii = (WTWᵀ)_ii +
-    v_i, and S_ii = T_ii − v_i. Forming T would need N² entries, but T_ik is also the expected reward of two random
-    walks that start at i and k. While they are apart, one of them, chosen by a fair coin, takes a step according to W.
-    When both are at i, they earn v_i and both take a step. A walk at i stops with probability α_ii, which ends the
-    pair. Both walks of a pair start at the same random player, and this first meeting earns nothing. The mean reward of
-    such pairs is tr S / N.
-    """
-    w = game.listening
-    sums = np.concatenate([[0.0], np.cumsum(w.data, dtype=np.float64)])  # one search then finds an edge of any row
-
-    def onward(at: NDArray[Any]) -> NDArray[Any]:
-        """Advances random walks by one step from the players `at`, and returns the players that they reach.
-
-        The result is −1 for a walk that stops.
-        """
-        edge = np.searchsorted(sums, sums[w.indptr[at]] + rng.random(len(at)), side="right") - 1
-        return np.where(edge >= w.indptr[at + 1], -1, w.indices[np.minimum(edge, w.nnz - 1)])
-
-    first = rng.integers(0, game.size, size=_PAIRS)
-    gained = np.zeros(_PAIRS)
-    pair, here, there = np.arange(_PAIRS), first, first.copy()
-    while len(pair):
-        together = here == there
-        one = together | (rng.random(len(pair)) < 0.5)
-        other = together | ~one
-        here = np.where(one, onward(here), here)
-        there = np.where(other, onward(there), there)
-        alive = (here >= 0) & (there >= 0)
-        pair, here, there = pair[alive], here[alive], there[alive]
-        met = here == there
-        gained[pair[met]] += noise[here[met]]
-    return _estimate(gained)
-
-
-def _estimate(squares: Array) -> Floor:
-    """Returns the noise floor and its standard error from independent estimates of the squared floor."""
-    mean = float(squares.mean())
-    error = float(squares.std(ddof=1) / np.sqrt(len(squares)))
-    rms = float(np.sqrt(mean))
-    return Floor(rms, error / (2 * rms) if rms else 0.0)
+        return probed_floor(x, step)
 
 
 def _slowest_mode(

@@ -13,8 +13,8 @@ from numpy.typing import NDArray
 from ..former_edges import former_peers
 from ..game import Game, heard_by
 
-_MOST_MOVES = 2_000_000
-"""The largest number of moves for which a run is replayed."""
+_MOST_MOVES, _MOST_EACH = 2_000_000, 50
+"""A run is replayed if it has at most the first number of moves in total, or the second number per player."""
 
 
 @final
@@ -38,9 +38,9 @@ class MoveLog:
 
     def __init__(self, players: int) -> None:
         self._numbers = [array("i") for _ in range(players)]
-        self._widths = [2] * players
-        self._counts = [0] * players
-        self._moves = 0
+        self._widths = np.full(players, 2)
+        self._counts = np.zeros(players, np.int64)
+        self._moves, self._most = 0, max(_MOST_MOVES, _MOST_EACH * players)
         self.lack = ""
 
     def add(self, player: int, rows: NDArray[np.int32] | None) -> None:
@@ -51,7 +51,7 @@ class MoveLog:
         that the move learned from; see `MoveLog`.
 
         A move may be passed again even if it is already logged. The log is discarded if moves are missing, or if it
-        exceeds 2,000,000 moves. This limit bounds the memory that the log uses.
+        exceeds both 2,000,000 moves and 50 per player. This limit bounds the memory that the log uses.
         """
         if self.lack:
             return
@@ -72,9 +72,37 @@ class MoveLog:
                 rows = rows[overlap:]
             self._numbers[player].frombytes(rows.tobytes())
             self._counts[player] += len(rows)
-            self._moves += len(rows)
-            if self._moves > _MOST_MOVES:
-                self._give_up(f"the run has more than {_MOST_MOVES:,} moves")
+            self._count(len(rows))
+
+    def extend(self, players: NDArray[np.int64], rows: NDArray[np.int32]) -> None:
+        """Appends equally many moves, `[P, moves, columns]`, to the logs of P different players; see `add`."""
+        if self.lack or not rows.size:
+            return
+        _, moves, columns = rows.shape
+        self._widths[players[self._counts[players] == 0]] = columns - 1
+        follows = (rows[:, 0, 0] == self._counts[players] + 1) & (self._widths[players] == columns - 1)
+        data, size = rows[follows, :, 1:].tobytes(), moves * (columns - 1) * rows.itemsize
+        for player, at in zip(players[follows].tolist(), range(0, len(data), size), strict=True):
+            self._numbers[player].frombytes(data[at : at + size])
+        self._counts[players[follows]] += moves
+        self._count(moves * int(follows.sum()))
+        for player, own in zip(players[~follows].tolist(), rows[~follows], strict=True):
+            self.add(player, own)
+
+    def _count(self, moves: int) -> None:
+        self._moves += moves
+        if self._moves > self._most:
+            self._give_up(f"the run has more than {self._most:,} moves")
+
+    @property
+    def shapes(self) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+        """The numbers of rows and of columns that `of` returns for each player of a complete log, `[N]` each."""
+        return self._counts.copy(), self._widths.copy()
+
+    def stacked(self, players: Sequence[int]) -> NDArray[np.int32]:
+        """Concatenates the results of `of` for players whose logs have the same number of columns."""
+        numbers = np.frombuffer(b"".join([self._numbers[player] for player in players]), np.int32)
+        return numbers.reshape(-1, self._widths[players[0]])
 
     def _give_up(self, why: str) -> None:
         self.lack, self._numbers = why, [array("i") for _ in self._numbers]
@@ -147,7 +175,7 @@ def senders_by_graph(
         own, heard = heard_by(graph, player, game.specs[player].gossip)
         away = absent[number] if absent else ()
         before = {j: (alpha, senders.self_weight) for j, alpha in senders.current.items()}
-        former = {} if player in away else former_peers(senders.former, before, heard, away)
+        former = {} if not number or player in away else former_peers(senders.former, before, heard, away)
         senders = Senders(own, {j: heard[j] for j in sorted(heard, key=place.__getitem__)}, former)
         if number in wanted:
             found[number] = senders

@@ -7,7 +7,7 @@ errors or, if no formula applies, from a replay of simulated moves. docs/theory.
 import contextlib
 from collections import Counter
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import chain, islice, pairwise
 from typing import Any, Literal
 
@@ -21,15 +21,17 @@ from ..families.discrete import TableSizeError
 from ..game import Game, heard_by, weights_with_echo
 from ..gossip import Memory
 from .equilibrium import ClosedForm, NoClosedFormError, is_of_bits, rms
+from .error_process import ErrorProcess, update_matrix
 from .joint_tables import Linearised, TableClosedForm, closed_form_of
 from .message_noise import effective_rows, has_plain_noise, message_covariances, message_variances
 from .replay import MoveLog, Replay, ReplayError, replay
+from .sampled_floor import walked_floor
 from .schedule import Schedule, mode_rates
 
 _ROUNDING = 1e-9
 
 MOST_SOLVED = 1000
-"""The largest number of players for which the modes and the stationary covariance are computed."""
+"""The largest number of players for which the modes and the exact noise floors are computed."""
 
 _SMALL, _FEW = 300, 16
 """The thresholds for choosing an eigenvalue solver.
@@ -72,7 +74,8 @@ class Prediction:
     """The predicted convergence rate and noise floor of a run.
 
     Before the run, the values come from formulas. After the run, they come from the `replay` of its moves. A value is
-    None if the theory does not provide it. Floors and modes are None for more than 1,000 players.
+    None if the theory does not provide it. For more than 1,000 players, there is no mode, and the floors are Monte
+    Carlo estimates. On Poisson clocks, only `noise_floor_rms` is then estimated before the run.
 
     Time is counted in moves per player: one round, or one unit of a Poisson clock of rate 1.
 
@@ -98,6 +101,8 @@ class Prediction:
         long_run: the source of the prediction if the graph keeps changing. It is `formula`, `simulation` (of a pilot
             run), or `unknown` if there is no prediction. For such graphs, the long-run mean takes the place of the
             equilibrium μ*, and a replay does not change the predicted values. For all other graphs, this field is None.
+        floor_error: the standard error of `noise_floor_rms` if that comes from random probes, random walks or the
+            replay of the run, and otherwise 0.
     """
 
     schedule: Schedule
@@ -110,6 +115,7 @@ class Prediction:
     replay: Replay | None = field(default=None, repr=False)
     samples_factor: float | None = None
     long_run: Literal["formula", "simulation", "unknown"] | None = None
+    floor_error: float = 0.0
 
 
 def predict(
@@ -117,8 +123,8 @@ def predict(
 ) -> Prediction:
     """Predicts the convergence rate and the noise floor of a game under a schedule.
 
-    The rates are computed by `mode_rates`. If messages arrive without delay or loss, the floors come from
-    `stationary_covariance`, with the variance of a row evaluated at the equilibrium. For other schedules, the floors
+    The rates are computed by `mode_rates`. If messages arrive without delay or loss, the floors come from the
+    stationary covariance, with the variance of a row evaluated at the equilibrium. For other schedules, the floors
     come from a replay of moves. These are either the logged moves of a run or, if `Schedule.simulate` is set, simulated
     moves (`simulate_schedule`). For games of joint tables see `predict_tables`.
 
@@ -137,41 +143,60 @@ def predict(
     Source: Chazan & Miranker, *Chaotic relaxation*, 1969, for convergence; the rates and covariances are derived in
     docs/theory.md.
     """
+    from scipy.sparse import csr_array
+
     if schedule == "synchronous":
         warn_old("schedule 'synchronous' of predict()", "it is now 'rounds'")
         schedule = "rounds"
-    schedule, radius = schedule_of(schedule), game_radius(game)
-    unknown = Prediction(schedule, radius)
+    schedule = schedule_of(schedule)
     try:
         closed_form = closed_form or closed_form_of(game)
     except NoClosedFormError:
-        return unknown
+        return Prediction(schedule, game_radius(game))
     if isinstance(closed_form, TableClosedForm):
         return predict_tables(game, schedule, closed_form)
     specs = [game.specs[player] for player in game.players]
-    pools = any(spec.commons for spec in specs)
-    if closed_form.limit is not None or closed_form.verifiers or (pools and not is_of_bits(closed_form)):
-        # The weights never settle, or a verifier's output or a pool's variance is not linear in the means.
-        return unknown
-    if any(spec.gossip.echo or spec.gossip.weights == "rows" for spec in specs):
-        radius = _damped_radius(np.ones(len(specs)), closed_form.listening)  # of the W that the modes belong to
+    if not _is_linear(game, closed_form):
+        return Prediction(schedule, game_radius(game))
+    w = csr_array(closed_form.listening)
+    radius = spectral_radius(w)
     if all(spec.step.horizon is not None for spec in specs):
         return Prediction(schedule, radius, floors=np.zeros(len(specs)), noise_floor_rms=0.0)
     if any(spec.step.horizon is not None for spec in specs):
         return Prediction(schedule, radius)
     eta = np.array([spec.step.size for spec in specs])
-    covariance = _covariance(game, closed_form, schedule)
-    mode, value, factor = _measurable_mode(closed_form, eta, covariance, schedule)
+    slowest = radius if (eta == 1).all() else spectral_radius(update_matrix(eta, w))
+    noise = closed_form.family.variance(closed_form.equilibrium).mean(axis=-1) / effective_rows(game, closed_form)
+    process = ErrorProcess(eta, noise, w, schedule, slowest)
+    covariance = _covariance(game, closed_form, schedule) if _needs_covariance(process, closed_form) else None
+    mode, value, factor = _measurable_mode(closed_form, process, covariance)
     factor = factor if has_plain_noise(game) else None
-    slowest = radius if (eta == 1).all() else _damped_radius(eta, closed_form.listening)
     asymptotic = _slope(slowest, eta, schedule)
     rate = asymptotic if mode is None else _slope(value, eta, schedule)
+    prediction = Prediction(schedule, radius, asymptotic, rate, mode=mode, samples_factor=factor)
     floors = None
-    if covariance is not None and schedule.prompt:
+    if schedule.prompt and covariance is not None:
         floors = np.sqrt(np.maximum(np.diag(covariance), 0.0))
+    elif schedule.prompt and not _needs_covariance(process, closed_form):
+        return _with_sparse_floors(prediction, process)
     elif schedule.simulate:
         floors = simulate_schedule(game, closed_form, schedule)
-    return Prediction(schedule, radius, asymptotic, rate, floors, rms(floors), mode, samples_factor=factor)
+    return replace(prediction, floors=floors, noise_floor_rms=rms(floors))
+
+
+def prompt_rate(game: Game, closed_form: ClosedForm, schedule: Schedule) -> float | None:
+    """Returns only the `asymptotic_rate` that `predict` gives on the clock of a schedule, without delay or loss."""
+    steps = [game.specs[player].step for player in game.players]
+    if not _is_linear(game, closed_form) or any(step.horizon is not None for step in steps):
+        return None
+    eta = np.array([step.size for step in steps])
+    return _prompt_slope(spectral_radius(update_matrix(eta, closed_form.listening)), schedule)
+
+
+def _is_linear(game: Game, closed_form: ClosedForm) -> bool:
+    """Returns False if the weights never settle, or if a verifier's output or a pool's variance is not linear in μ."""
+    pools = any(spec.commons for spec in game.specs.values())
+    return closed_form.limit is None and not closed_form.verifiers and (not pools or is_of_bits(closed_form))
 
 
 def schedule_of(schedule: Schedule | str) -> Schedule:
@@ -213,15 +238,8 @@ def _prompt_slope(value: complex, schedule: Schedule) -> float | None:
     return float(np.real(value)) - 1
 
 
-def _damped_radius(eta: Array, w: Any) -> float:
-    """Returns the spectral radius of I − diag(η) + diag(η) W, for the step sizes η and the message weights W."""
-    from scipy.sparse import csr_array, diags_array
-
-    return spectral_radius(csr_array(diags_array(1 - eta) + diags_array(eta) @ csr_array(w)))
-
-
 def _measurable_mode(
-    closed_form: ClosedForm, eta: Array, covariance: Array | None, schedule: Schedule
+    closed_form: ClosedForm, process: ErrorProcess, covariance: Array | None
 ) -> tuple[Mode | None, complex, float | None]:
     """Finds the slowest mode that stays above its noise long enough to be measured.
 
@@ -229,24 +247,34 @@ def _measurable_mode(
     None. Otherwise the mode is None, the eigenvalue is 0, and the length factor says how many times longer the messages
     must be to make a mode measurable. That factor assumes that the noise falls with the square root of the message
     length. Rates and noise are computed without delay or loss, for any schedule.
+
+    In a large game, the search ends after the slowest modes if the whole error falls below their detection threshold
+    too early, because the amplitude of a mode cannot exceed the norm of the error.
     """
-    if not isinstance(closed_form.listening, np.ndarray) or len(eta) > MOST_SOLVED:
+    schedule = process.schedule
+    if len(process.eta) > MOST_SOLVED:
         return None, 0.0, None
     error = closed_form.start - closed_form.equilibrium
     scale, statistics = float(np.linalg.norm(error)), error.shape[1]
     factors = list[float]()
-    for values, vectors in _eigenvectors((np.diag(1 - eta) + eta[:, None] * closed_form.listening).T, schedule):
-        rates, factors = [_prompt_slope(value, schedule) for value in values], []
+    for values, vectors in _eigenvectors(process.update.T, schedule):
+        rates, factors, noises = [_prompt_slope(value, schedule) for value in values], [], []
         for rate, k in sorted(((rate, k) for k, rate in enumerate(rates) if rate is not None), reverse=True):
             vector, noise = vectors[:, k].conj(), None
             if covariance is not None:
                 noise = float(np.sqrt(max((vector.conj() @ covariance @ vector).real, 0.0) * statistics))
+            elif closed_form.drawn is None:
+                noise = float(np.sqrt(process.mode_variance(vector, values[k]) * statistics))
+            noises.append(noise or 0.0)
             mode = Mode(vector, rate, noise)
             span = mode.amplitude(error) / max(ABOVE_NOISE * (noise or 0.0), _ROUNDING * scale, np.finfo(float).tiny)
             if lasts(span, rate):
                 return mode, complex(values[k]), None
             if noise and mode.amplitude(error) > _ROUNDING * scale:
                 factors.append((np.exp(-rate * _SHORTEST) / span) ** 2)
+        # One move fewer allows for the smaller noise of faster modes.
+        if factors and np.linalg.norm(process.after(error, int(_SHORTEST) - 1)) < ABOVE_NOISE * min(noises):
+            break
     return None, 0.0, min(factors, default=None)
 
 
@@ -258,20 +286,20 @@ def lasts(span: float, rate: float) -> bool:
     return span > 1 and bool(np.log(span) > -rate * _SHORTEST)
 
 
-def _eigenvectors(matrix: Array, schedule: Schedule) -> Iterator[tuple[Any, Any]]:
-    """Yields the eigenvalues of a matrix, and a second matrix whose columns are the eigenvectors.
+def _eigenvectors(matrix: Any, schedule: Schedule) -> Iterator[tuple[Any, Any]]:
+    """Yields the eigenvalues of a sparse matrix, and a second matrix whose columns are the eigenvectors.
 
     For a large matrix it first yields only the few slowest modes, which are cheap to compute. The last result contains
     all modes.
     """
-    if len(matrix) > _SMALL:
+    if matrix.shape[0] > _SMALL:
         from scipy.sparse import csr_array
         from scipy.sparse.linalg import ArpackError, eigs
 
-        first = np.random.default_rng(0).standard_normal(len(matrix))  # ARPACK's own start is not reproducible
+        first = np.random.default_rng(0).standard_normal(matrix.shape[0])  # ARPACK's own start is not reproducible
         with contextlib.suppress(ArpackError):
             yield eigs(csr_array(matrix), k=_FEW, which="LM" if schedule.clock == "rounds" else "LR", v0=first)
-    yield np.linalg.eig(matrix)
+    yield np.linalg.eig(matrix.toarray())
 
 
 # --- the noise floor without delay or loss ----------------------------------------------------------------------------
@@ -294,6 +322,41 @@ _SPARSE = 200
 
 # GMRES: relative tolerance, vectors kept between restarts, restarts.
 _TOLERANCE, _KEPT, _RESTARTS = 1e-10, 30, 20
+
+
+_TERMS = 20
+"""The approximate number of terms that `ErrorProcess.variances` sums for each round of `ErrorProcess.memory`."""
+
+_LONGEST_MEMORY = 100
+"""The largest `ErrorProcess.memory` for which a floor is sampled. The cost of sampling is proportional to it."""
+
+
+def _needs_covariance(process: ErrorProcess, closed_form: ClosedForm) -> bool:
+    """Returns whether the dense covariance matrix is the only way to a prediction, or the cheapest exact one."""
+    n, schedule = len(process.eta), process.schedule
+    if closed_form.drawn is not None or n <= _SMALL:
+        return True
+    if n > MOST_SOLVED or not schedule.prompt:
+        return False
+    return schedule.clock != "rounds" or bool(_TERMS * process.memory * process.update.nnz > n**2)
+
+
+def _with_sparse_floors(prediction: Prediction, process: ErrorProcess) -> Prediction:
+    """Adds the noise floors that follow from sparse products. They are sampled for more than 1,000 players."""
+    if len(process.eta) <= MOST_SOLVED:
+        floors = np.sqrt(process.variances())
+        return replace(prediction, floors=floors, noise_floor_rms=rms(floors))
+    if process.memory > _LONGEST_MEMORY:
+        return prediction
+    rng = np.random.default_rng(0)
+    if process.schedule.clock == "rounds":
+        variances, floor = process.probed(rng)
+        prediction = replace(prediction, floors=np.sqrt(variances))
+    elif (process.eta == 1).all() and not process.schedule.fresh and not process.w.diagonal().any():
+        floor = walked_floor(process.w, process.noise, rng)
+    else:
+        return prediction
+    return replace(prediction, noise_floor_rms=floor.rms, floor_error=floor.standard_error)
 
 
 def _covariance(game: Game, closed_form: ClosedForm, schedule: Schedule) -> Array | None:

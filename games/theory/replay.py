@@ -10,9 +10,11 @@ states instead of to models. `_Moves` lists the inputs of each move, `_States` a
 the expected errors at the records. The records are the times at which the run recorded metrics.
 """
 
+from array import array
 from collections.abc import Callable, Container, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from itertools import islice, pairwise
+from itertools import groupby, islice
+from operator import itemgetter
 from typing import Any, TypeAlias, final
 
 import networkx as nx
@@ -33,14 +35,20 @@ from .move_log import stack_moves as stack_moves
 
 _Integers: TypeAlias = NDArray[np.int64]
 
-_HISTORIES = 256
+HISTORIES = 256
 """The number of simulated realisations of the noise (histories) from which a replay estimates standard errors."""
+
+_FEWER_HISTORIES = {300: 64, 3000: 32, 30_000: 16}
+"""The number of histories above each number of players. The noise of more players averages out in fewer histories."""
+
+_AT_ONCE = 2048
+"""The number of players that are processed together, which bounds the size of temporary arrays."""
 
 _MOST_EXACT = 4096
 """The largest number of noise sources that a replay tracks exactly. With more, it relies on simulated noise instead."""
 
-_MOST_COVARIED = 5000
-"""The largest number of players for which a replay computes the covariance matrix. At this size it takes 200 MB."""
+_MOST_COVARIED = 1000
+"""The largest number of players for which a replay computes the covariance matrix. At this size it takes 8 MB."""
 
 _AHEAD = 8
 """The number of records (times at which metrics were recorded) by which one player may lead another in a replay."""
@@ -82,9 +90,10 @@ class Replay:
         noise: the root mean square of the noise along the mode, `[T]`.
         level: the expected mean parameters E μ, averaged over the late records, `[N, d]`. The late records start at the
             argument `since` of `replay`.
-        covariance: the covariance between the players' noise, `[N, N]`; None for more than 5,000 players. The noise is
+        covariance: the covariance between the players' noise, `[N, N]`; None for more than 1,000 players. The noise is
             that of one statistic, and is first averaged over the late records.
         drawn: the number of histories from which `covariance` is estimated; infinite if it is exact.
+        sampling: each history's estimate of `variances`, averaged over the players, `[T, R]`; None if they are exact.
     """
 
     squares: Array
@@ -97,6 +106,7 @@ class Replay:
     level: Array | None = None
     covariance: Array | None = None
     drawn: float = np.inf
+    sampling: Array | None = None
 
     @property
     def together(self) -> Array:
@@ -121,9 +131,17 @@ class Replay:
     def mean(self, late: NDArray[np.bool_]) -> tuple[float, float]:
         """Returns the expected value and the standard deviation of the time-averaged mean square error.
 
-        The mask `late` selects the times to average over, among the times at which the run recorded metrics.
+        The mask `late` selects the times to average over, among the times at which the run recorded metrics. The
+        standard deviation includes the `sampling_error` of the expected value.
         """
-        return float(self.together[late].mean()), float(self.histories[late].mean(axis=0).std())
+        deviation = np.hypot(self.histories[late].mean(axis=0).std(), self.sampling_error(late))
+        return float(self.together[late].mean()), float(deviation)
+
+    def sampling_error(self, late: NDArray[np.bool_]) -> float:
+        """Returns the Monte Carlo standard error of the mean of `together` over the times that `late` selects."""
+        if self.sampling is None:
+            return 0.0
+        return float(self.sampling[late].mean(axis=0).std(ddof=1) / np.sqrt(self.sampling.shape[1]))
 
     def part(self, records: NDArray[np.intp], players: NDArray[np.bool_]) -> "Replay":
         """Returns the replay restricted to some players and to some of the times at which metrics were recorded.
@@ -132,8 +150,9 @@ class Replay:
         selected times.
         """
         each = {name: getattr(self, name)[np.ix_(records, players)] for name in ("squares", "variances", "deviations")}
-        rest = {name: getattr(self, name) for name in ("histories", "amplitudes", "along", "noise")}
-        return Replay(**each, **{name: values[records] for name, values in rest.items() if values is not None})
+        rest = {name: getattr(self, name) for name in ("histories", "amplitudes", "along", "noise", "sampling")}
+        rest = {name: values[records] for name, values in rest.items() if values is not None}
+        return Replay(**each, **rest, drawn=self.drawn)
 
 
 def replay(
@@ -155,7 +174,7 @@ def replay(
     the player's previous state. The move then gives E μ_m = c E μ_m⁻ + a μ̂_i + Σ_ℓ w_ℓ E μ_s(ℓ). The noise of each
     message has the variance E V(μ_s(ℓ)) / n_j and propagates with the same weights. For up to 4,096 messages, the noise
     of each message is tracked exactly. For more messages, 256 realisations (histories) of the noise of one statistic
-    are simulated. Independent moves are applied together.
+    are simulated, or 16 to 64 for more than 300 players. Independent moves are applied together.
 
     Arguments:
         records: the number of moves that each player had made at each of the T records (times at which metrics were
@@ -221,7 +240,8 @@ class _Moves:
         first: the index of each player's first move, `[N + 1]`.
         kept: the fraction c of the previous state that each move keeps, `[M]`.
         own: the weight a of the private rows in each move, `[M]`.
-        entry: the index of each move's first entry, `[M + 1]`.
+        entry: the index of each move's first entry, `[M]`.
+        width: the number of entries of each move, `[M]`.
         sender: the sender j of each entry.
         weight: the weight w_ℓ of each entry.
         message: the message number ℓ of each entry. It is -1 if the entry has no message, and -2 - e if the entry
@@ -240,46 +260,58 @@ class _Moves:
             raise ReplayError("a verifier filters rows by their values, which the log of moves does not contain")
         if log.lack:
             raise ReplayError(log.lack)
-        logs = [log.of(i) for i in range(len(specs))]
-        place, private_rows = {player: i for i, player in enumerate(game.players)}, own_rows(game)
-        self.first = np.cumsum([0, *map(len, logs)])
+        self._game, self._specs, self._graphs, self._absent = game, specs, graphs, absent
+        self._names = game.players
+        self._position = {player: i for i, player in enumerate(self._names)}
+        self._samples = np.array([spec.samples for spec in specs], np.float64)
+        self._private = own_rows(game) * [spec.rows > 0 for spec in specs]
+        counts, columns = log.shapes
+        self.first = np.concatenate([[0], counts]).cumsum()
         self.memories: dict[tuple[int, int], int] = {}
-        own, total, eta = np.zeros((3, self.first[-1]))
-        empty = np.empty(0, np.int64)  # fixes the types, also of a run without moves
-        entries: list[tuple[NDArray[Any], ...]] = [(empty, empty, np.empty(0), empty)]
-        samples = np.array([spec.samples for spec in specs], np.float64)
-        for i, (player, spec) in enumerate(zip(game.players, specs, strict=True)):
-            moves, window = slice(self.first[i], self.first[i + 1]), spec.gossip.keeps.window
-            by_rows = spec.gossip.weights == "rows"
-            # The columns of a log refer to the neighbours in the current graph, so it is split where the graph changes.
-            cuts = np.flatnonzero(np.diff(logs[i][:, 0], prepend=-1, append=-1))  # no graph has the number −1
-            numbers = logs[i][cuts[:-1], 0].tolist()
-            by_graph = senders_by_graph(game, player, place, graphs, absent, numbers)
-            if numbers:
-                private: Any
-                senders, mailboxes = [by_graph[number] for number in numbers], logs[i][:, 2:]
-                # With weights by rows, α only selects the senders.
-                sizes = samples if by_rows else None
-                if window is not None:
-                    private, sender, weight, sequence = _window_entries(
-                        senders, np.diff(cuts), place, window, mailboxes, sizes
-                    )
-                elif len(senders) > 1 or senders[0].former:
-                    raise ReplayError("players accumulate received rows while the graph changes")
-                else:
-                    alphas = {place[j]: a if sizes is None else sizes[place[j]] for j, a in senders[0].current.items()}
-                    private = senders[0].self_weight
-                    sender, weight, sequence = self._memory_entries(i, alphas, spec.gossip, mailboxes)
-                if spec.rows:
-                    own[moves] = private_rows[i] * (private > 0) if by_rows else private
-                total[moves] = own[moves] + weight.sum(axis=1)
-                entries.append((np.full(len(weight), weight.shape[1]), sender, weight, sequence))
-            eta[moves] = _step_sizes(spec, total[moves] > 0)
-        counts, self.sender, weights, sequences = (np.concatenate(x, axis=None) for x in zip(*entries, strict=True))
-        scale = eta / np.where(total > 0, total, 1.0)  # redistributes the weight of senders without a message
-        self.kept, self.own, self.weight = 1 - eta, own * scale, weights * np.repeat(scale, counts)
-        self.entry = np.concatenate([[0], counts]).cumsum()
-        self._number_messages(sequences, [rows[:, 1] for rows in logs])
+        self.kept, self.own = np.zeros((2, self.first[-1]))
+        self.entry, (self.width, written) = np.zeros(self.first[-1], np.int64), np.zeros((2, self.first[-1]), np.int32)
+        senders, weights, sequences = array("i"), array("d"), array("i")  # They grow without being copied.
+        for players in _alike(specs, counts, columns):
+            moves, owners = _ranges(self.first[players], self.first[players + 1])
+            rows = log.stacked(players.tolist())
+            own, sender, weight, sequence = self._inputs(players[owners], rows)
+            total = own + weight.sum(axis=1)
+            eta = _step_sizes(specs[players[0]], total > 0, owners)
+            scale = eta / np.where(total > 0, total, 1.0)  # redistributes the weight of senders without a message
+            self.kept[moves], self.own[moves], written[moves] = 1 - eta, own * scale, rows[:, 1]
+            self.width[moves] = width = weight.shape[1]
+            self.entry[moves] = len(weights) + width * np.arange(len(moves))
+            senders.frombytes(sender.astype(np.int32).tobytes())
+            weights.frombytes((weight * scale[:, None]).tobytes())
+            sequences.frombytes(sequence.astype(np.int32).tobytes())
+        self.sender, self.weight = np.asarray(senders), np.asarray(weights)
+        self._number_messages(np.asarray(sequences), written)
+
+    def _inputs(self, movers: _Integers, rows: NDArray[np.int32]) -> tuple[Array, _Integers, Array, NDArray[Any]]:
+        """Returns the unnormalised inputs of logged moves, in the layout of `_window_entries`.
+
+        `rows` holds the logs of one group of `_alike`, and `movers` holds the player of each row.
+        """
+        game, place, gossip = self._game, self._position, self._specs[movers[0]].gossip
+        # The columns of a log refer to the neighbours in the current graph, so it is split where the graph changes.
+        cuts = np.flatnonzero(np.diff(rows[:, 0], prepend=-1) | np.diff(movers, prepend=-1))
+        senders = list[Senders]()
+        for i, parts in groupby(zip(movers[cuts].tolist(), rows[cuts, 0].tolist(), strict=True), itemgetter(0)):
+            numbers = [number for _, number in parts]
+            by_graph = senders_by_graph(game, self._names[i], place, self._graphs, self._absent, numbers)
+            senders += [by_graph[number] for number in numbers]
+        sizes = self._samples if gossip.weights == "rows" else None  # With weights by rows, α only selects the senders.
+        if (window := gossip.keeps.window) is not None:
+            lengths = np.diff(cuts, append=len(rows))
+            own, sender, weight, sequence = _window_entries(senders, lengths, place, window, rows[:, 2:], sizes)
+        elif len(senders) > 1 or senders[0].former:
+            raise ReplayError("players accumulate received rows while the graph changes")
+        else:
+            alphas = {place[j]: a if sizes is None else sizes[place[j]] for j, a in senders[0].current.items()}
+            own = np.full(len(rows), senders[0].self_weight)
+            sender, weight, sequence = self._memory_entries(int(movers[0]), alphas, gossip, rows[:, 2:])
+        private = self._private[movers]
+        return own * (private > 0) if sizes is None else private * (own > 0), sender, weight, sequence
 
     def _memory_entries(
         self, listener: int, alphas: dict[int, float], gossip: Gossip, mailboxes: NDArray[np.int32]
@@ -311,29 +343,32 @@ class _Moves:
         padded = padded.reshape(len(moves), width, 3)
         return padded[..., 0].astype(np.int64), padded[..., 1], padded[..., 2].astype(np.int64)
 
-    def _number_messages(self, sequence: _Integers, written: list[NDArray[np.int32]]) -> None:
+    def _number_messages(self, sequence: NDArray[np.int32], written: NDArray[np.int32]) -> None:
         """Gives each message a number that is unique across all players, based on its sender and sequence number.
 
-        For each player, `written` contains the number of messages that the player had sent before each of its moves.
+        For each move, `written` contains the number of messages that its player had sent before.
         """
-        needed = np.zeros(len(written), np.int64)  # messages after the last one that is read need no number
-        np.maximum.at(needed, self.sender, sequence + 1)
+        counts = np.diff(self.first)
+        highest = np.full(len(counts), -1, np.int32)
+        np.maximum.at(highest, self.sender, sequence)
+        needed, logged = highest.astype(np.int64) + 1, np.zeros_like(counts)  # later messages need no number
+        logged[counts > 0] = written[self.first[1:][counts > 0] - 1]
         # The arrays have an element for every number, so one forged number could exhaust the memory.
-        if (needed > np.array([counts[-1] if len(counts) else 0 for counts in written]) + _MOST_UNLOGGED).any():
+        if (needed > logged + _MOST_UNLOGGED).any() or needed.sum() > np.iinfo(np.int32).max:
             raise ReplayError("a player was restarted, or sent invalid sequence numbers")
-        offsets = np.cumsum([0, *needed])
-        self.message = np.where(sequence >= 0, offsets[self.sender] + sequence, sequence)
+        low = (needed.cumsum() - needed).astype(np.int32)
+        self.message = np.add(sequence, low[self.sender], out=sequence, where=sequence >= 0)
         # A player with M moves writes in M + 1 states, which takes M + 2 bounds: those of i begin at first[i] + 2i.
-        spans = zip(written, offsets[:-1], offsets[1:], strict=True)
-        ends = [np.concatenate([[low], np.minimum(low + counts, high), [high]]) for counts, low, high in spans]
-        self._ends, self._place = np.concatenate(ends).astype(np.int64), self.first[:-1] + 2 * np.arange(len(written))
+        between = np.minimum(written, needed.astype(np.int32).repeat(counts)) + low.repeat(counts)
+        self._ends = np.insert(between, self.first.repeat(2)[1:-1], np.column_stack([low, low + needed]).ravel())
+        self._place = self.first[:-1] + 2 * np.arange(len(counts))
 
-    def written(self, turns: _Integers) -> tuple[_Integers, _Integers]:
-        """Returns the range of message numbers that each player sends after it has made `turns` moves.
+    def written(self, players: _Integers, turns: _Integers) -> tuple[NDArray[Any], NDArray[Any]]:
+        """Returns the range of message numbers that each of the `players` sends after it has made `turns` moves.
 
-        The result is two arrays, `[N]` each, with the start and the exclusive end of each range.
+        The result is two arrays, with the start and the exclusive end of each range.
         """
-        at = self._place + turns
+        at = self._place[players] + turns
         return self._ends[at], self._ends[at + 1]
 
     def entries(self, numbers: _Integers) -> tuple[_Integers, _Integers]:
@@ -342,7 +377,26 @@ class _Moves:
         Returns two arrays with one element per input. The first is the input's index in the flat arrays, such as
         `sender` and `weight`. The second is the position in `numbers` of the move that uses the input.
         """
-        return _ranges(self.entry[numbers], self.entry[numbers + 1])
+        return _ranges(self.entry[numbers], self.entry[numbers] + self.width[numbers])
+
+
+def _alike(specs: Sequence[PlayerSpec], counts: _Integers, columns: _Integers) -> Iterator[_Integers]:
+    """Yields groups of players whose logs have one layout and follow the same rules. `MoveLog.shapes` gives the sizes.
+
+    A player that accumulates messages is a group of its own, and a player without moves is left out.
+    """
+    groups: dict[Hashable, list[int]] = {}
+    for i, (spec, count, width) in enumerate(zip(specs, counts.tolist(), columns.tolist(), strict=True)):
+        if count:
+            window = spec.gossip.keeps.window
+            key = i if window is None else (width, window, spec.gossip.weights, spec.step, _is_blank(spec))
+            groups.setdefault(key, []).append(i)
+    for players in groups.values():
+        yield from _parts(np.array(players))
+
+
+def _parts(players: _Integers) -> list[_Integers]:
+    return [players[k : k + _AT_ONCE] for k in range(0, len(players), _AT_ONCE)]
 
 
 def _window_entries(
@@ -353,13 +407,13 @@ def _window_entries(
     mailboxes: NDArray[np.int32],
     sizes: Array | None,
 ) -> tuple[Array, _Integers, Array, NDArray[Any]]:
-    """For a receiver that keeps a window of each sender's newest messages, returns the inputs of each move.
+    """For receivers that keep a window of each sender's newest messages, returns the inputs of each move.
 
     The first result is the self-weight α_ii of each move, `[moves]`. The other three results are the senders, the
     weights and the sequence numbers of the messages that each move learns from, `[moves, entries]` each.
 
     Arguments:
-        by_graph: the receiver's senders in each graph in which the receiver made moves.
+        by_graph: each receiver's senders in each graph in which the receiver made moves.
         lengths: the number of the receiver's moves in each of these graphs.
         place: the index of each player in the game.
         window: the number of messages that the receiver keeps from each sender. These are the newest messages.
@@ -373,8 +427,9 @@ def _window_entries(
     then = np.full_like(alphas, np.inf)
     for k, (senders, one) in enumerate(zip(by_graph, logged, strict=True)):
         positions[k, : len(one)], alphas[k, : len(one)] = [place[j] for j in one], list(one.values())
-        former = islice(senders.former.values(), len(one) - len(senders.current))
-        then[k, len(senders.current) : len(one)] = [own for _, own in former]
+        if senders.former:
+            former = islice(senders.former.values(), len(one) - len(senders.current))
+            then[k, len(senders.current) : len(one)] = [own for _, own in former]
     own = np.array([senders.self_weight for senders in by_graph])
     own, positions, alphas, then = (np.repeat(x, lengths, axis=0) for x in (own, positions, alphas, then))
 
@@ -392,15 +447,20 @@ def _window_entries(
     return own, np.repeat(positions, window, axis=1), weights, sequences
 
 
-def _step_sizes(spec: PlayerSpec, learned: NDArray[np.bool_]) -> Array:
-    """Returns the step size η of each move of a player.
+def _step_sizes(spec: PlayerSpec, learned: NDArray[np.bool_], owners: _Integers) -> Array:
+    """Returns the step size η of each move of some players like `spec`. `owners` numbers the moves' players in order.
 
     A move without data to learn from has η = 0, and does not advance the schedule of a decreasing step size.
     """
-    # A black-box model without rows is untrained before its first move, which therefore replaces its state.
-    blank = spec.family is None and not spec.rows
-    taken: list[int] = (np.cumsum(learned) - learned).tolist()
-    return np.array([spec.step.at(t - blank) if t >= blank else 1.0 for t in taken]) * learned
+    blank, taken = _is_blank(spec), np.cumsum(learned) - learned
+    taken -= taken[np.flatnonzero(np.diff(owners, prepend=-1))][owners]
+    sizes = np.array([spec.step.at(t - blank) if t >= blank else 1.0 for t in range(taken.max() + 1)])
+    return np.asarray(sizes[taken] * learned, np.float64)
+
+
+def _is_blank(spec: PlayerSpec) -> bool:
+    """Returns whether a player is a black box without rows, whose first move replaces its untrained state."""
+    return spec.family is None and not spec.rows
 
 
 def _ranges(begin: _Integers, end: _Integers) -> tuple[_Integers, _Integers]:
@@ -424,7 +484,7 @@ class _States:
     - the first `exact` columns: the standard deviation that each noise source contributes. These columns exist only if
       there are at most 4,096 sources. The sources are independent, so the sum of squares is Var μ, and the product of
       two rows is their covariance;
-    - `histories`: 256 simulated realisations of all noise. They replace the columns of the individual sources if there
+    - `histories`: R simulated realisations of all noise. They replace the columns of the individual sources if there
       are too many sources. They also give the fluctuation of the mean error over the players, whose errors are
       correlated;
     - `mean`: the d values of E μ.
@@ -448,19 +508,21 @@ class _States:
         noise = None if rng is None else drawing_noise(game, closed_form.family, closed_form.anchors)
         self._stream_deviations = None if noise is None else np.sqrt(np.diag(noise))
         self._loadings = np.zeros((len(specs), 0)) if noise is None else _shared_loadings(noise, self._shares_rows)
-        self._readers = np.bincount(moves.message[moves.message >= 0])  # moves that are still to read each message
+        self._readers = np.zeros(moves.message.max(initial=-1) + 1, np.int32)  # moves still to read each message
+        np.add.at(self._readers, moves.message[moves.message >= 0], np.int32(1))
         self._received = [0] * len(moves.memories)  # messages that each memory has taken in
 
         sources = int((self._readers > 0).sum())  # each message that is read is a noise source
-        for spec, keeps, (begin, end) in zip(specs, self._keeps, pairwise(moves.first), strict=True):
-            if keeps.budget is not None:  # so is each subsampling of rows for a budget
-                sources += int((moves.message[moves.entry[begin] : moves.entry[end]] >= 0).sum())
-            if spec.stream is not None:  # and each draw of private rows
-                sources += int(end - begin)
+        # So is each subsampling of rows for a budget, and each draw of private rows.
+        budgets = np.flatnonzero([keeps.budget is not None for keeps in self._keeps])
+        entries, _ = moves.entries(_ranges(moves.first[budgets], moves.first[budgets + 1])[0])
+        sources += int((moves.message[entries] >= 0).sum())
+        sources += int(np.diff(moves.first)[[spec.stream is not None for spec in specs]].sum())
         turns = np.diff(moves.first)[self._shares_rows]  # the fastest player opens all shared sources of a turn
         sources += max(0, int(self._loadings.shape[1] * turns.max(initial=0) - turns.sum()))
         self.exact = sources if rng is not None and sources <= _MOST_EXACT else 0
-        columns = 0 if rng is None else self.exact + _HISTORIES
+        self.drawn = min([HISTORIES, *(count for above, count in _FEWER_HISTORIES.items() if len(specs) > above)])
+        columns = 0 if rng is None else self.exact + self.drawn
         self.histories, self.mean = slice(self.exact, columns), slice(columns, None)
         self._used = 0  # columns of single sources that have been given out
         self._shared = dict[int, int]()  # turn → first column of the noise of shared streams
@@ -469,7 +531,8 @@ class _States:
         fixed = n + len(moves.memories)
         self.matrix = np.zeros((fixed + 2 * n, columns + d))
         self.matrix[:n, self.mean] = closed_form.start
-        self._row = np.full(len(self._readers), -1)  # of each message
+        self._row = np.full(len(self._readers), -1, np.int32)  # of each message
+        self._written = np.append(np.zeros(len(self._readers), bool), True)  # The last stands for "no message".
         self._free = list(range(fixed, fixed + 2 * n))
 
     def follow(self, records: _Integers) -> Iterator[tuple[_Integers, _Integers]]:
@@ -490,25 +553,27 @@ class _States:
         turns, record = np.zeros((2, n), np.int64)  # of each player: moves so far, and its next record
         movers = np.arange(n)
         while True:
-            self._write(movers, turns)
+            for part in _parts(movers):
+                self._write(part, turns[part])
             due = movers
             while True:  # a player is due at several records in a row if it made no move between them
                 due = due[record[due] < len(records)]
                 due = due[records[record[due], due] <= turns[due]]
                 if not len(due):
                     break
-                yield due, record[due]
+                for part in _parts(due):
+                    yield part, record[part]
                 record[due] += 1
             if (record == len(records)).all():
                 return
             # no player runs far ahead, as each of its unread messages takes a row
             movers = np.flatnonzero((turns < last) & (record <= record.min() + _AHEAD))
             entries, owners = moves.entries(moves.first[movers] + turns[movers])
-            unwritten = moves.message[entries] >= moves.written(turns)[1][moves.sender[entries]]
-            movers = np.delete(movers, owners[unwritten])
+            movers = np.delete(movers, owners[~self._written[np.maximum(moves.message[entries], -1)]])
             if not len(movers):  # in a consistent log, the earliest remaining move depends on no other
                 raise ReplayError("a move read a message that, according to the log, was never sent")
-            self._move(movers, turns[movers])
+            for part in _parts(movers):
+                self._move(part, turns[part])
             turns[movers] += 1
 
     def _move(self, players: _Integers, turns: _Integers) -> None:
@@ -542,7 +607,7 @@ class _States:
         if self._stream_deviations is not None:
             self._add_stream_noise(players, turns + 1, moves.own[numbers] * self._stream_deviations[players])
         # a message frees its row after its last reader
-        np.subtract.at(self._readers, messages, 1)
+        np.subtract.at(self._readers, messages, np.int32(1))
         self._free += self._row[np.unique(messages[self._readers[messages] == 0])].tolist()
 
     def _remember(self, listener: int, sender: int, message: Array) -> None:
@@ -574,14 +639,16 @@ class _States:
 
         For stratified or rounded rows, n is the effective number of rows at the equilibrium.
         """
-        begin, end = self._moves.written(turns)
-        messages, owners = _ranges(begin[players], end[players])
+        messages, owners = _ranges(*self._moves.written(players, turns))
+        self._written[messages] = True
         read = self._readers[messages] > 0  # a message that was lost or replaced would never free its row
         writers, messages = players[owners[read]], messages[read]
         while len(self._free) < len(messages):
-            self._free += range(len(self.matrix), 2 * len(self.matrix))
-            self.matrix = np.concatenate([self.matrix, np.zeros_like(self.matrix)])
-        self._row[messages] = rows = np.array([self._free.pop() for _ in messages], np.int64)
+            more = len(self.matrix) // 4 + 1
+            self._free += range(len(self.matrix), len(self.matrix) + more)
+            self.matrix = np.pad(self.matrix, ((0, more), (0, 0)))
+        self._row[messages] = rows = np.array(self._free[len(self._free) - len(messages) :], np.int64)
+        del self._free[len(self._free) - len(messages) :]
         self.matrix[rows] = states = self.matrix[writers]
         if self._rng is None or not len(rows):
             return
@@ -602,7 +669,7 @@ class _States:
         tracked exactly, each row also gets a new column that holds its standard deviation.
         """
         assert self._rng is not None  # without a generator there is no noise
-        self.matrix[rows, self.histories] += deviations[:, None] * self._rng.standard_normal((len(rows), _HISTORIES))
+        self.matrix[rows, self.histories] += deviations[:, None] * self._rng.standard_normal((len(rows), self.drawn))
         if self.exact:
             self.matrix[rows, self._used + np.arange(len(rows))] += deviations
             self._used += len(rows)
@@ -621,7 +688,7 @@ class _States:
         for turn in np.unique(turns[shared]).tolist():
             now = shared & (turns == turn)
             rows, added = players[now], deviations[now, None] * self._loadings[players[now]]
-            normal = np.random.default_rng((_SHARED_SEED, turn)).standard_normal((count, _HISTORIES))
+            normal = np.random.default_rng((_SHARED_SEED, turn)).standard_normal((count, self.drawn))
             self.matrix[rows, self.histories] += added @ normal
             if self.exact:
                 if turn not in self._shared:
@@ -634,7 +701,7 @@ class _States:
         Each row stands for a player, a memory or a message. The covariance is that of the noise in one statistic. It is
         exact if each noise source is tracked, and is otherwise estimated from simulated realisations of the noise.
         """
-        return states[..., : self.exact] if self.exact else states[..., self.histories] / np.sqrt(_HISTORIES)
+        return states[..., : self.exact] if self.exact else states[..., self.histories] / np.sqrt(self.drawn)
 
     def variances(self, states: Array) -> Array:
         """Returns the variance of the mean parameters μ, averaged over the statistics, for each row of `states`.
@@ -681,11 +748,11 @@ class _Errors:
     Let u = E μ − μ* be a player's bias, and ν its noise, which has the variance C in each statistic. The mean square
     error ‖u + ν‖²/d then has the mean ‖u‖²/d + C and the variance 2 C² tr Σ² + 4 C uᵀΣu / d. Here Σ is the covariance
     between statistics, scaled to trace 1. The terms with Σ are estimated from samples of the family, without forming
-    the matrix. The attribute `_independent` is 1/tr Σ². The attribute `_directions`, `[d, 256]`, holds random vectors
+    the matrix. The attribute `_independent` is 1/tr Σ². The attribute `_directions`, `[d, R]`, holds random vectors
     ξ/d with E ξξᵀ = dΣ, whose products with u estimate uᵀΣu.
 
     The errors of different players are correlated. The fluctuation of the mean over players is therefore estimated from
-    the same 256 histories for all players.
+    the same R histories for all players.
     """
 
     def __init__(
@@ -708,14 +775,14 @@ class _Errors:
         self._independent, _ = _independent_statistics(rows)
         rng = np.random.default_rng(0)
         self._directions = (
-            rows.T @ rng.standard_normal((SIMULATED, _HISTORIES)) / (np.sqrt(SIMULATED) * scale * rows.shape[1])
+            rows.T @ rng.standard_normal((SIMULATED, self._states.drawn)) / (np.sqrt(SIMULATED) * scale * rows.shape[1])
         )
         # at each record, of each player
         self._squares, self._variances, self._deviations = np.zeros((3, *shape))
         # at each record, of all players together: ‖ν‖², 2uᵀν, and u and ν along the mode
-        self._noise, self._crossed = np.zeros((2, shape[0], _HISTORIES))
+        self._noise, self._crossed = np.zeros((2, shape[0], self._states.drawn))
         self._path = np.zeros((shape[0], self._fixed.shape[1]), np.complex128)
-        self._along = np.zeros((shape[0], _HISTORIES), np.complex128)
+        self._along = np.zeros((shape[0], self._states.drawn), np.complex128)
         # over all late records, of each player
         self._level = np.zeros_like(self._fixed)
         self._sources = np.zeros_like(states.sources(states.matrix[: len(self._fixed)]))
@@ -732,10 +799,11 @@ class _Errors:
         if self._equilibrium is None:
             errors = expected - self._fixed[players]
         else:
-            targets = {k: self._equilibrium(k) for k in set(at.tolist())}
-            errors = expected - np.stack([targets[k][i] for k, i in zip(at.tolist(), players, strict=True)])
+            errors = expected.copy()
+            for k in np.unique(at).tolist():
+                errors[at == k] -= self._equilibrium(k)[players[at == k]]
         bias = (errors**2).mean(axis=1)
-        crossed = np.zeros((len(players), _HISTORIES))
+        crossed = np.zeros((len(players), self._states.drawn))
         # Skip the product once the initial error has decayed. The negation lets the NaN of absent players through.
         if (biased := ~(bias <= _NEGLIGIBLE * variances)).any():
             crossed[biased] = errors[biased] @ self._directions
@@ -769,7 +837,8 @@ class _Errors:
             (strayed + self._crossed) / np.maximum(present, 1),
             level=self._level / late,
             covariance=sources @ sources.T if len(sources) <= _MOST_COVARIED else None,
-            drawn=np.inf if self._states.exact else _HISTORIES,
+            drawn=np.inf if self._states.exact else self._states.drawn,
+            sampling=None if self._states.exact else self._noise / np.maximum(present, 1),
         )
         if self._vector is None:
             return result

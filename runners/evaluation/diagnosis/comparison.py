@@ -11,7 +11,7 @@ from ....games import Game, Prediction
 from ....games.theory.equilibrium import ClosedForm
 from ....games.theory.message_noise import has_plain_noise, message_variances
 from ....games.theory.prediction import ABOVE_NOISE, Mode
-from ....games.theory.replay import Replay, independent_statistics
+from ....games.theory.replay import HISTORIES, Replay, independent_statistics
 from ....games.theory.schedule import Schedule
 
 
@@ -25,7 +25,7 @@ class Comparison:
             and 5 % of the prediction. They are not compared if no standard error is known for a single run.
         predicted: the predicted value.
         measured: the measured value.
-        error: the standard error of `measured`, or None if it is unknown.
+        error: the standard error of `measured`, including that of a sampled prediction, or None if it is unknown.
         sentence: a description of the comparison, with the numbers.
     """
 
@@ -87,10 +87,18 @@ A larger difference occurs by chance once in 16,000 runs.
 """
 
 
+def _limit(replay: Replay) -> float:
+    """Returns `_LIMIT`, or the equally rare value of Student's t if standard errors come from only a few histories."""
+    from scipy.special import ndtr
+
+    histories = replay.histories.shape[1]
+    return _LIMIT if histories >= HISTORIES else critical(float(ndtr(-_LIMIT)), histories - 1)
+
+
 def _replayed_floor(squares: Array, late: NDArray[np.bool_], replay: Replay) -> Comparison | None:
     expected, error = replay.mean(late)
     measured, root = float(np.sqrt(squares[late].mean())), float(np.sqrt(expected))
-    return None if root == 0 else _judged("floor", root, measured, error / (2 * root), _LIMIT)
+    return None if root == 0 else _judged("floor", root, measured, error / (2 * root), _limit(replay))
 
 
 def _replayed_rate(times: Array, amplitudes: Sequence[float | None], mode: Mode, replay: Replay) -> Comparison | None:
@@ -103,7 +111,7 @@ def _replayed_rate(times: Array, amplitudes: Sequence[float | None], mode: Mode,
     _, slope = _line(times[kept], measured)
     # The slope is linear in log a, which noise n changes by n/a. Each sample path of the replay gives one deviation.
     error = float((slope @ (replay.along[kept] / expected[:, None])).std())
-    return _judged("rate", float(slope @ np.log(expected)), float(slope @ np.log(measured)), error, _LIMIT)
+    return _judged("rate", float(slope @ np.log(expected)), float(slope @ np.log(measured)), error, _limit(replay))
 
 
 def _rate(
@@ -141,7 +149,7 @@ def _floor(times: Array, squares: Array, prediction: Prediction, significance: f
     # A measured level that is low by chance also has a low standard error, so the relative error is applied to the
     # larger of the measured and the predicted floor.
     relative = line.level_error / (2 * line.level)
-    return _judged("floor", floor, root, relative * max(root, floor), limit)
+    return _judged("floor", floor, root, float(np.hypot(relative * max(root, floor), prediction.floor_error)), limit)
 
 
 _CLOSE = 0.05

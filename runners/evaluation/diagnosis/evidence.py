@@ -1,20 +1,20 @@
 """Conversion of a run's trace into the time series on which its outcome and failure modes are tested."""
 
 import math
-from collections import Counter
 from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cache, cached_property
 from typing import Any
 
 import numpy as np
-from scipy.sparse import csr_array
+from scipy.sparse import csr_array, diags_array
 
-from ....games import BoundaryError, FleetGame, Game, GameError, Prediction, predict
+from ....games import BoundaryError, FleetGame, Game, GameError, PlayerSpec, Prediction, predict
 from ....games.game import unreached_players
 from ....games.theory.equilibrium import ClosedForm, NoClosedFormError
+from ....games.theory.prediction import prompt_rate
 from ....games.theory.schedule import Schedule
-from ....topology import UnanchoredError, validate
+from ....topology import UnanchoredError, listening_matrix, validate
 from ...engines.observation import LazySequence, PlayerArrays
 from ..trace import Record
 from .comparison import Array
@@ -54,13 +54,16 @@ class Evidence:
         staleness: the mean age of the messages that each player holds, T arrays `[N]`.
         means: the mean parameters, T arrays `[N, d]`.
         closed_form: the closed form of the game. A black-box model that declares a family is compared with that family.
-        ideal: the prediction from `closed_form` for the run's clock, assuming no message loss or delay.
+        ideal: a function that returns the prediction from `closed_form` for the run's clock, assuming no message loss
+            or delay. Most runs never need it.
         lost: the players that no real data reaches.
         regrets: the regrets in nats, T arrays `[N]`.
         counts: the move and message counts of the players at each record.
         declared: the game in which each black-box model is replaced by its declared family. `closed_form` is the closed
             form of this game.
         long_run: whether the graphs keep changing, so that errors are measured from the long-run mean.
+        floor_error: the standard error of `floor`, if that is a Monte Carlo estimate.
+        drawn: the number of histories from which a replay estimated `floors`; infinite if it did not.
     """
 
     game: Any
@@ -75,12 +78,14 @@ class Evidence:
     staleness: Sequence[Array] | None = None
     means: Sequence[Array] | None = None
     closed_form: ClosedForm | None = None
-    ideal: Prediction | None = None
+    ideal: Callable[[], Prediction | None] = lambda: None
     lost: tuple[Hashable, ...] = ()
     regrets: Sequence[Array] | None = None
     counts: Sequence[PlayerArrays] | None = None
     declared: Game | None = None
     long_run: bool = False
+    floor_error: float = 0.0
+    drawn: float = np.inf
 
     @property
     def half(self) -> slice:
@@ -147,12 +152,12 @@ def gather(
         known: the closed form of the game, if the caller already has it.
         compared: whether the equilibrium of the game applies to the run. If not, errors and regrets are left out.
     """
-    floors, slowest = prediction.floors, prediction.asymptotic_rate
+    slowest = prediction.asymptotic_rate
     if isinstance(game, FleetGame):
         together = [record.without_players() for record in trace]
         pooled = [np.array([r.error_rms], np.float64) for r in together]  # NaN for None
-        floors = None if prediction.noise_floor_rms is None else np.array([prediction.noise_floor_rms])
-        return Evidence(game, np.array([r.time for r in together]), pooled, floors, exact=True, slowest=slowest)
+        times, floors = np.array([r.time for r in together]), _floors(prediction, 1)
+        return Evidence(game, times, pooled, floors, exact=True, slowest=slowest, floor_error=prediction.floor_error)
     by_player = len(game.players) <= _MOST_PLAYERS
     first = _arrays(trace[0]).mean if by_player else None
     values = len(trace) * len(game.players) * (1 if first is None else max(first.shape[1], 1))
@@ -164,7 +169,21 @@ def gather(
         return LazySequence(len(kept), lambda k: np.asarray(read(kept[k]), np.float64))
 
     means = series(lambda r: _arrays(r).mean) if by_player and _have_means(kept) else None
-    declared, closed_form, ideal = _declared_theory(game, prediction, means, known) if compared else (None,) * 3
+    declared, closed_form = _declared_theory(game, prediction, means, known) if compared else (None, None)
+
+    @cache
+    def ideal() -> Prediction | None:
+        lossless = Schedule(prediction.schedule.clock)
+        if declared is None:
+            return None
+        if prediction.schedule == lossless and _floors(prediction, 1) is not None:
+            return prediction
+        return predict(declared, lossless, closed_form=closed_form)
+
+    of_floors = prediction if _floors(prediction, 1) is not None else ideal()
+    floor_error = 0.0 if of_floors is None else of_floors.floor_error
+    if slowest is None and declared is not None and closed_form is not None:
+        slowest = prompt_rate(declared, closed_form, prediction.schedule)
     errors = series(lambda r: r.errors) if compared and all(r.error_rms is not None for r in together) else None
     if errors is None and closed_form is not None and means is not None:
         errors = LazySequence(len(means), lambda k: np.sqrt(((means[k] - closed_form.equilibrium) ** 2).mean(axis=-1)))
@@ -178,9 +197,9 @@ def gather(
         game=game,
         times=np.array([r.time for r in together]),
         errors=errors,
-        floors=ideal.floors if floors is None and ideal is not None else floors,
-        exact=floors is not None or (ideal is not None and ideal.schedule == prediction.schedule),
-        slowest=ideal.asymptotic_rate if slowest is None and ideal is not None else slowest,
+        floors=None if of_floors is None else _floors(of_floors, len(game.players)),
+        exact=of_floors is not None and of_floors.schedule == prediction.schedule,
+        slowest=slowest,
         moves=series(lambda r: _arrays(r).moves) if by_player else None,
         heard=heard,
         sent=messages_per_move(game) if by_player else None,
@@ -193,7 +212,16 @@ def gather(
         counts=LazySequence(len(kept), lambda k: _arrays(kept[k])) if by_player else None,
         declared=declared,
         long_run=prediction.long_run is not None,
+        floor_error=floor_error,
+        drawn=prediction.replay.drawn if floor_error and prediction.replay is not None else np.inf,
     )
+
+
+def _floors(prediction: Prediction, players: int) -> Array | None:
+    """Returns the floor of each player. If a large game has only an overall floor, every player gets that."""
+    if prediction.floors is None and prediction.noise_floor_rms is not None:
+        return np.full(players, prediction.noise_floor_rms)
+    return prediction.floors
 
 
 def _arrays(record: Record) -> PlayerArrays:
@@ -219,49 +247,40 @@ def messages_per_move(game: Game) -> csr_array:
     sender. Pulled messages are counted on the diagonal, because the receiver's own move causes them. Message loss is
     ignored.
     """
-    graph, names = game.graph, game.players
-    position = {p: k for k, p in enumerate(names)}
-    senders = {p: [j for j in graph.pred[p] if j != p and graph.edges[j, p]["alpha"] > 0] for p in names}
-    audience = Counter(j for neighbours in senders.values() for j in neighbours)
-    entries = []
-    for i, player in enumerate(names):
-        for j in senders[player]:
-            gossip = game.specs[j].gossip
-            if gossip.pushes:
-                share = 1.0 if gossip.fan_out is None else min(1.0, gossip.fan_out / audience[j])
-                entries.append((share / (gossip.every or np.inf), i, position[j]))
-        gossip, degree = game.specs[player].gossip, len(senders[player])
-        if gossip.pulls:
-            asked = min(degree, gossip.fan_out or game.specs[player].neighbour_limit or degree)
-            entries.append((asked / (gossip.every or np.inf), i, i))
-    messages, listeners, movers = np.reshape(entries, (-1, 3)).T
-    return csr_array((messages, (listeners.astype(np.int64), movers.astype(np.int64))), shape=(len(names), len(names)))
+    specs, edges = [game.specs[player] for player in game.players], listening_matrix(game.graph, sparse=True)
+    edges.data[:] = 1.0
+    pushes, pulls, every, fan_out, limit = np.array(
+        [
+            (s.gossip.pushes, s.gossip.pulls, s.gossip.every or np.inf, s.gossip.fan_out or np.inf, _most_asked(s))
+            for s in specs
+        ]
+    ).T
+    pushed = pushes * np.minimum(1.0, fan_out / np.maximum(edges.sum(axis=0), 1)) / every
+    return csr_array(edges @ diags_array(pushed) + diags_array(pulls * np.minimum(edges.sum(axis=1), limit) / every))
+
+
+def _most_asked(spec: PlayerSpec) -> float:
+    return spec.gossip.fan_out or spec.neighbour_limit or np.inf
 
 
 def _declared_theory(
     game: Game, prediction: Prediction, means: Sequence[Array] | None, known: ClosedForm | None
-) -> tuple[Game | None, ClosedForm | None, Prediction | None]:
+) -> tuple[Game | None, ClosedForm | None]:
     """Builds the game in which each black-box model is replaced by the exponential family that it declares.
 
-    Returns that game, its closed form, and its prediction for a schedule without message loss or delay.
-
-    These are the fields `declared`, `closed_form` and `ideal` of `Evidence`. All three are None if no closed form
-    applies.
+    Returns that game and its closed form. Both are None if no closed form applies.
     """
     if prediction.long_run is not None or any(spec.family is None for spec in game.specs.values()):
-        return None, None, None
+        return None, None
     try:
         specs = {p: spec if spec.model is None else replace(spec, model=None) for p, spec in game.specs.items()}
         declared = game if known else Game(game.graph, specs, anchored=game.anchored)
         closed_form = known or ClosedForm.of(declared)
     except (NoClosedFormError, BoundaryError, GameError):
-        return None, None, None
+        return None, None
     if means is not None and means[0].shape != closed_form.equilibrium.shape:
-        return None, None, None
-    lossless = Schedule(prediction.schedule.clock)
-    if prediction.schedule == lossless and prediction.floors is not None:
-        return declared, closed_form, prediction
-    return declared, closed_form, predict(declared, lossless, closed_form=closed_form)
+        return None, None
+    return declared, closed_form
 
 
 def unreached_by_real_data(game: Game) -> tuple[Hashable, ...]:

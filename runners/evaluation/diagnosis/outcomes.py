@@ -283,7 +283,8 @@ def _settled(run: Evidence, significance: float, tolerance: float, *, measured: 
         fell = start**2 >= _FAR_BELOW * line.level
         why = f"It fell {'' if fell else 'only '}from {start:.3g} to {root:.3g}, and no floor is known for this game"
         return fell, True, f"the {what} no longer changes ({trend}). {why}"
-    margin = min(limit * line.level_error, floor**2)  # bounded, so that noise alone cannot make a run pass
+    error = float(np.hypot(line.level_error, 2 * floor * run.floor_error))
+    margin = min(limit * error, floor**2)  # bounded, so that noise alone cannot make a run pass
     allowed = float(np.sqrt(((1 + tolerance) * floor) ** 2 + margin))
     agrees = root <= allowed
     why = (

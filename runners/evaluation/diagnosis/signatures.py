@@ -193,9 +193,10 @@ def _lagging(run: Evidence, blame: Array | None, significance: float, tolerance:
     If a player is at its noise floor, its mean squared error divided by the squared floor is distributed as χ²_k / k.
     Here k is the number of independent values in the mean. It is computed as n·(d − 1), where n is the effective number
     of records in the run's last quarter, and d is the number of a model's mean parameters. One is subtracted because
-    shares sum to 1. Players are reported only if `_cause` finds an explanation.
+    shares sum to 1. If the floors are estimated from the histories of a replay, the ratio has an F distribution
+    instead. Players are reported only if `_cause` finds an explanation.
     """
-    from scipy.special import chdtri
+    from scipy.special import chdtri, fdtri
 
     if run.moves is None or run.errors is None or run.floors is None:
         return None
@@ -210,8 +211,10 @@ def _lagging(run: Evidence, blame: Array | None, significance: float, tolerance:
     spacing = float(run.times[-1] - run.times[-2])
     phi = 0.0 if run.slowest is None else float(np.exp(2 * min(run.slowest, 0.0) * spacing))
     statistics = 1 if run.means is None else max(run.means[0].shape[1] - 1, 1)
-    count = max(len(late) * (1 - phi) / (1 + phi), 1.0) * statistics
-    allowed = (1 + tolerance) ** 2 * float(chdtri(count, significance / len(names))) / count
+    records = max(len(late) * (1 - phi) / (1 + phi), 1.0)
+    count, rare = records * statistics, significance / len(names)
+    chance = chdtri(count, rare) / count if np.isinf(run.drawn) else fdtri(count, records * run.drawn, 1 - rare)
+    allowed = (1 + tolerance) ** 2 * float(chance)
     excess = np.sqrt(np.maximum(level - run.floors**2, 0.0))
     behind = (ratio**2 > allowed) & (excess > _AHEAD * np.median(excess))
     if blame is not None:
@@ -289,10 +292,12 @@ def _bottleneck(run: Evidence) -> Signature | None:
     players moved at random Poisson times. This rate is 1 − |λ|, where λ is the eigenvalue of the mode. It is a lower
     bound for the rate on any clock.
     """
-    ideal = run.ideal
-    if ideal is None or ideal.rate is None or not ideal.rate < 0 or run.loss_and_delay is None:
+    lost, late = run.loss_and_delay or (0.0, 0.0)
+    if (1 - lost) / (1 + late) > _SLOWER:  # This bounds `explained` from below for every mode, and needs no prediction.
         return None
-    lost, late = run.loss_and_delay
+    ideal = run.ideal()
+    if ideal is None or ideal.rate is None or not ideal.rate < 0:
+        return None
     clock = float(np.exp(ideal.rate)) - 1 if ideal.schedule.clock == "rounds" else ideal.rate
     rho = max(1 + clock, 0.0)
     delayed = mode_rates(rho, 1.0, Schedule("poisson", delay=late))  # No rate is found for delays of hundreds of moves.

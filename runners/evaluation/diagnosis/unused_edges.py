@@ -49,16 +49,21 @@ def unused_edges(
         return ()
     place = {player: k for k, player in enumerate(game.players)}
     begun, ended = (PlayerArrays.of(record.players).moves for record in (first, last))
-    moves, policy = (ended - begun)[[place[player] for player in final.players]], messages_per_move(final)
+    names = final.players
+    moves = (ended - begun)[[place[player] for player in names]]
+    limit = np.log(max(final.graph.number_of_edges() - len(names), 1) / significance)
+    if not (tested := np.flatnonzero(moves > limit).tolist()):
+        return ()
+    policy = messages_per_move(final)
     sent = float((policy @ moves).sum())
     arrived = min((last.messages - first.messages) / sent, 1.0) if last.messages > first.messages and sent else 1.0
-    limit = np.log(max(final.graph.number_of_edges() - len(final.players), 1) / significance)
     position = {player: k for k, player in enumerate(final.players)}
     silent = []
-    for i, player in enumerate(final.players):
+    for i in tested:
+        player = names[i]
         k, window = place[player], game.specs[player].gossip.keeps.window
         rows = log.of(k)[: ended[k]]
-        if len(rows) < ended[k] or moves[i] <= limit:  # players that average parameters log nothing
+        if len(rows) < ended[k]:  # players that average parameters log nothing
             continue
         if game.specs[player].neighbour_limit:  # it leaves most edges unused on purpose
             continue

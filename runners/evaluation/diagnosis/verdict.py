@@ -239,10 +239,12 @@ def _of_last_graph(run: _Run) -> Diagnosis:
         return whole
     times = monitor.times
     trace, begun = _records_since(monitor.trace, since, np.ones(len(final.players), bool))
-    floors = None
+    floors, error = None, 0.0
     if trace and prediction.replay is not None:
-        floors = np.sqrt(prediction.replay.variances[times >= (begun + times[-1]) / 2].mean(axis=0))
-    static = Prediction(prediction.schedule, prediction.spectral_radius, floors=floors)
+        late = times >= (begun + times[-1]) / 2
+        floors = np.sqrt(prediction.replay.variances[late].mean(axis=0))
+        error = prediction.replay.sampling_error(late) / (2 * float(row_rms(floors)) or 1.0)
+    static = Prediction(prediction.schedule, prediction.spectral_radius, floors=floors, floor_error=error)
     phase = diagnose(final, trace, static, before=begun) if trace else None
     compared = tuple(comparison.sentence for comparison in whole.comparisons)
     # If the phase and the whole run have the same reason, such as `NOT_TESTED`, the length of the phase is not the

@@ -27,7 +27,7 @@ def replayed(monitor: Monitor) -> Prediction:
 
     The result includes the replay, and has the noise floors and the convergence rate of that actual schedule.
 
-    If the rounds are synchronous and every message arrives, the noise floors predicted before the run are exact. These
+    If the rounds are synchronous and every message arrives, the noise floors predicted before the run apply. These
     floors are then kept, unless the game was too large to compute them. If the moves are unknown or the theory does not
     cover them, the values come from the formulas for the schedule.
     """
@@ -51,7 +51,9 @@ def replayed(monitor: Monitor) -> Prediction:
         prediction = replace(prediction, mode=mode, rate=prediction.rate if slope is None else slope)
     # If the equilibrium moves with the graph, the players always lag behind it, so the floor includes this lag.
     squares = (expected.squares if reference.kind == "graphs" else expected.variances)[late].mean(axis=0)
-    return replace(prediction, floors=np.sqrt(squares), noise_floor_rms=float(np.sqrt(np.nanmean(squares))))
+    floor = float(np.sqrt(np.nanmean(squares)))
+    floor_error = expected.sampling_error(late) / (2 * floor) if floor else 0.0
+    return replace(prediction, floors=np.sqrt(squares), noise_floor_rms=floor, floor_error=floor_error)
 
 
 def fitted_rate(monitor: Monitor, amplitudes: Sequence[float | None], mode: Mode) -> float | None:

@@ -1,0 +1,108 @@
+"""The linear process that the players' errors follow, with the results that need only sparse products."""
+
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Any, final
+
+import numpy as np
+
+from ..families.base import Array
+from .sampled_floor import Floor, probed_floor, sign_probes
+from .schedule import Schedule
+
+_LEFT = 1e-10
+"""`ErrorProcess.variances` truncates its series when the remainder is below this fraction of the sum."""
+
+_COLUMNS = 64
+"""The number of noise sources that `ErrorProcess.variances` follows at a time, so that they stay in the CPU cache."""
+
+
+@final
+@dataclass(frozen=True, eq=False)
+class ErrorProcess:
+    """The update e ← A e + L ε of the errors e = μ − μ* in one statistic, if no message is delayed or lost.
+
+    Arguments:
+        eta: the step sizes η, `[N]`.
+        noise: the variance v_j of each player's message mean, `[N]`.
+        w: the sparse matrix W of message weights, `[N, N]`.
+        schedule: the schedule. Only its clock and its `fresh` flag are used.
+        radius: the spectral radius of A.
+    """
+
+    eta: Array
+    noise: Array
+    w: Any
+    schedule: Schedule
+    radius: float
+
+    @cached_property
+    def update(self) -> Any:
+        """The sparse update matrix A, `[N, N]`."""
+        return update_matrix(self.eta, self.w)
+
+    @cached_property
+    def loadings(self) -> Any:
+        """The sparse matrix L, `[N, N]`, for which L Lᵀ is the covariance of the noise that one round adds."""
+        from scipy.sparse import diags_array
+
+        if self.schedule.fresh:
+            return diags_array(self.eta * np.sqrt(self.w**2 @ self.noise)).tocsr()
+        return (diags_array(self.eta) @ self.w @ diags_array(np.sqrt(self.noise))).tocsr()
+
+    @property
+    def memory(self) -> float:
+        """The number of rounds, 1 / (1 − ρ(A)²), over which noise accumulates."""
+        return 1 / max(1 - self.radius**2, _LEFT)
+
+    def variances(self) -> Array:
+        """Returns each player's stationary variance in rounds, the diagonal of Σ_t A^t L Lᵀ A^tᵀ, `[N]`."""
+        variances = np.zeros(len(self.eta))
+        for first in range(0, len(variances), _COLUMNS):
+            x = self.loadings[:, first : first + _COLUMNS].toarray()
+            total = term = np.einsum("ij,ij->i", x, x)
+            while term.sum() * self.memory > _LEFT * total.sum():
+                x = self.update @ x
+                total = total + (term := np.einsum("ij,ij->i", x, x))
+            variances += total
+        return variances
+
+    def probed(self, rng: np.random.Generator) -> tuple[Array, Floor]:
+        """Estimates `variances` from random probes, and returns them with the noise floor of all players."""
+        first = self.loadings @ sign_probes(len(self.eta), rng)
+        squares = np.einsum("ij,ij->i", first, first)
+
+        def step(x: Array) -> Array:
+            x = self.update @ x
+            squares[:] += np.einsum("ij,ij->i", x, x)
+            return x
+
+        floor = probed_floor(first, step)
+        return squares * (floor.rms**2 / (squares.mean() or 1.0)), floor
+
+    def mode_variance(self, vector: Any, value: complex) -> float:
+        """Returns the stationary variance of vᴴe for a left eigenvector v of A with the eigenvalue `value`.
+
+        It is exact in rounds. On Poisson clocks it is an upper estimate, which is the variance of the messages.
+        """
+        if self.schedule.clock == "rounds":
+            return float(np.linalg.norm(vector @ self.loadings) ** 2 / (1 - abs(value) ** 2))
+        return float(np.abs(vector) ** 2 @ (self.eta * self.noise) / (1 - value.real))
+
+    def after(self, error: Array, moves: int) -> Array:
+        """Returns the expected error after some moves per player, `[N, d]`, given the initial `error`."""
+        if self.schedule.clock == "rounds":
+            for _ in range(moves):
+                error = self.update @ error
+            return error
+        term = total = error
+        for k in range(1, 10 * moves):  # The number of moves has a Poisson distribution.
+            total = total + (term := self.update @ term * (moves / k))
+        return total * float(np.exp(-moves))
+
+
+def update_matrix(eta: Array, w: Any) -> Any:
+    """Returns the sparse matrix A = I − diag(η) + diag(η) W, for the step sizes η and the message weights W."""
+    from scipy.sparse import csr_array, diags_array
+
+    return csr_array(diags_array(1 - eta) + diags_array(eta) @ csr_array(w))

@@ -1,0 +1,114 @@
+"""Monte Carlo estimates of the noise floor, for games whose covariance matrix is too large to form."""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ..families.base import Array
+
+_PROBES = (4, 64)
+"""The minimum and maximum number of random sign vectors for Hutchinson's trace estimator."""
+
+_SIGNS = 4_000_000
+"""The random sign vectors of Hutchinson's trace estimator should have about this many entries in total."""
+
+_PAIRS = 250_000
+"""Under Poisson clocks, the noise floor is estimated from this many pairs of random walks."""
+
+_LEFT = 1e-4
+"""The series for the noise floor is truncated when its remainder is below this fraction of its sum."""
+
+
+@dataclass(frozen=True)
+class Floor:
+    """An estimate of the noise floor, with its standard error.
+
+    The noise floor is the distance from the equilibrium that remains in the long run because messages are random
+    samples. It is a root mean square over all players and sufficient statistics.
+    """
+
+    rms: float
+    standard_error: float
+
+
+def sign_probes(n: int, rng: np.random.Generator) -> Array:
+    """Returns R random sign vectors for n players, `[n, R]`. More players need fewer vectors for the same accuracy."""
+    return rng.integers(0, 2, size=(n, int(np.clip(_SIGNS // n, *_PROBES)))) * 2.0 - 1.0
+
+
+def probed_floor(x: Array, step: Callable[[Array], Array]) -> Floor:
+    """Estimates the noise floor √(tr S / N) of N players that move in rounds, without forming the N × N matrix S.
+
+    S = Σ_t A^t Q A^tᵀ is the stationary covariance of the players' parameters, where A is the update matrix and Q is
+    the covariance of the noise that one round adds. A random sign vector z has E zzᵀ = I, so
+    tr A^t Q A^tᵀ = E ‖A^t Q^½ z‖². The sum stops when less than 10⁻⁴ of it remains, and the remainder is added as a
+    geometric tail.
+
+    Arguments:
+        x: Q^½ z for R vectors z, `[N, R]`.
+        step: the multiplication by A.
+
+    Source: Hutchinson, *A stochastic estimator of the trace of the influence matrix*, 1989.
+    """
+    total, ratio = np.zeros(x.shape[1]), 0.999
+    last: Array | None = None
+    while True:
+        now = np.einsum("ij,ij->j", x, x)
+        total += now
+        if last is not None:
+            ratio = min(float((now / np.maximum(last, 1e-300)).max()), 0.999)
+        if now.max() * ratio / (1 - ratio) <= _LEFT * max(total.min(), 1e-300):
+            return _estimate((total + now * ratio / (1 - ratio)) / len(x))
+        last, x = now, step(x)
+
+
+def walked_floor(w: Any, noise: Array, rng: np.random.Generator) -> Floor:
+    """Estimates the noise floor √(tr S / N) under Poisson clocks, for step size 1 and messages without delay.
+
+    S is the stationary covariance of the parameters of the N players, and W holds the weights of the neighbours. v_i =
+    V_i/n_i is the variance of the mean of a message of player i, which has n_i rows of variance V_i.
+
+    The covariance T of the players' latest messages solves 2T_ik = (WT)_ik + (TWᵀ)_ik for i ≠ k and T_ii = (WTWᵀ)_ii +
+    v_i, and S_ii = T_ii − v_i. Forming T would need N² entries, but T_ik is also the expected reward of two random
+    walks that start at i and k. While they are apart, one of them, chosen by a fair coin, takes a step according to W.
+    When both are at i, they earn v_i and both take a step. A walk at i stops with probability α_ii, which ends the
+    pair. Both walks of a pair start at the same random player, and this first meeting earns nothing. The mean reward of
+    such pairs is tr S / N.
+    """
+    if not w.nnz:
+        return Floor(0.0, 0.0)
+    sums = np.concatenate([[0.0], np.cumsum(w.data, dtype=np.float64)])  # one search then finds an edge of any row
+
+    def onward(at: NDArray[Any]) -> NDArray[Any]:
+        """Advances random walks by one step from the players `at`, and returns the players that they reach.
+
+        The result is −1 for a walk that stops.
+        """
+        edge = np.searchsorted(sums, sums[w.indptr[at]] + rng.random(len(at)), side="right") - 1
+        return np.where(edge >= w.indptr[at + 1], -1, w.indices[np.minimum(edge, w.nnz - 1)])
+
+    first = rng.integers(0, len(noise), size=_PAIRS)
+    gained = np.zeros(_PAIRS)
+    pair, here, there = np.arange(_PAIRS), first, first.copy()
+    while len(pair):
+        together = here == there
+        one = together | (rng.random(len(pair)) < 0.5)
+        other = together | ~one
+        here = np.where(one, onward(here), here)
+        there = np.where(other, onward(there), there)
+        alive = (here >= 0) & (there >= 0)
+        pair, here, there = pair[alive], here[alive], there[alive]
+        met = here == there
+        gained[pair[met]] += noise[here[met]]
+    return _estimate(gained)
+
+
+def _estimate(squares: Array) -> Floor:
+    """Returns the noise floor and its standard error from independent estimates of the squared floor."""
+    mean = float(squares.mean())
+    error = float(squares.std(ddof=1) / np.sqrt(len(squares)))
+    rms = float(np.sqrt(mean))
+    return Floor(rms, error / (2 * rms) if rms else 0.0)

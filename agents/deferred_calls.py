@@ -122,20 +122,20 @@ class DeferredCalls:
         with self._lock:
             if self._waiting >= self._most or (self._raises and self._failed):
                 self.flush()  # this also re-raises a failure that a caller has caught and ignored
-            stage = self._next_stage.get(id(request.model), 0)
-            if request.method == "learn":
-                for batch, _, _ in request.what:
-                    origin = batch.promise
-                    if isinstance(origin, _Call) and origin.calls is self and origin.error is None:
-                        stage = max(stage, origin.stage + 1)
+            model, generates = request.model, request.method == "generate"
+            stage = self._next_stage.get(id(model), 0)
+            for source in () if generates else request.what:
+                origin = source.batch.promise
+                if type(origin) is _Call and origin.calls is self and origin.error is None:
+                    stage = max(stage, origin.stage + 1)
             if stage == len(self._stages):
                 self._stages.append([])
             call = _Call(request, self, self._added, stage)
             self._stages[stage].append(call)
-            self._next_stage[id(request.model)] = stage + 1
+            self._next_stage[id(model)] = stage + 1
             self._added += 1
             self._waiting += 1
-            return call.batch(request.model.space, request.what) if request.method == "generate" else None
+            return call.batch(model.space, request.what) if generates else None
 
     def flush(self) -> None:
         """Runs all queued calls.
@@ -169,7 +169,7 @@ class DeferredCalls:
         """
         groups: dict[Hashable, list[_Call]] = {}
         for call in stage:
-            player, _, model, method, *_ = call.request
+            player, _, model, method = call.request[:4]
             if player in self.failures:
                 call.error = self.failures[player]
                 continue

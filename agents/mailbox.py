@@ -199,13 +199,16 @@ class Mailbox:
                 newer ones evict them.
         """
         with self._lock:
-            held = {sender: received for sender, received in self._received.items() if received}
+            held = self._received.copy()
+            if not all(held.values()):
+                held = {sender: received for sender, received in held.items() if received}
             if self.memory.budget is not None:
                 rows = {sender: tuple(one for one in received if one.batch) for sender, received in held.items()}
                 held = {sender: received for sender, received in rows.items() if received}
             if commit:
                 self.news, self._unread = self._unread, {}
-                self._read_up_to |= {sender: received[0].sequence for sender, received in held.items()}
+                for sender, received in held.items():
+                    self._read_up_to[sender] = received[0].sequence
                 if self._former:
                     self._received |= dict.fromkeys(self._former & held.keys(), ())
             return held

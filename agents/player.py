@@ -8,7 +8,7 @@ from collections import Counter, deque
 from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any, cast, final
+from typing import Any, TypeAlias, cast, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -30,9 +30,15 @@ from .models.protocol import GenerativeModel, ModelError, Request, Source, State
 from .models.sampling import own_sources as own_sources
 from .plugins import Plugin
 from .sender import Move, Speaker
-from .streams import PURPOSES, keyed_stream, stream
+from .streams import PURPOSES, PlayerStreams, keyed_stream
 from .weighting.building import Owner, weighting_of
 from .weighting.rules import Weighting, Weights
+
+_Weighted: TypeAlias = Mapping[Hashable, tuple[float, Sequence[Received]]]
+"""The weight and the stored messages of each sender."""
+
+_new_tuple = tuple.__new__
+"""Creates a named tuple from all its fields, in half the time of its constructor. It is used once per message."""
 
 _MOST_LOGGED = 10_000
 """The maximum number of moves that a player's log holds between two observations."""
@@ -133,7 +139,7 @@ class Player:
             purposes.append("conduct")
         if is_lossy(model.space, spec.gossip.encoding):
             purposes.append("rounding")
-        self.streams = {purpose: stream(seed, index, purpose) for purpose in purposes}
+        self.streams = PlayerStreams(seed, index, purposes)
         if spec.gossip.sampling == "stratified" and getattr(model, "stratifies", False):
             self.streams["generate"] = Stratified(self.streams["generate"])
         self._place = seed, index
@@ -216,7 +222,7 @@ class Player:
         Arguments:
             commit: whether a move will train on the result. If False, the call changes no state.
         """
-        return self._sources(self._weights(commit=commit), commit=commit)
+        return self._sources(*self._weights(commit=commit), commit=commit)
 
     def receive(self, message: Message, in_transit: int = 0) -> str | None:
         """Validates a message and stores it in the mailbox. An invalid message is rejected and never stops the player.
@@ -251,8 +257,8 @@ class Player:
         except BatchError as error:
             self.rejected[error.reason] += 1
             return error.reason
-        stored = Received(message.sequence, batch, self.moves, None, False, in_transit, message.weights, message.packed)
-        self.mailbox.put(message.sender, stored)
+        fields = message.sequence, batch, self.moves, None, False, in_transit, message.weights, message.packed
+        self.mailbox.put(message.sender, _new_tuple(Received, fields))
         return None
 
     def answer(self, listener: Hashable) -> Message | None:
@@ -348,15 +354,14 @@ class Player:
         if self.weighting is not None:
             self.weighting.resize(self._senders)
 
-    def _weights(self, *, commit: bool) -> Weights:
+    def _weights(self, *, commit: bool) -> tuple[float, _Weighted]:
         """Returns the weights of the private rows and of each sender in the next move; see `mixture`."""
         heard = self._heard(commit=commit)
         if commit:
             self._log_move(heard)
 
         own = self.self_weight
-        weighted: Mapping[Hashable, tuple[float, Sequence[Received]]]
-        weighted = {j: (self._senders[j].alpha, received) for j, received in heard.items()}
+        weighted: _Weighted = {j: (self._senders[j].alpha, received) for j, received in heard.items()}
         if self._former and self.spec.gossip.weights != "rows" and not self._former.keys().isdisjoint(heard):
             former_own = min(self._former[j].self_weight for j in heard if j in self._former)
             own, factor = map(float, weights_with_former(own, former_own, sum(a for a, _ in weighted.values())))
@@ -369,11 +374,10 @@ class Player:
         elif self.spec.gossip.weights == "rows":
             own = float(self.spec.rows if self.spec.stream is None else self.spec.stream.rows) * (own > 0)
             weighted = {j: (float(sum(len(one.batch) for one in received)), received) for j, received in heard.items()}
-        return Weights(own, weighted)
+        return own, weighted
 
-    def _sources(self, weights: Weights, *, commit: bool) -> list[Source]:
+    def _sources(self, own: float, weighted: _Weighted, *, commit: bool) -> list[Source]:
         """Returns the private rows and the given messages as training sources, with weights that sum to 1."""
-        own, weighted = weights.own, weights.heard
         sources: list[tuple[Batch, float, bool]]
         if self.spec.stream is None or not commit:
             sources = [*self._own_sources(own)]
@@ -388,7 +392,7 @@ class Player:
                 weight = alpha_ij * (len(message.batch) / rows)
                 sources += [(part, weight * share, False) for part, share in message.parts()]
         total = sum([weight for _, weight, _ in sources])
-        return [Source(batch, weight / total, own) for batch, weight, own in sources] if total > 0 else []
+        return [_new_tuple(Source, (batch, weight / total, own)) for batch, weight, own in sources] if total > 0 else []
 
     def _heard(self, *, commit: bool) -> Mapping[Hashable, Sequence[Received]]:
         """Returns the stored messages of each neighbour, newest first, without the rows that the verifier drops."""

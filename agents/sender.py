@@ -9,7 +9,7 @@ from typing import Any, Literal, TypeAlias, final
 import numpy as np
 
 from ..games import Batch, PlayerSpec, Space, SpaceError
-from ..games.adversaries import Occasion, Speech
+from ..games.adversaries import Occasion
 from ..games.messages.balanced import ClassWeights
 from ..games.messages.rounding import round_rows
 from ..games.peer_sampling import ByPosition, PeerContext, PeerSampler, load_sampler
@@ -126,13 +126,11 @@ class Speaker:
 
         # All listeners of an audience receive the same rows. An empty audience generates rows for the echo only.
         listeners = self.receivers(number) if gossip.pushes else ()
-        audiences: list[tuple[Hashable, ...]]
         if listeners and not gossip.fresh:
-            audiences = [listeners]
-        else:
-            audiences = [(listener,) for listener in listeners]
-            if gossip.echo:
-                audiences.append(())
+            return self.send(number, [(listeners, generate)], requests)
+        audiences: list[tuple[Hashable, ...]] = [(listener,) for listener in listeners]
+        if gossip.echo:
+            audiences.append(())
         return self.send(number, [(audience, generate) for audience in audiences], requests)
 
     def receivers(self, number: int) -> tuple[Hashable, ...]:
@@ -148,24 +146,25 @@ class Speaker:
         more: list[tuple[Hashable, Message]] = []
         last = None
         for audience, generate in audiences:
-            speech, weights = self._speak(number, generate)
-            if speech is None:
+            if (spoken := self._speak(number, generate)) is None:
                 continue
-            last = Received(speech.sequence + speech.messages - 1, speech.batch, number, weights=weights)
-            if speech.messages > 0:
-                messages |= self._address(speech.batch, weights, audience, speech.sequence)
-            for k in range(1, speech.messages):  # an attack may repeat its rows with increasing sequence numbers
-                more += self._address(speech.batch, weights, audience, speech.sequence + k).items()
-        if self._gossip.echo and last is not None:
+            rows, weights, sequence, count = spoken
+            if self._gossip.echo:
+                last = Received(sequence + count - 1, rows, number, weights=weights)
+            if count > 0:
+                messages |= self._address(rows, weights, audience, sequence)
+            for k in range(1, count):  # an attack may repeat its rows with increasing sequence numbers
+                more += self._address(rows, weights, audience, sequence + k).items()
+        if last is not None:
             self._mailbox.put(self._name, last)
         return Move(number, messages, requests, tuple(more))
 
     def answer(self, listener: Hashable, number: int, generate: Generate) -> Message | None:
         """Replies to a pull request. Returns None for an unknown requester, or if the attack sends nothing."""
-        speech, weights = self._speak(number, generate) if listener in self._may_ask else (None, None)
-        if speech is None or speech.messages < 1:
+        if listener not in self._may_ask or (spoken := self._speak(number, generate)) is None:
             return None
-        return self._address(speech.batch, weights, [listener], speech.sequence)[listener]
+        rows, weights, sequence, count = spoken
+        return self._address(rows, weights, [listener], sequence)[listener] if count > 0 else None
 
     def state(self) -> dict[str, Any]:
         """Returns the sender's state for a checkpoint, without the random streams.
@@ -192,12 +191,15 @@ class Speaker:
         if self._sampler is not None:
             self._sampler.load(state.get("sampler", {}), self._name, self._move)
 
-    def _speak(self, number: int, generate: Generate) -> tuple[Speech | None, ClassWeights | None]:
-        """Generates and numbers the next rows to send, with their weights. An attack may send nothing (None)."""
+    def _speak(self, number: int, generate: Generate) -> tuple[Batch, ClassWeights | None, int, int] | None:
+        """Generates the next rows to send, or returns None if an attack sends nothing.
+
+        The rows come with their weights, their first sequence number, and the number of messages that repeat them.
+        """
         if self._attack is None:
             rows, weights = generate(self._samples)
             self.sequence += 1
-            return Speech(rows, self.sequence - 1), weights
+            return rows, weights, self.sequence - 1, 1
         heard = [received[0].batch for received in self._mailbox.read().values()]
         rng = self._streams["conduct"]
         occasion = Occasion(
@@ -205,7 +207,7 @@ class Speaker:
         )
         try:
             if (speech := self._attack(occasion)) is None:
-                return None, None
+                return None
             if speech.batch.space != self._space:
                 raise ValueError(f"rows over {speech.batch.space.names}, expected over {self._space.names}")
             if self.rounding is not None:
@@ -217,7 +219,7 @@ class Speaker:
         if self._first is None:
             self._first = speech.batch.made()  # the sender keeps it in its state from now on
         self.sequence += speech.messages
-        return speech, None
+        return speech.batch, None, speech.sequence, speech.messages
 
     def _address(
         self, batch: Batch, weights: ClassWeights | None, listeners: Sequence[Hashable], sequence: int
@@ -230,12 +232,11 @@ class Speaker:
         messages, encoding = {}, self._gossip.encoding
         for listener in listeners:
             space = self._may_ask[listener]
-            if id(space) not in by_space:
-                rows = batch.restrict(space)
-                by_space[id(space)] = Message.of(
-                    rows, sender=self._name, sequence=sequence, encoding=encoding, weights=weights
+            if (message := by_space.get(id(space))) is None:
+                message = by_space[id(space)] = Message.of(
+                    batch.restrict(space), sender=self._name, sequence=sequence, encoding=encoding, weights=weights
                 )
-            messages[listener] = by_space[id(space)]
+            messages[listener] = message
         return messages
 
     def _choose(self, side: str, peers: tuple[Hashable, ...]) -> tuple[Hashable, ...]:

@@ -1,6 +1,7 @@
 """Independent random streams for each player and purpose. The streams are derived from the seed of the run."""
 
-from collections.abc import Sequence
+import threading
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import final
 
 import numpy as np
@@ -17,6 +18,10 @@ The stream `network` belongs to the simulated network, and all other streams bel
 rows uses `rows`. Weighting rules use `weights`, player metrics use `metrics`, and encodings with short floats use
 `rounding`. A personal model uses `personal`.
 """
+
+
+_SEEDING = threading.Lock()
+"""Keeps two threads from creating the same stream twice."""
 
 
 def stream(seed: int, player: int, purpose: str) -> np.random.Generator:
@@ -46,6 +51,35 @@ def keyed_stream(seed: int, *key: int) -> np.random.Generator:
     The key may identify one message, for example. The generator does not depend on earlier draws.
     """
     return np.random.default_rng(np.random.SeedSequence(seed, spawn_key=key))
+
+
+@final
+class PlayerStreams(Mapping[str, np.random.Generator]):
+    """The random streams of one player by purpose; see `stream`.
+
+    Each is created on first use, because most players use two, and seeding takes longer than building a small model.
+    """
+
+    __slots__ = ("_player", "_seed", "_streams")
+
+    def __init__(self, seed: int, player: int, purposes: Iterable[str]) -> None:
+        self._seed, self._player = seed, player
+        self._streams: dict[str, np.random.Generator | None] = dict.fromkeys(purposes)
+
+    def __getitem__(self, purpose: str) -> np.random.Generator:
+        if (rng := self._streams[purpose]) is None:
+            with _SEEDING:
+                rng = self._streams[purpose] = self._streams[purpose] or stream(self._seed, self._player, purpose)
+        return rng
+
+    def __setitem__(self, purpose: str, rng: np.random.Generator) -> None:
+        self._streams[purpose] = rng
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._streams)
+
+    def __len__(self) -> int:
+        return len(self._streams)
 
 
 @final

@@ -367,10 +367,11 @@ class Batch:
 
         Receivers of the same batch thus compute its statistics only once. The caller must not modify the result.
         """
-        before = self.made()._known
+        before = (self if self.promise is None else self.made())._known
         if before is None or (before[0] is not who and before[0] != who):
             return self.remember(who, make(self))
-        return cast("Result", before[1])
+        result: Result = before[1]
+        return result
 
     def remember(self, who: Any, result: Result) -> Result:
         """Caches `result` in the batch under the key `who`, and returns it. The method `known` reads this cache."""

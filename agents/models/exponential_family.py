@@ -19,6 +19,11 @@ from ..streams import Streams
 from .accounting import ReleaseAccountant
 from .protocol import Array, Source, State
 
+_MOST_STACKED = 256
+"""The largest number of statistics for which models train in one batch. Beyond it, copying costs more than it saves."""
+
+_NONE = frozenset[str]()
+
 
 class ExponentialFamilyModel:
     """An exponential family model p_μ, which is trained by exact updates of its mean parameters μ.
@@ -86,6 +91,9 @@ class ExponentialFamilyModel:
         fits = all(v.kind != "real" or v.bounds == (-np.inf, np.inf) for v in family.space)
         agree = self._inherits_generate or type(self).at_once is not ExponentialFamilyModel.at_once
         self._batchable = fits and agree and getattr(family, "drawn_at_once", False)
+        plain = type(self) is ExponentialFamilyModel and self._partial is None and privacy is None
+        if plain and family.size <= _MOST_STACKED:
+            self.alone = _NONE
         self.accountant = None if privacy is None else ReleaseAccountant(privacy)
         self._steps = 0
         if isinstance(family, ClassConditional) and not hasattr(self, "class_probabilities"):
@@ -121,14 +129,17 @@ class ExponentialFamilyModel:
         response = np.zeros(self.family.size)
         for batch, weight, own in sources:
             response += weight * self._statistics(batch, own_rows if own else 0)
+        self._step_towards(response)
+        if self.accountant is not None and any(source.own for source in sources):
+            self.accountant.looked = True
+
+    def _step_towards(self, response: Array) -> None:
         if self._mean is None:
             self._mean = self._checked(response)
         else:
             eta = self.step.at(self._steps)
             self._mean = self._checked(response if eta == 1.0 else (1.0 - eta) * self._mean + eta * response)
             self._steps += 1
-        if self.accountant is not None and any(source.own for source in sources):
-            self.accountant.looked = True
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
         """Samples n rows from p_μ."""
@@ -151,7 +162,8 @@ class ExponentialFamilyModel:
     def kind(self) -> Hashable:
         """The key by which model calls are batched. This key is the model's family.
 
-        Models of the same family generate their rows in one batch, but they train separately.
+        Models of the same family generate their rows in one batch. Small models also train in one batch, unless they
+        belong to a subclass or have a privacy budget.
 
         A key of None disables batching. The key is None if samples might violate the bounds of a variable, if the
         family cannot sample for several players at once, or if a subclass overrides `generate` but not `at_once`.
@@ -159,13 +171,15 @@ class ExponentialFamilyModel:
         return self.family if self._batchable else None
 
     def at_once(
-        self, method: str, models: "Sequence[ExponentialFamilyModel]", requests: Sequence[tuple[int, Any]]
-    ) -> Sequence[tuple[Batch] | None]:
-        """Generates rows for several models of one family, with bit-identical results to separate calls.
+        self, method: str, models: "Sequence[ExponentialFamilyModel]", requests: Sequence[tuple[Any, Any]]
+    ) -> Sequence[tuple[Batch | None] | None]:
+        """Trains several models of one family or generates their rows, with bit-identical results to separate calls.
 
         The rows of all players are sampled as one batch and then split. The mean statistics of each player's rows are
         cached, so that the receivers need not compute them. See `Batchable`.
         """
+        if method == "learn":
+            return self._learn_at_once(models, [sources for sources, _ in requests])
         family: Any = self.family
         n = requests[0][0]
         means = np.array([model.mean_parameters for model in models])
@@ -181,6 +195,32 @@ class ExponentialFamilyModel:
         for batch, mean in zip(batches, family.group_means(rows, len(models)), strict=True):
             batch.remember(family, mean)
         return [(batch,) for batch in batches]
+
+    def _learn_at_once(
+        self, models: "Sequence[ExponentialFamilyModel]", mixtures: Sequence[Sequence[Source]]
+    ) -> Sequence[tuple[None] | None]:
+        family, of_rows, size = self.family, self.family.mean_statistics, self.family.size
+        statistics, weights = [], []
+        try:
+            for model, sources in zip(models, mixtures, strict=True):
+                for source in sources:
+                    weights.append(source.weight)
+                    if source.own:
+                        statistics.append(
+                            model._statistics(source.batch, sum([len(s.batch) for s in sources if s.own]))
+                        )
+                    else:
+                        statistics.append(source.batch.known(family, of_rows))
+            terms = np.array(weights)[:, None] * np.array(statistics)
+        except Exception:  # No model has changed. Separate calls raise the error again, with the name of its player.
+            return [None] * len(models)
+        if terms.shape[1:] != (size,) or statistics[0].dtype != np.float64:
+            return [None] * len(models)
+        responses = np.zeros((len(models), size))
+        np.add.at(responses, np.arange(len(models)).repeat(list(map(len, mixtures))), terms)  # in the order of `learn`
+        for model, response in zip(models, responses, strict=True):
+            model._step_towards(response.copy())  # A view would keep all responses in memory.
+        return [(None,)] * len(models)
 
     def log_density(self, batch: Batch) -> Array:
         """Returns the log-density of the observed values of each row, in nats, `[n]`."""

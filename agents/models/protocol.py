@@ -2,7 +2,7 @@
 
 import sys
 from collections.abc import Callable, Container, Hashable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager
 from functools import lru_cache
 from threading import get_ident
 from time import perf_counter
@@ -283,11 +283,9 @@ class Request(NamedTuple):
         # A batchable model limits its own threads.
         limit = None if self.threads is None or kind_of(self.model) is not None else self.threads
         try:
-            with (
-                WaitingFor(lambda: [self.player], self.model),
-                nullcontext() if limit is None else limited_threads(limit),
-            ):
-                answer = getattr(self.model, self.method)(self.what, self.rng)
+            with WaitingFor(lambda: [self.player], self.model):
+                call = getattr(self.model, self.method)
+                answer = (call if limit is None else limited_threads(limit)(call))(self.what, self.rng)
         except Exception as error:
             raise ModelError.of(self.player, self.move, self.method, error) from error
         return self.checked(answer)
@@ -300,7 +298,7 @@ class Request(NamedTuple):
         if self.method == "learn":
             return None
         n, space = self.what if self.method == "generate" else len(self.what), self.model.space
-        if not isinstance(answer, Batch) or answer.space != space or len(answer) != n:
+        if not isinstance(answer, Batch) or (answer.space is not space and answer.space != space) or len(answer) != n:
             is_batch = isinstance(answer, Batch)
             given = f"{len(answer)} rows over {answer.space.names}" if is_batch else type(answer).__name__
             cause = f"{self.method}({n}) gave {given}, expected {n} rows over {space.names}"

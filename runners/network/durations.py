@@ -149,7 +149,7 @@ class Duration:
 
     def __call__(self, sender: Hashable, receiver: Hashable, time: float, rng: np.random.Generator, turn: int) -> float:
         """Draws one latency or compute time. The arguments are those of `DurationFunction`."""
-        return self.draw(rng, turn)
+        return self.mean if self.kind == "constant" else self.draw(rng, turn)
 
     @property
     def average(self) -> float:

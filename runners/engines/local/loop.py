@@ -108,7 +108,7 @@ class Simulation:
             seed,
             network.with_server(server),
             graphs,
-            partial(_moves_of, self._nodes),
+            _moves_of(self._nodes),
             mode,
             deadline,
             server=server,
@@ -365,8 +365,8 @@ def _placements(game: Game, graphs: GraphSequence, seed: int) -> Placements:
     return Placements(lambda k: built(graphs.graphs[k], graphs.absent[k]), graphs.absent)
 
 
-def _moves_of(players: Mapping[Hashable, Player], name: Hashable) -> int:
-    return players[name].moves
+def _moves_of(players: Mapping[Hashable, Player]) -> Callable[[Hashable], int]:
+    return lambda name: players[name].moves
 
 
 def _work_of(players: Mapping[Hashable, Player], network: Network, name: Hashable) -> float:

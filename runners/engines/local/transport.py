@@ -3,7 +3,7 @@
 import math
 from collections import Counter
 from collections.abc import Callable, Hashable, Mapping, Sequence
-from functools import cache
+from dataclasses import dataclass
 from typing import Any, TypeAlias, final
 
 import numpy as np
@@ -58,25 +58,20 @@ class Transport:
             rates = self._rates(network.uplink), self._rates(network.downlink)
             replaces = waiting is None or not waiting.needs_every_message
             self._shared = SharedLinks(queue, order, *rates, self._size, replaces=replaces)
-        self._path = cache(self._path_of)
-        self._last_arrival = dict[Edge, float]()
-        self._turn = Counter[Edge]()  # The position of each edge in its latency trace.
+        self._paths = dict[Edge, _Path]()
         self.cut = set[Edge]()
 
     def _rates(self, given: float | Mapping[Hashable, float] | None) -> dict[Hashable, float]:
         rates = given if isinstance(given, Mapping) else dict.fromkeys(self._order if given else (), given or 0.0)
         return {player: rates[player] * self._unit for player in self._order if player in rates}
 
-    def _path_of(self, edge: Edge) -> tuple[Link, Callable[..., float], float, float]:
-        """Returns the properties of the network path that an edge uses.
-
-        They are the edge's `Link`, a function that draws the link's latency, the fixed latency between the two sites,
-        and the bandwidth of the path.
-        """
+    def _new_path(self, edge: Edge) -> "_Path":
         network = self._network
         link = network.links.get(edge, network.link)
         fixed, bandwidth = (0.0, math.inf) if network.routes is None else network.routes.between(*edge)
-        return link, self._latency_of(link.latency), fixed, min(bandwidth, link.bandwidth or math.inf)
+        latency, bandwidth = self._latency_of(link.latency), min(bandwidth, link.bandwidth or math.inf)
+        path = self._paths[edge] = _Path(link, latency, fixed, bandwidth, self._wire(edge[0]))
+        return path
 
     def send(self, transfer: Transfer) -> None:
         """Sends a message or a request."""
@@ -106,20 +101,23 @@ class Transport:
         transmission began.
         """
         edge = sender, receiver = transfer.sender, transfer.receiver
-        now, unit, rng, is_request = self._queue.time, self._unit, self._wire(sender), transfer.message is None
-        link, draw_latency, fixed, bandwidth = self._path(edge)
-        remaining = max(self._size(transfer) / bandwidth - (now - started) * unit, 0.0)
-        if self._is_cut(edge) or (link.loss and rng.random() < link.loss):
+        now, unit, is_request = self._queue.time, self._unit, transfer.message is None
+        path = self._paths.get(edge) or self._new_path(edge)
+        link, rng = path.link, path.rng
+        remaining = max(self._size(transfer) / path.bandwidth - (now - started) * unit, 0.0) if self._sized else 0.0
+        is_cut = (self.cut or self._network.partitions) and self._is_cut(edge)
+        if is_cut or (link.loss and rng.random() < link.loss):
             self._counts["lost"] += 1
             if self._waiting is None or not self._waiting.has_rounds:
                 return
             transfer.message, transfer.lost = None, True
-        for _ in range(2 if link.duplication and not transfer.lost and rng.random() < link.duplication else 1):
-            turn = self._turn[edge]
-            at = now + (draw_latency(sender, receiver, now * unit, rng, turn) + fixed + remaining) / unit
-            self._turn[edge] = turn + 1
+        for _ in (1, 2) if link.duplication and not transfer.lost and rng.random() < link.duplication else (1,):
+            at = now + (path.latency(sender, receiver, now * unit, rng, path.turn) + path.fixed + remaining) / unit
+            path.turn += 1
             if link.ordered and not transfer.lost:
-                at = self._last_arrival[edge] = max(at, self._last_arrival.get(edge, 0.0))
+                if at < path.last_arrival:
+                    at = path.last_arrival
+                path.last_arrival = at
             if self._waiting is not None:
                 self._waiting.expect(sender if is_request else receiver, transfer.round)
             self._queue.at(at, REQUEST if is_request else DELIVER).append(transfer)
@@ -137,10 +135,8 @@ class Transport:
         return (self._network.message_size or message.nbytes) if self._sized and message is not None else 0.0
 
     def _is_cut(self, edge: Edge) -> bool:
-        if self.cut and edge in self.cut:
-            return True
-        partitions = self._network.partitions
-        return bool(partitions) and any(one.separates(self._queue.time * self._unit, *edge) for one in partitions)
+        now = self._queue.time * self._unit
+        return edge in self.cut or any(one.separates(now, *edge) for one in self._network.partitions)
 
     def state(self) -> dict[str, Any]:
         """Returns the state of the transport for a checkpoint. Players are identified by index.
@@ -148,10 +144,11 @@ class Transport:
         The state does not include the transfers that are in the event queue.
         """
         order = self._order
+        paths = sorted((order[a], order[b], path) for (a, b), path in self._paths.items())
         return {
             "cut": sorted([order[a], order[b]] for a, b in self.cut),
-            "link_turn": [[order[a], order[b], count] for (a, b), count in self._turn.items()],
-            "last_arrival": [[order[a], order[b], at] for (a, b), at in self._last_arrival.items()],
+            "link_turn": [[a, b, path.turn] for a, b, path in paths if path.turn],
+            "last_arrival": [[a, b, path.last_arrival] for a, b, path in paths if path.last_arrival],
             **({} if self._shared is None else {"shared": self._shared.state()}),
         }
 
@@ -159,7 +156,30 @@ class Transport:
         """Restores the state of the transport from the result of `state()`."""
         names = list(self._order)
         self.cut = {(names[a], names[b]) for a, b in state["cut"]}
-        self._turn = Counter({(names[a], names[b]): count for a, b, count in state["link_turn"]})
-        self._last_arrival = {(names[a], names[b]): at for a, b, at in state["last_arrival"]}
+        self._paths, arrivals = {}, {(a, b): at for a, b, at in state["last_arrival"]}
+        for a, b, turn in state["link_turn"]:
+            path = self._new_path((names[a], names[b]))
+            path.turn, path.last_arrival = turn, arrivals.get((a, b), 0.0)
         if self._shared is not None:
             self._shared.load(state["shared"], names)
+
+
+@dataclass(eq=False, slots=True)
+class _Path:
+    """The network path that an edge uses.
+
+    Arguments:
+        latency: a function that draws the latency of the link.
+        fixed: the additional latency between the two sites.
+        rng: the random generator of the sender.
+        turn: the number of latencies drawn, which is the position in a trace.
+        last_arrival: the latest arrival that was scheduled, if the link keeps messages in order.
+    """
+
+    link: Link
+    latency: Callable[..., float]
+    fixed: float
+    bandwidth: float
+    rng: np.random.Generator
+    turn: int = 0
+    last_arrival: float = 0.0

@@ -100,8 +100,8 @@ class World:
         for player in () if graphs is None else graphs.absent_at(0.0):
             self._away.setdefault(player, set()).add("membership")
         self._opened = set[Hashable]()  # The players that have published.
-        self._epoch = Counter[Hashable]()  # It increases when a player goes down, which cancels its pending move.
-        self._turn = Counter[Hashable]()  # The positions in a trace of compute times.
+        self._epoch = dict.fromkeys(order, 0)  # It increases when a player goes down, which cancels its pending move.
+        self._turn = dict.fromkeys(order, 0)  # The positions in a trace of compute times.
 
         self._queue = queue = EventQueue()
         longest = None if deadline is None else deadline / self._unit
@@ -122,7 +122,7 @@ class World:
         self._instant = network.link == Link() and not any(obstacles) and self._waiting is None
 
     def _function_of(self, duration: Duration, role: str = "latency") -> Callable[..., float]:
-        return self._instances[role, identity_of(duration)] if duration.is_custom else duration
+        return self._instances[role, identity_of(duration)] if duration.is_custom else duration.__call__
 
     @property
     def time(self) -> float:
@@ -246,7 +246,10 @@ class World:
 
     def _delivery(self, transfers: Iterable[Transfer]) -> Event:
         moves_of = self._moves_of
-        return "deliver", [(t.sender, t.receiver, t.message, max(moves_of(t.receiver) - t.sent, 0)) for t in transfers]
+        return "deliver", [
+            (t.sender, t.receiver, t.message, age if (age := moves_of(t.receiver) - t.sent) > 0 else 0)
+            for t in transfers
+        ]
 
     def send(self, sender: Hashable, messages: Iterable[tuple[Hashable, Message]], *, answer: bool = False) -> None:
         """Schedules the delivery of messages to their receivers.
@@ -261,7 +264,7 @@ class World:
             )
             return
         for receiver, message in messages:
-            if self._skips(receiver):
+            if self._away and self._skips(receiver):
                 continue
             sent, round_ = self._moves_of(receiver), 0
             if waiting is not None:
@@ -475,11 +478,11 @@ class World:
             for k in players if why in _REASONS else ():
                 self._away.setdefault(names[k], set()).add(why)
         self._opened = {names[k] for k in presence["started"]}
-        self._epoch = Counter(dict(zip(names, presence["epoch"], strict=True)))
+        self._epoch = dict(zip(names, presence["epoch"], strict=True))
         for player, pace, wire in zip(names, state["pace"], state["wire"], strict=True):
             self._pace(player).bit_generator.state = pace
             self._wire(player).bit_generator.state = wire
-        self._turn = Counter(dict(zip(names, state["turn"], strict=True)))
+        self._turn = dict(zip(names, state["turn"], strict=True))
         self._transport.load(state)
         if self._waiting is not None:
             self._waiting.load(state["waiting"], names)

@@ -1,6 +1,11 @@
 """The schedule of Python's garbage collector in a process that holds many players."""
 
 import gc
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+_BULK = 1_000_000
+"""The number of new objects between two collections in `allocating_in_bulk`."""
 
 _PLAYERS_PER_STEP = 50
 """The number of players per increment of the threshold for a full garbage collection.
@@ -23,3 +28,17 @@ def space_out_collections(players: int) -> None:
     """
     young, middle, old = gc.get_threshold()
     gc.set_threshold(young, middle, max(old, players // _PLAYERS_PER_STEP))
+
+
+@contextmanager
+def allocating_in_bulk() -> Iterator[None]:
+    """Makes all collections rare in a block that creates many objects and few cycles, such as saving a checkpoint."""
+    young = gc.get_threshold()[0]
+    raised = 0 < young < _BULK  # An enclosing block or another thread may have raised it, and then restores it.
+    if raised:
+        gc.set_threshold(_BULK)
+    try:
+        yield
+    finally:
+        if raised:
+            gc.set_threshold(young)

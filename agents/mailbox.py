@@ -20,6 +20,8 @@ _MOST_EMPTY = 100
 A message becomes empty if the row budget drops all of its rows. It is kept so that duplicates can be detected.
 """
 
+_NOBODY = frozenset[Hashable]()
+
 
 class Received(NamedTuple):
     """A message as the mailbox stores it.
@@ -113,7 +115,7 @@ class Mailbox:
         self._received: dict[Hashable, tuple[Received, ...]] = dict.fromkeys(neighbours, ())
         self.memory, self._key = Memory.of(memory), key
         self._read_up_to: dict[Hashable, int] = dict.fromkeys(self._received, -1)
-        self._former = frozenset[Hashable]()
+        self._former = _NOBODY
         self._unread: dict[Hashable, list[int]] = {}
         self.news: Mapping[Hashable, Sequence[int]] = {}
         self._lock = threading.Lock()
@@ -259,7 +261,7 @@ class Mailbox:
             former: former neighbours. Their messages are kept only until the player has trained on them once.
         """
         with self._lock:
-            self._former = frozenset(former)
+            self._former = frozenset(former) or _NOBODY
             senders, held, used = (*neighbours, *former), self._received, self._read_up_to
             self._received = dict.fromkeys(senders, ())
             self._read_up_to = {sender: used.get(sender, -1) for sender in senders}

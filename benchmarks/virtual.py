@@ -1,10 +1,16 @@
-"""Compares the speed of the discrete-event engine `virtual` with the bare arithmetic of the same moves.
+"""Measures the CPU time of `play` on the discrete-event engine `virtual`.
 
-Gaussian players with 8 statistics play on a 4-regular graph, with 100 rows per message, Poisson clocks, random latency
-and loss. Times are CPU times. Without an argument 1,000 players play. With `links`, shared links and barriers are
-compared with that setting for 100 and 1,000 players. With `growth`, 1,000 and 10,000 players play on shared links.
+Without an argument, Gaussian players with 4 statistics make 30 moves on a 4-regular graph, with 20 rows per message,
+latency and loss. The script prints three figures: the speed of 1,000 players relative to a minimal event loop with the
+same arithmetic, the share of the call that prediction and diagnosis take, and the time for ten times the players.
+
+The other modes time the engine alone, with 8 statistics, 100 rows, Poisson clocks and random latency. With `links`,
+shared links and barriers are compared for 100 and 1,000 players. With `growth`, 1,000 and 10,000 players play on shared
+links.
 """
 
+import gc
+import heapq
 import os
 import sys
 import time
@@ -17,18 +23,19 @@ import numpy as np
 
 from nashgossip.games import Game, Gaussian, PlayerSpec
 from nashgossip.games.families import synthetic_data
-from nashgossip.runners import Duration, Link, Network, virtual
+from nashgossip.runners import Duration, Link, Network, Playthrough, virtual
 from nashgossip.topology import attach_alpha, generate_graph
 
 SIZE, SAMPLES, DEGREE = 8, 100, 4
+SELF_WEIGHT, MOVES, LATENCY, LOSS = 0.3, 30, 0.2, 0.1
 NETWORK = Network(compute=Duration("exponential"), link=Link(latency=Duration("exponential", 0.3), loss=0.1))
 
 
-def build(players: int) -> Game:
+def build(players: int, size: int = SIZE, samples: int = SAMPLES) -> Game:
     """Returns the game with a number of players."""
-    family, graph = Gaussian((SIZE,)), attach_alpha(generate_graph("regular", n=players, d=DEGREE, seed=1), 0.3)
+    family, graph = Gaussian((size,)), attach_alpha(generate_graph("regular", n=players, d=DEGREE, seed=1), SELF_WEIGHT)
     data = synthetic_data(family, players, 50, np.random.default_rng(0))
-    return Game(graph, {p: PlayerSpec(family=family, data=data[k], samples=SAMPLES) for k, p in enumerate(graph)})
+    return Game(graph, {p: PlayerSpec(family=family, data=data[k], samples=samples) for k, p in enumerate(graph)})
 
 
 def moves_per_second(game: Game, moves: int, **options: Any) -> float:
@@ -40,17 +47,54 @@ def moves_per_second(game: Game, moves: int, **options: Any) -> float:
     return sum(view.moves for view in last.players) / (time.process_time() - began)
 
 
-def measure() -> dict[str, float]:
-    """Returns the moves per second of the engine, and of sampling and averaging the same rows in plain NumPy."""
-    ours = moves_per_second(build(1000), 30, network=NETWORK)
-    rng, count = np.random.default_rng(0), 20_000
+def whole_call(game: Game) -> tuple[float, float]:
+    """Returns the CPU seconds of the steps of `play`, and those before and after the moves, which evaluate the run."""
+    gc.collect()
     began = time.process_time()
-    for _ in range(count):
-        rows = rng.standard_normal((SAMPLES, SIZE))
-        for _ in range(DEGREE):
-            rows.mean(axis=0)
-    raw = count / (time.process_time() - began)
-    return {"moves_per_s": ours, "raw_moves_per_s": raw, "ratio": ours / raw}
+    steps = Playthrough(game, "virtual", moves=MOVES, network=Network(link=Link(latency=LATENCY, loss=LOSS)))
+    predicted = time.process_time()
+    for _ in steps:
+        pass
+    played = time.process_time()
+    steps.outcome()
+    total = time.process_time() - began
+    return total, total - (played - predicted)
+
+
+def minimal_loop(game: Game) -> float:
+    """Returns the CPU seconds of the same moves with a heap and NumPy, without validation, records or theory."""
+    rng, weight = np.random.default_rng(0), (1 - SELF_WEIGHT) / DEGREE
+    anchors = {player: SELF_WEIGHT * spec.private_mean() for player, spec in game.specs.items()}
+    receivers = {player: [other for other in game.graph[player] if other != player] for player in anchors}
+    mailboxes: dict[Any, dict[Any, Any]] = {player: {} for player in anchors}
+    shape = game.specs[0].samples, len(anchors[0])
+    events: list[tuple[Any, ...]] = sorted((1.0, player, player, None) for player in anchors)
+    began = time.process_time()
+    while events[0][0] <= MOVES:
+        at, source, player, message = heapq.heappop(events)
+        mailbox = mailboxes[player]
+        if message is None:
+            response = (anchors[player] + weight * sum(mailbox.values())) / (SELF_WEIGHT + weight * len(mailbox))
+            message = (response + rng.standard_normal(shape)).mean(axis=0)
+            heapq.heappush(events, (at + 1, player, player, None))
+            for receiver in receivers[player]:
+                if rng.random() >= LOSS:
+                    heapq.heappush(events, (at + LATENCY, player, receiver, message))
+        else:
+            mailbox[source] = message
+    return time.process_time() - began
+
+
+def measure() -> None:
+    """Prints the three figures. Those of 1,000 players are medians of three alternating runs."""
+    whole_call(build(10))  # It imports what a run needs.
+    game = build(1000, 4, 20)
+    total, evaluation, minimal = np.median([(*whole_call(game), minimal_loop(game)) for _ in range(3)], axis=0)
+    print(f"speed ÷ minimal loop      {minimal / total:.3f} ({1000 * MOVES / total:,.0f} moves/s)")
+    print(f"prediction and diagnosis  {evaluation / total:.1%} of the call", flush=True)
+    game = build(10_000, 4, 20)
+    growth, least = whole_call(game)[0] / total, minimal_loop(game) / minimal
+    print(f"ten times the players     {growth:.1f} times the time (minimal loop: {least:.1f})")
 
 
 def shared(capacity: float) -> Network:
@@ -84,4 +128,4 @@ if __name__ == "__main__":
         for n in (1000, 10_000):
             print(f"{n:>6} players {moves_per_second(build(n), 6, network=shared(1.5)):8.0f} moves/s")
     else:
-        print(measure())
+        measure()

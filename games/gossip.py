@@ -54,6 +54,10 @@ class Memory:
         return Memory(window=given)
 
 
+_REPLACE = Memory(window=1)
+"""The default memory, which all players share."""
+
+
 def _key(description: str, label: str | None = None) -> dict[str, Any]:
     """Returns the metadata of a field: its description in the table of experiment keys, and its label in figures."""
     return {"key": {"description": description, "label": label}}
@@ -177,7 +181,7 @@ class Gossip:
     @property
     def keeps(self) -> Memory:
         """The `Memory` setting that determines which messages or rows the player keeps from each neighbour."""
-        return Memory.of("replace" if self.memory is None else self.memory)
+        return _REPLACE if self.memory is None else Memory.of(self.memory)
 
     @property
     def pushes(self) -> bool:

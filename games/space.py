@@ -251,6 +251,8 @@ class Space:
     def publishable(self) -> "Space | None":
         """Returns the space of the variables that may be published, or None if there are none."""
         published = tuple(v for v in self.variables if v.publish)
+        if len(published) == len(self.variables):
+            return self
         return Space(published) if published else None
 
     def intersection(self, other: "Space") -> "Space | None":

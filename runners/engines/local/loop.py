@@ -14,6 +14,7 @@ import time as wall
 from collections import Counter, deque
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import AbstractContextManager, nullcontext
 from functools import lru_cache, partial
 from typing import Any, TypeAlias
 
@@ -22,6 +23,7 @@ import numpy as np
 from ....agents import Message, Move, Player, blueprints
 from ....agents.deferred_calls import DeferredCalls
 from ....agents.exchange.plan import require_exchange, server_of
+from ....agents.garbage import allocating_in_bulk
 from ....agents.metrics.views import view_player
 from ....agents.models.protocol import limited_threads
 from ....agents.personal.building import has_personal, require_personal
@@ -45,6 +47,9 @@ Resume: TypeAlias = Mapping[str, Any] | Callable[[], Mapping[str, Any]]
 
 Passing a function allows the memory of the state to be freed once the state is loaded.
 """
+
+_TOGETHER = 128
+"""The number of moves of exponential families that are batched. So few players stay in the CPU cache."""
 
 
 class Simulation:
@@ -84,9 +89,14 @@ class Simulation:
         require_personal(game)
         require_exchange(game)
         self._personal, server = has_personal(game), server_of(game)
-        self._nodes: dict[Hashable, Player] = {  # the players, and the server if there is one
-            blueprint.name: blueprint.build() for blueprint in blueprints(game, seed)
-        }
+        # The models of families create no reference cycles, and gain nothing from large batches.
+        light = all(spec.model is None for spec in game.specs.values())
+        self._allocating: Callable[[], AbstractContextManager[None]] = allocating_in_bulk if light else nullcontext
+        self._together = _TOGETHER if light else len(game.specs) + 1
+        with self._allocating():
+            self._nodes: dict[Hashable, Player] = {  # the players, and the server if there is one
+                blueprint.name: blueprint.build() for blueprint in blueprints(game, seed)
+            }
         self.players = self._nodes if server is None else {name: self._nodes[name] for name in game.graph}
         edges = edges_of(game, graphs)
         if graphs is not None and graphs.recurrence is not None and network.link_churn is not None:
@@ -115,7 +125,7 @@ class Simulation:
             work_of=partial(_work_of, self._nodes, network) if timed and not self._of_rows else None,
         )
         # About two moves per player may be deferred. A move trains once, and generates at most once per receiver.
-        self._calls = DeferredCalls(most=4 * (len(self.players) + len(edges)))
+        self._calls = DeferredCalls(most=2 * _TOGETHER if light else 4 * (len(self.players) + len(edges)))
         self._placements = None if graphs is None else _placements(game, graphs, seed)
         self._connect()
 
@@ -159,12 +169,11 @@ class Simulation:
         players, world, delivered, size = self._nodes, self._world, 0, 0
         on_delivery = self.on_delivery if self._of_rows else None
         unsized: deque[Message] = deque()  # Delivered messages whose size is known once their rows are generated.
-        with self._calls:  # Model calls may be deferred until the block ends, so that similar models are batched.
+        # Model calls may be deferred until the block ends, so that similar models are batched.
+        with self._allocating(), self._calls:
             for kind, data in events:
                 if kind in ("open", "move"):
-                    movers, first = [players[name] for name in data], kind == "open"
-                    self._learn(movers, first)
-                    for name, move in self._say(movers, first):
+                    for name, move in self._move(data, first=kind == "open"):
                         world.send(name, (*move.messages.items(), *move.more))
                         world.request(name, move.requests)
                         if move.revealed and self.on_delivery is not None:
@@ -175,22 +184,35 @@ class Simulation:
                         if (answer := players[neighbour].answer(asker)) is not None:
                             world.send(neighbour, [(asker, answer)], answer=True)
                 elif kind == "deliver":
+                    sized, nbytes = None, 0
                     for sender, listener, message, in_transit in data:
                         players[listener].receive(message, in_transit)
                         if on_delivery is not None:
                             on_delivery(sender, listener, message)
                         if self._message_size is not None:
                             size += math.ceil(self._message_size)
+                        elif message is sized:  # The receivers of a message often follow each other.
+                            size += nbytes
                         elif message.size_is_pending:
                             unsized.append(message)
                         else:
-                            size += message.nbytes
+                            sized, nbytes = message, message.nbytes
+                            size += nbytes
                     while unsized and not unsized[0].size_is_pending:
                         size += unsized.popleft().nbytes
                     delivered += len(data)
                 elif kind == "graph":
                     self._connect()
         world.counts.update(delivered=delivered, bytes=size + sum(message.nbytes for message in unsized))
+
+    def _move(self, names: Sequence[Hashable], *, first: bool) -> list[tuple[Hashable, Move]]:
+        """Makes the moves that end at the same moment, and returns each with the name of its player."""
+        moves = []
+        for k in range(0, len(names), self._together):
+            movers = [self._nodes[name] for name in names[k : k + self._together]]
+            self._learn(movers, first)
+            moves += self._say(movers, first)
+        return moves
 
     def _learn(self, movers: Sequence[Player], first: bool) -> None:
         """Trains the players that move at the same moment.

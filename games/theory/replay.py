@@ -6,8 +6,8 @@ moves, provided that the schedule does not depend on the content of messages. Fo
 by Monte Carlo simulation of the noise; each simulated realisation is called a history.
 
 Players record their moves in a `MoveLog`. `replay` applies the same moves to the means and variances of the players'
-states instead of to models. `MoveInputs` lists the inputs of each move, `_States` applies the moves, and `_Errors` collects
-the expected errors at the records. The records are the times at which the run recorded metrics.
+states instead of to models. `MoveInputs` lists the inputs of each move, `_States` applies the moves, and `_Errors`
+collects the expected errors at the records. The records are the times at which the run recorded metrics.
 """
 
 from collections.abc import Callable, Container, Hashable, Iterator, Sequence
@@ -316,8 +316,8 @@ class _States:
     def _move(self, players: _Integers, turns: _Integers) -> None:
         """Applies the next move of the given players to their expected parameters E μ and to their noise.
 
-        The update is μ ← c μ + a μ̂ + Σ_ℓ w_ℓ z_ℓ, where z_ℓ are the received messages. `MoveInputs` provides the weights
-        c, a and w_ℓ.
+        The update is μ ← c μ + a μ̂ + Σ_ℓ w_ℓ z_ℓ, where z_ℓ are the received messages. `MoveInputs` provides the
+        weights c, a and w_ℓ.
         """
         from scipy.sparse import csr_array
 

@@ -432,12 +432,12 @@ def test_games_without_closed_form_have_only_a_spectral_radius(schedule: Any) ->
     assert prediction.schedule == Schedule("rounds" if schedule == "rounds" else "poisson")
 
 
-def test_games_too_large_to_solve_have_a_rate_but_no_floor() -> None:
+def test_large_games_that_mix_too_slowly_to_sample_have_a_rate_but_no_floor() -> None:
     family = Gaussian()
-    G = attach_alpha(nx.cycle_graph(1001), 0.4)
+    G = attach_alpha(nx.cycle_graph(1001), 0.001)
     rows = family.space.batch({"x": [0.0]})
     prediction = predict(Game(G, {i: PlayerSpec(family, data=rows) for i in G}))
-    assert prediction.rate == prediction.asymptotic_rate == pytest.approx(np.log(0.6))
+    assert prediction.rate == prediction.asymptotic_rate == pytest.approx(np.log(0.999))
     assert (prediction.floors, prediction.noise_floor_rms, prediction.mode) == (None, None, None)
 
 

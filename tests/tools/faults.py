@@ -54,7 +54,7 @@ FAULTS = {
         ("seed, player, PURPOSES.index(purpose)", "seed, 0, PURPOSES.index(purpose)"),
     ],
     ("agents/player.py", "agents/test_player.py agents/test_memory.py games/test_listening.py"): [
-        ("Source(batch, weight / total, own)", "Source(batch, weight, own)"),
+        ("(batch, weight / total, own)", "(batch, weight, own)"),
         ('rng = self.streams["generate"]', 'rng = self.streams["measure"]'),
         ("alpha_ij * (len(message.batch) / rows)", "alpha_ij"),
         ("0 if drawn.shared else index + 1", "0"),
@@ -71,7 +71,7 @@ FAULTS = {
     ],
     ("runners/engines/local/transport.py", "runners/engines/test_virtual.py runners/engines/test_asynchrony.py"): [
         ("rng.random() < link.loss", "rng.random() > link.loss"),
-        ("+ fixed + remaining) / unit", "+ fixed + remaining)"),
+        ("+ path.fixed + remaining) / unit", "+ path.fixed + remaining)"),
     ],
     ("runners/engines/local/waiting.py", "runners/engines/test_waiting.py"): [
         ("all(round_ > last for", "all(round_ >= last for"),

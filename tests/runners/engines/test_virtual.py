@@ -151,7 +151,7 @@ def test_players_who_move_at_one_time_generate_at_once(monkeypatch: pytest.Monke
 
     monkeypatch.setattr(ExponentialFamilyModel, "at_once", counted)
     list(virtual(game, seed=0, moves=3))
-    assert crowds == [5] * 4  # they generate after the first learning and after three moves
+    assert crowds == [5] * 8  # They train and generate at the start and in three moves.
     crowds.clear()
     list(virtual(game, seed=0, moves=3, network=Network(compute=POISSON)))
     assert crowds[0] == 5

@@ -10,6 +10,7 @@ import numpy as np
 
 from ...agents import Commons, ExponentialFamilyModel, GenerativeModel
 from ...agents.blueprint import model_of
+from ...agents.garbage import allocating_in_bulk
 from ...games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space, Variable, family_for
 from ...games.data.tables.columns import Column
 from ...games.data.tables.gap_variables import without_gaps
@@ -54,6 +55,7 @@ def keep_columns(run: RunPath, game: Game | FleetGame) -> None:
         write_whole(run / _COLUMNS, f"{text}\n".encode())
 
 
+@allocating_in_bulk()
 def keep_models(run: RunPath, game: Game | FleetGame, last: Observation) -> None:
     """Writes the model of each player, and its variables, to `models/`.
 
@@ -244,7 +246,7 @@ def _from_checkpoints(run: Run) -> tuple[list[StoredPlayer], tuple[Column, ...]]
     for store in stores_in(run.folder / "checkpoints"):
         newest = store.latest()
         tree = {} if newest is None else upgraded_checkpoint(newest[1])
-        if "play" in tree:
+        if "players" in tree.get("play", ()):
             states.update(enumerate(tree["play"]["players"]))
         if "ensemble" in tree:
             states.update(tree["ensemble"]["players"])
@@ -257,5 +259,5 @@ def _from_checkpoints(run: Run) -> tuple[list[StoredPlayer], tuple[Column, ...]]
         raise GenerationError(
             f"{run.path} keeps its models only in checkpoints, which need the data of the experiment: {error}"
         ) from error
-    assert isinstance(game, Game)  # no game of arrays has checkpoints
+    assert isinstance(game, Game)  # The checkpoints of a fleet hold no player objects.
     return players_of(game, map(states.get, range(len(game.players)))), table_columns(game)

@@ -242,16 +242,24 @@ class Mailbox:
 
         The age of a message is the number of moves that the receiver has made since the message arrived.
         """
-        ages = [move - received[0].arrived for received in list(self._received.values()) if received]
-        return sum(ages) / len(ages) if ages else 0.0
+        return self.mean_ages(move)[0]
 
     def staleness_since_sent(self, move: int) -> float:
         """Returns the mean age of the senders' newest messages, counted from when they were sent, or 0 without any.
 
         The age is measured in moves of the receiver. In contrast, `staleness` counts from the arrival of a message.
         """
-        ages = [move - held[0].arrived + held[0].in_transit for held in list(self._received.values()) if held]
-        return sum(ages) / len(ages) if ages else 0.0
+        return self.mean_ages(move)[1]
+
+    def mean_ages(self, move: int) -> tuple[float, float]:
+        """Returns `staleness` and `staleness_since_sent`."""
+        count = stored = in_transit = 0
+        for held in list(self._received.values()):
+            if held:
+                count += 1
+                stored += move - held[0].arrived
+                in_transit += held[0].in_transit
+        return (stored / count, (stored + in_transit) / count) if count else (0.0, 0.0)
 
     def resize(self, neighbours: Iterable[Hashable], former: Collection[Hashable] = ()) -> None:
         """Sets the accepted senders. If a sender is still accepted, its messages are kept.

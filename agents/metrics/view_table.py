@@ -8,8 +8,11 @@ from typing import Any, TypeAlias, final, overload
 import numpy as np
 from numpy.typing import NDArray
 
+from ..mailbox import Mailbox
+from ..player import Player
 from .ragged import Ragged
-from .views import PlayerView
+from .recorded import COUNTERS
+from .views import PlayerView, mean_parameters, privacy_spent, shares, take_moves
 
 MISSING = -1
 """The entry of a column of counts for a player that does not have this count."""
@@ -63,6 +66,30 @@ class ViewTable(Sequence[PlayerView]):
             name=objects(view.name for view in views),
             sent=np.array([view.sent for view in views], np.int64),
             staleness_since_sent=np.array([view.staleness_since_sent for view in views], np.float64),
+        )
+
+    @staticmethod
+    def of_players(players: Sequence[Player], moving: Iterable[bool]) -> "ViewTable":
+        """Returns the table of `view_player` for players that no other thread moves, without creating the views."""
+        n, mailboxes = len(players), [player.mailbox for player in players]
+        moves = np.array([player.moves for player in players], np.int64)
+        now = (moves + np.fromiter(moving, bool)).tolist()
+        ages = np.fromiter(map(Mailbox.mean_ages, mailboxes, now), (np.float64, 2))
+        counts = _columns([mailbox.counts for mailbox in mailboxes])
+        declared = {one.name: np.maximum(counts.pop(one.name, 0), np.zeros(n, np.int64)) for one in COUNTERS}
+        return ViewTable(
+            moves=moves,
+            mean=Ragged.of(list(map(mean_parameters, players))),
+            received=declared | counts,
+            rejected=_columns([player.rejected for player in players]),
+            staleness=ages[:, 0],
+            bytes=np.full(n, MISSING),
+            shares=objects(map(shares, players)),
+            privacy=objects(map(privacy_spent, players)),
+            heard=Ragged.of(list(map(take_moves, players))),
+            name=np.full(n, None),
+            sent=np.zeros(n, np.int64),
+            staleness_since_sent=ages[:, 1],
         )
 
     @staticmethod
@@ -126,7 +153,7 @@ def _keys(mappings: Iterable[Mapping[str, Any]]) -> Iterable[str]:
     return dict.fromkeys(key for mapping in mappings for key in mapping)
 
 
-def _columns(rows: Sequence[Mapping[str, int]]) -> CountColumns:
+def _columns(rows: Sequence[Mapping[str, int]]) -> dict[str, NDArray[np.int64]]:
     return {key: np.array([row.get(key, MISSING) for row in rows], np.int64) for key in _keys(rows)}
 
 

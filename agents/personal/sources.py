@@ -29,10 +29,10 @@ def weighted_sources(player: Player, model: PersonalModel) -> list[Source]:
     Learned weights depend on the exact private rows. They are used for the personal model alone and are not kept, so
     they cost no privacy budget.
     """
-    weights = player._weights(commit=False)
+    weights = Weights(*player._weights(commit=False))
     if learns_weights(player) and weights.heard:
         weights = _learned(player, model, weights)
-    return player._sources(weights, commit=False)
+    return player._sources(weights.own, weights.heard, commit=False)
 
 
 def learns_weights(player: Player) -> bool:

@@ -261,7 +261,8 @@ def _step_sizes(spec: PlayerSpec, learned: NDArray[np.bool_], owners: _Integers)
 
     A move without data to learn from has η = 0, and does not advance the schedule of a decreasing step size.
     """
-    blank, taken = _is_blank(spec), np.cumsum(learned) - learned
+    blank = _is_blank(spec)
+    taken: _Integers = np.cumsum(learned, dtype=np.int64) - learned
     taken -= taken[np.flatnonzero(np.diff(owners, prepend=-1))][owners]
     sizes = np.array([spec.step.at(t - blank) if t >= blank else 1.0 for t in range(taken.max() + 1)])
     return np.asarray(sizes[taken] * learned, np.float64)

@@ -36,7 +36,7 @@ class Floor:
 
 def sign_probes(n: int, rng: np.random.Generator) -> Array:
     """Returns R random sign vectors for n players, `[n, R]`. More players need fewer vectors for the same accuracy."""
-    return rng.integers(0, 2, size=(n, int(np.clip(_SIGNS // n, *_PROBES)))) * 2.0 - 1.0
+    return np.where(rng.integers(0, 2, size=(n, int(np.clip(_SIGNS // n, *_PROBES)))), 1.0, -1.0)
 
 
 def probed_floor(x: Array, step: Callable[[Array], Array]) -> Floor:

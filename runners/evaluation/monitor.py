@@ -7,6 +7,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ...agents.metrics.ragged import Ragged
 from ...agents.metrics.view_table import ViewTable
 from ...games import Game
 from ...games.theory.costs import honest_players
@@ -141,8 +142,11 @@ class Monitor:
             return record
         self.shares.add(record.time, views)
         heard = views.heard if isinstance(views, PlayerArrays | ViewTable) else [view.heard for view in views]
-        for k, rows in enumerate(heard or [None]):
-            self.log.add(k, rows)
+        logs = Ragged.of(heard or [None])
+        if not logs.known.all():
+            self.log.add(int(logs.known.argmin()), None)
+        for players, rows in logs.groups():
+            self.log.extend(players, rows)
         without_errors = reference.reason is not None or reference.closed_form_at(record.time) is None
         self.trace.append(record, means=without_errors or isinstance(views, PlayerArrays))
         return record

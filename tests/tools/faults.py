@@ -60,7 +60,7 @@ FAULTS = {
         ("0 if drawn.shared else index + 1", "0"),
     ],
     ("agents/mailbox.py", "agents/test_mailbox.py agents/test_player.py agents/test_memory.py"): [
-        ("[move - received[0].arrived", "[move + 1 - received[0].arrived"),
+        ("move - held[0].arrived", "move + 1 - held[0].arrived"),
         ("np.partition(keys, budget - 1)[budget - 1]", "np.partition(keys, budget)[budget]"),
     ],
     ("agents/sender.py", "agents/test_player.py agents/test_memory.py"): [

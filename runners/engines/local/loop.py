@@ -24,7 +24,7 @@ from ....agents import Message, Move, Player, blueprints
 from ....agents.deferred_calls import DeferredCalls
 from ....agents.exchange.plan import require_exchange, server_of
 from ....agents.garbage import allocating_in_bulk
-from ....agents.metrics.views import view_player
+from ....agents.metrics.view_table import ViewTable
 from ....agents.models.protocol import limited_threads
 from ....agents.personal.building import has_personal, require_personal
 from ....agents.placement import Placements
@@ -326,7 +326,7 @@ class Simulation:
             seconds=wall.perf_counter() - began,
             messages=self.counts["delivered"],
             bytes=self.counts["bytes"],
-            players=[view_player(p, moving=self._world.has_read(name)) for name, p in self.players.items()],
+            players=ViewTable.of_players(list(self.players.values()), map(self._world.has_read, self.players)),
             undelivered=self.counts["lost"] + self.counts["missed"] + self.counts["replaced"],
             close=measurements is not None,
             states={name: p.state() for name, p in self.players.items()} if last and keep_states else {},

@@ -47,14 +47,14 @@ def test_players_hear_each_other_at_once_and_leave_nothing_for_others() -> None:
 
 def test_a_move_counts_once_its_model_has_learned(monkeypatch: pytest.MonkeyPatch) -> None:
     """Others look at the players meanwhile, and hold moves and means side by side."""
-    host, seen, learn = alone(nx.cycle_graph(3)), list[list[int]](), ExponentialFamilyModel.learn
+    host, seen, learn = alone(nx.cycle_graph(3)), list[list[int]](), ExponentialFamilyModel._step_towards
     host.deliver(host.move(first=True))
 
     def noted(self: ExponentialFamilyModel, *arguments: Any) -> None:
         seen.append([player.moves for player in host.players.values()])
         learn(self, *arguments)
 
-    monkeypatch.setattr(ExponentialFamilyModel, "learn", noted)
+    monkeypatch.setattr(ExponentialFamilyModel, "_step_towards", noted)
     host.move()
     assert seen == [[0, 0, 0]] * 3
     assert [player.moves for player in host.players.values()] == [1, 1, 1]

@@ -105,7 +105,8 @@ def job_cluster(
         if count == 1:
             stack.enter_context(loopback())
         options = {"address": "local", "num_gpus": _gpus(), "log_to_driver": False, "logging_level": logging.WARNING}
-        if count > 1 and ipaddress.ip_address(ray.util.get_node_ip_address()).is_loopback:
+        advertised: Callable[[], str] = ray.util.get_node_ip_address
+        if count > 1 and ipaddress.ip_address(advertised()).is_loopback:
             options["_node_ip_address"] = own_address()
         try:
             with job_signals_blocked(), own_handlers():

@@ -13,7 +13,6 @@ from numpy.typing import ArrayLike, NDArray
 from scipy import sparse as sp
 from scipy.sparse import csgraph
 from scipy.sparse import linalg as sla
-from scipy.spatial.distance import cdist, pdist
 
 from .graph import Array, DiGraph, EdgeArrays, GraphError, edge_arrays, positions, validate
 
@@ -305,6 +304,8 @@ def homogenisation(G: DiGraph, means: ArrayLike) -> float:
     >>> round(homogenisation(attach_alpha(nx.path_graph(2), self_weight=0.5), [0.0, 3.0]), 12)
     1.0
     """
+    from scipy.spatial.distance import cdist, pdist  # The import is slow, and most runs do not need it.
+
     models = blend(G, means)
     n = len(models)
     if n == 1:

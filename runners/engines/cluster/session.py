@@ -23,7 +23,7 @@ from typing import Any, TypeVar
 
 from ....topology._support.machine_limits import memory_limit, usable_cpus
 from ....topology._support.names import trusted, trusting
-from . import reaper
+from . import launcher, reaper
 from .capacity import wait_limit
 from .cluster_state import survey
 from .deployment import Deployment
@@ -170,27 +170,46 @@ def start_head(
     size: dict[str, Any] = {"num_cpus": cpus or usable_cpus()}
     if (memory := limited_memory()) is not None:
         size |= {"_memory": memory[0], "object_store_memory": memory[1]}
-    monitors = contextlib.nullcontext() if joinable else _without_monitors()
-    with without_telemetry() if joinable else loopback(), monitors, _environment(variables):
+    savings = contextlib.nullcontext() if joinable else _single_node()
+    with without_telemetry() if joinable else loopback(), savings, _environment(variables):
         patiently(lambda: ray.init(include_dashboard=False, **size, **options))
 
 
 @contextlib.contextmanager
-def _without_monitors() -> Iterator[None]:
-    """Omits the autoscaler and the log forwarder from a node that is started in the block.
+def _single_node() -> Iterator[None]:
+    """Reduces the start-up work of a node that is started in the block, and that no other node will join.
 
-    Each takes most of a CPU second to start. A single node does not scale, and its logs stay in their files.
+    The autoscaler and the log forwarder are omitted, because a single node does not scale, and its logs stay in their
+    files. Each takes most of a CPU second to start. The workers and agents are started through `launcher`.
     """
-    from ray._private import node
+    from ray._private import node, services, utils
 
-    originals = {name: getattr(node.Node, name) for name in ("start_monitor", "start_log_monitor")}
-    try:
-        for name in originals:
-            setattr(node.Node, name, lambda self: None)
+    start = services.start_ray_process
+
+    def start_process(command: Sequence[str], *arguments: Any, **options: Any) -> Any:
+        return start([_with_launcher(option) for option in command], *arguments, **options)
+
+    replacements: list[tuple[object, str, Callable[..., Any]]] = [
+        (node.Node, "start_monitor", lambda self: None),
+        (node.Node, "start_log_monitor", lambda self: None),
+        (services, "start_ray_process", start_process),
+        (utils, "get_dashboard_dependency_error", lambda: None),  # The launcher makes this check.
+    ]
+    with contextlib.ExitStack() as stack:
+        for owner, name, replacement in replacements:
+            stack.callback(setattr, owner, name, getattr(owner, name))
+            setattr(owner, name, replacement)
         yield
-    finally:
-        for name, original in originals.items():
-            setattr(node.Node, name, original)
+
+
+def _with_launcher(option: str) -> str:
+    """Inserts the launcher into an option of the raylet, if the option holds the command of a worker or an agent."""
+    from ray._private import services
+
+    for script in launcher.SCRIPTS:
+        path = os.path.join(services.RAY_PATH, script)
+        option = option.replace(subprocess.list2cmdline([path]), subprocess.list2cmdline([launcher.__file__, path]))
+    return option
 
 
 def start_reaper(stack: contextlib.ExitStack, *, driver: str = "", folder: str = "") -> dict[str, str]:

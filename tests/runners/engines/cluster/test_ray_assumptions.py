@@ -18,6 +18,10 @@ Each entry gives the assumption, its place in the source of Ray 2.60, and what d
   that the home folder may be read-only.
 - Without a dashboard, `Node.start_api_server` starts only the usage reporter (_private/services.py), so the package
   can omit that process; see test_telemetry.py.
+- The raylet gets the commands of workers and agents as options, and the driver imports the dashboard's libraries only
+  to pass `--minimal` (_private/services.py). A local node can therefore start them through `launcher`.
+- A worker imports the libraries in `launcher.DEFERRED` without using them, and those in `launcher.SERIALIZED` only for
+  `SerializationContext.serialize` (util/serialization_addons.py), so these imports can wait.
 - `ray.init` installs signal handlers that exit at once (_private/worker.py). The package keeps its own, which saves.
 - The kernel ends Ray's servers with their parent (_private/utils.py), so a killed run leaves no process.
 - `print_to_stdstream` prints the warnings of servers (_private/worker.py), which the package sends to the journal.
@@ -32,6 +36,7 @@ import inspect
 import math
 import os
 import signal
+import subprocess
 import sys
 from collections.abc import Iterator
 from types import SimpleNamespace
@@ -101,6 +106,41 @@ def test_ray_takes_over_a_signal_and_its_servers_end_with_their_driver() -> None
 def test_labels_are_selected_as_nodes_are_counted() -> None:
     for selector in ("north", "!north", "in(north, south)", "!in(north, south)"):
         assert label_utils.validate_label_selector({"site": selector}) is None
+
+
+LOCAL_NODE = """
+import gc, os, sys, ray, psutil
+from nashgossip.runners import Deployment
+from nashgossip.runners.engines.cluster import launcher, session
+
+def state(names=launcher.DEFERRED + launcher.SERIALIZED):
+    return [name for name in names if name in sys.modules], gc.isenabled()
+
+def registers_serializers():
+    import pyarrow
+    ray.put(pyarrow.table({"x": [1]}))
+    return pyarrow.Table in ray.cloudpickle.CloudPickler.dispatch
+
+with session.ray_session(Deployment(address="local", workers=1)):
+    (raylet,) = (child for child in psutil.Process().children() if child.name() == "raylet")
+    assert " ".join(raylet.cmdline()).count(launcher.__file__) == len(launcher.SCRIPTS)
+    assert "ray.dashboard.optional_deps" not in sys.modules
+    assert (found := ray.get(ray.remote(state).remote())) == ([], True), found
+    assert ray.get(ray.remote(registers_serializers).remote())
+    task = ray.remote(runtime_env={"env_vars": {"SITE": "north"}})(lambda: os.environ["SITE"])
+    assert ray.get(task.remote()) == "north"
+"""
+
+
+@pytest.mark.slow
+def test_local_workers_start_without_unused_libraries_and_keep_their_features() -> None:
+    done = subprocess.run([sys.executable, "-c", LOCAL_NODE], capture_output=True, text=True, timeout=300)
+    assert done.returncode == 0, done.stderr
+
+
+def test_driver_checks_the_libraries_of_the_dashboard_only_to_choose_a_minimal_agent() -> None:
+    _, after = inspect.getsource(services.start_raylet).split("get_dashboard_dependency_error() is not None:")
+    assert after.partition("\n\n")[0].endswith('dashboard_agent_command.append("--minimal")')
 
 
 class Witness:

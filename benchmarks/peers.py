@@ -107,23 +107,29 @@ def run_without_telemetry(command: list[str]) -> subprocess.CompletedProcess[str
     with tempfile.TemporaryDirectory() as home:
         Path(home, "ray_bootstrap_config.yaml").write_text("{}")
         variables = os.environ | {"HOME": home, "FLWR_TELEMETRY_ENABLED": "0", "RAY_USAGE_STATS_ENABLED": "0"}
+        variables["RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER"] = "0"  # Ray listens only on loopback.
         return subprocess.run(command, env=variables, capture_output=True, text=True, check=False)
 
 
 def main() -> None:
     """Runs each program in a separate process, and prints a line for each."""
+    programs = {"nashgossip": nashgossip, "gossipy": gossipy, "flower": flower}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--peers", help="the Python of an environment with gossipy-dfl and flwr")
     parser.add_argument("--players", type=int, nargs="+", default=[10, 30, 100, 1000])
-    parser.add_argument("--only", choices=("nashgossip", "gossipy", "flower"), help=argparse.SUPPRESS)
+    parser.add_argument("--programs", choices=programs, nargs="+", help="default: all, or nashgossip without --peers")
+    parser.add_argument("--only", choices=programs, help=argparse.SUPPRESS)
     asked = parser.parse_args()
     if asked.only:
-        ready, speed = {"nashgossip": nashgossip, "gossipy": gossipy, "flower": flower}[asked.only](asked.players[0])
+        ready, speed = programs[asked.only](asked.players[0])
         print(f"figures: {ready} {speed}")
         return
+    names = asked.programs or list(programs)[: 3 if asked.peers else 1]
+    if not asked.peers and set(names) != {"nashgossip"}:
+        parser.error("gossipy and Flower run in another environment; name its Python with --peers")
     print(f"{'players':>8s} {'program':12s}{'start-up':>15s}{'whole call':>12s}{'moves per second':>16s}")
     for players in asked.players:
-        for name in ("nashgossip", "gossipy", "flower")[: 3 if asked.peers else 1]:
+        for name in names:
             python = sys.executable if name == "nashgossip" else asked.peers
             began = time.perf_counter()
             command = [python, __file__, "--only", name, "--players", str(players)]

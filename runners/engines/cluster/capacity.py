@@ -51,7 +51,7 @@ PROCESS_COSTS = {False: (70 * MIB, 1.4), True: (240 * MIB, 2.8)}
 The key is whether the worker imports torch.
 
 Without torch, the measured costs are 60 to 69 MiB and 1.2 to 1.5 s. With torch, they are 180 to 240 MiB and 2 to 3.5 s,
-excluding the neural networks.
+excluding the neural networks. A worker of a local Ray needs about 0.5 s less; see `launcher`.
 """
 
 PLAYER_BYTES = 80_000

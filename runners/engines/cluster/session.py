@@ -82,7 +82,7 @@ def _address(deployment: Deployment) -> str:
     return deployment.address or os.environ.get("RAY_ADDRESS") or _LOCAL
 
 
-RAY_START_S = 5.0
+RAY_START_S = 3.0
 """The seconds that Ray takes to start on an otherwise idle machine."""
 
 

@@ -52,6 +52,7 @@ class Persistence:
             moves. The keys `time`, `messages`, `bytes`, `undelivered` and `seconds` hold the totals of the run. In
             synchronous play, `checkpoint` is the number of the common checkpoint. In asynchronous play, the optional
             key `heard` holds each player's message counts in the last record. The actors start from their checkpoints.
+            A checkpoint between two observations also needs the keys `observed_at` and `logged` of `on_checkpoint`.
         kept: an archive for a privacy audit. The actors keep published batches. These batches are merged into the
             archive at each measurement and at the end.
         on_start: a callback that gets the estimated cost of the start, before any actor is created.
@@ -63,6 +64,10 @@ class Persistence:
             be stopped and resumed later.
         on_checkpoint: a callback that is called in synchronous play when all actors have saved a checkpoint. It gets
             the checkpoint's number and the progress for `resume`.
+        whole_states: whether `keep_states` fetches the whole state of each player. Otherwise the mailboxes and random
+            streams stay with the actors, and only the models are fetched.
+        stop_requested: a function that is asked between observations. If it returns True, `on_observation` is called
+            without waiting for the next observation.
     """
 
     resume: Mapping[str, Any] | None = None
@@ -71,6 +76,8 @@ class Persistence:
     say: Callable[[str], None] = _to_standard_error
     on_observation: Callable[[Callable[[], None]], None] | None = None
     on_checkpoint: Callable[[int, dict[str, Any]], None] | None = None
+    whole_states: bool = True
+    stop_requested: Callable[[], bool] = lambda: False
 
 
 @dataclass(frozen=True)

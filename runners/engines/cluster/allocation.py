@@ -19,7 +19,6 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from ....topology._support.machine_limits import usable_cpus
-from . import worker_node
 from .amd_gpus import hip_variables
 from .errors import StartError
 from .session import limited_memory, loopback, nodes, own_handlers, start_head, start_reaper, warnings_of_ray, why_not
@@ -139,8 +138,9 @@ def join_cluster(address: str, folder: str) -> int:
         size += [f"--memory={memory[0]}", f"--object-store-memory={memory[1]}"]
     # By default these ports are fixed, so that two jobs on one node would collide.
     ports = ["--min-worker-port=0", "--max-worker-port=0", "--dashboard-agent-listen-port=0"]
-    command = [sys.executable, "-P", worker_node.__file__, "start", "--block", f"--address={address}", *size, *ports]
-    command.append(f"--temp-dir={folder}/{os.environ['SLURM_NODEID']}")  # The nodes may share `folder`.
+    command = [sys.executable, "-m", "ray.scripts.scripts", "start", "--block", f"--address={address}", *size, *ports]
+    # Nodes that share `folder` would otherwise choose the same names for their sockets.
+    command.append(f"--temp-dir={folder}/{os.environ['SLURM_NODEID']}")
     closed = threading.Event()
 
     def await_end_of_input() -> None:

@@ -28,12 +28,16 @@ CASES = {
     "fresh fleet": f"{RING} play.runner=fleet play.mode=synchronous gossip.fresh=true",
     "arrays": "fleet-million topology.arguments.n=50",
     "arrays without player records": "fleet-million topology.arguments.n=10002 model.dimension=1",
+    "batched networks": "digits-hvae play.runner=virtual play.samples=8 play.measure=0 play.regret_steps=0 "
+    f"play.measurements=2 play.baseline=false data.judge=false model.options.steps=1 model.options.warmup=1 {POISSON}",
 }
 
 
 @pytest.mark.slow_after(3)
-@pytest.mark.parametrize("case", CASES)
+@pytest.mark.parametrize("case", [*list(CASES)[:-1], pytest.param("batched networks", marks=pytest.mark.exhaustive)])
 def test_run_stops_between_records_and_resumes_exactly(case, tmp_path, monkeypatch):
+    if case == "batched networks":
+        pytest.importorskip("torch")
     name, *settings = f"{CASES[case]} play.moves=18 play.every=6 play.checkpoint_seconds=3600".split()
     command = ["run", name, *(f"--set={one}" for one in settings), "--out"]
     whole, run = tmp_path / "whole", tmp_path / "run"

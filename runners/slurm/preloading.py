@@ -1,14 +1,21 @@
 """Loading the inputs of a job before it is submitted, which checks them and fills the download caches."""
 
+import re
 from collections.abc import Callable, Iterable
+from typing import Any
 
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ..experiments.experiment import Experiment, ExperimentError, inputs_of
 from ..experiments.prepare import build_measurements, prepare
 
+_TOKENIZER_FILES = ["*.json", "*.txt", "*.model", "*.jinja", "*.tiktoken"]
+
+_BUILT_IN = re.compile(r"tiny(-\d+)?(-sevens)?")
+"""The names of the language models that are trained on first use."""
+
 
 def preload(plans: Iterable[Experiment], say: Callable[[str], None]) -> None:
-    """Builds the games of experiments as a run does, which loads their data and pretrained models.
+    """Builds the games of experiments as a run does, and downloads their language models.
 
     Experiments with the same data, graph, network and kind of model are loaded once. A study continues after a failed
     trial, so a failure is only passed to `say` if another experiment can be loaded.
@@ -24,6 +31,8 @@ def preload(plans: Iterable[Experiment], say: Callable[[str], None]) -> None:
             seen.add(key)
             try:
                 _load_data(plan, say)
+                for name, weights in _hub_models(plan):
+                    _download(name, weights=weights)
             except ValueError as error:
                 failures.append(error)
     if failures and len(failures) == len(seen):
@@ -39,3 +48,33 @@ def _load_data(plan: Experiment, say: Callable[[str], None]) -> None:
         game = prepare(plan, examined=False).game
         with inputs_of(plan).naming_places():
             build_measurements(plan, game.players)  # This loads the test rows.
+
+
+def _hub_models(plan: Experiment) -> list[tuple[str, bool]]:
+    """Returns the language models and tokenizers on Hugging Face's hub, and whether the weights of each are needed.
+
+    Unlike other pretrained models, these are not loaded when the game is built.
+    """
+    models, common = list[tuple[Any, Any]](), plan.model
+    for own in ({}, *common.players.values()):
+        kind = own.get("kind", common.kind)
+        options = {**(common.options if kind == common.kind else {}), **own.get("options", {})}
+        models.append((kind, options))
+        if isinstance(second := options.get("generator"), dict):
+            models.append((second.get("kind"), second.get("options") or {}))
+    absent = [one.path for one in inputs_of(plan).entries if one.folder is None and not _BUILT_IN.fullmatch(one.path)]
+    named = [(given.get(key), key) for kind, given in models if kind == "causal-lm" for key in ("model", "tokenizer")]
+    return sorted({(name, key == "model") for name, key in named if name in absent})
+
+
+def _download(name: str, *, weights: bool) -> None:
+    """Copies a model to the cache of Hugging Face without loading it, because a login node has little memory."""
+    try:
+        from huggingface_hub import snapshot_download
+
+        snapshot_download(
+            name, allow_patterns=_TOKENIZER_FILES + ["model*.safetensors"] * weights, ignore_patterns="*/*"
+        )
+    except Exception as error:  # The errors of the library have no common base class.
+        reason = " ".join(str(error).split())
+        raise ExperimentError(f"the model {name!r} cannot be downloaded ({reason:.200}); name a local folder") from None

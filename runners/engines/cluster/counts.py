@@ -46,7 +46,7 @@ class Counts:
         self._seconds, self._began = before.get("seconds") or 0.0, time.perf_counter()
         self._least = {name: before.get(name, 0) for name in ("messages", "bytes", "undelivered")}
         self._sums = dict.fromkeys(self._least, 0)
-        self._reported = defaultdict[str, NDArray[np.int64]](partial(np.zeros, players + 1, np.int64))
+        self._reported = defaultdict[str, NDArray[np.int64]](partial(np.full, players + 1, 0))
         self._reported["moves"][:players] = self.moves
         self._undelivered: dict[int, int] = {}  # as last reported, by actor
         self._recorded = self.received.copy()
@@ -99,7 +99,7 @@ class Counts:
         """Returns the increase of a count since the players at these positions last reported it."""
         before = self._reported[name][at]
         self._reported[name][at] = counts
-        return np.maximum(0, counts - before)
+        return (counts - before).clip(min=0)
 
     def mark(self) -> None:
         """Saves the current time and move counts, from which `tick` measures further progress.

@@ -20,6 +20,8 @@ _MOST_EMPTY = 100
 A message becomes empty if the row budget drops all of its rows. It is kept so that duplicates can be detected.
 """
 
+_NOBODY = frozenset[Hashable]()
+
 
 class Received(NamedTuple):
     """A message as the mailbox stores it.
@@ -113,7 +115,7 @@ class Mailbox:
         self._received: dict[Hashable, tuple[Received, ...]] = dict.fromkeys(neighbours, ())
         self.memory, self._key = Memory.of(memory), key
         self._read_up_to: dict[Hashable, int] = dict.fromkeys(self._received, -1)
-        self._former = frozenset[Hashable]()
+        self._former = _NOBODY
         self._unread: dict[Hashable, list[int]] = {}
         self.news: Mapping[Hashable, Sequence[int]] = {}
         self._lock = threading.Lock()
@@ -199,13 +201,16 @@ class Mailbox:
                 newer ones evict them.
         """
         with self._lock:
-            held = {sender: received for sender, received in self._received.items() if received}
+            held = self._received.copy()
+            if not all(held.values()):
+                held = {sender: received for sender, received in held.items() if received}
             if self.memory.budget is not None:
                 rows = {sender: tuple(one for one in received if one.batch) for sender, received in held.items()}
                 held = {sender: received for sender, received in rows.items() if received}
             if commit:
                 self.news, self._unread = self._unread, {}
-                self._read_up_to |= {sender: received[0].sequence for sender, received in held.items()}
+                for sender, received in held.items():
+                    self._read_up_to[sender] = received[0].sequence
                 if self._former:
                     self._received |= dict.fromkeys(self._former & held.keys(), ())
             return held
@@ -237,16 +242,24 @@ class Mailbox:
 
         The age of a message is the number of moves that the receiver has made since the message arrived.
         """
-        ages = [move - received[0].arrived for received in list(self._received.values()) if received]
-        return sum(ages) / len(ages) if ages else 0.0
+        return self.mean_ages(move)[0]
 
     def staleness_since_sent(self, move: int) -> float:
         """Returns the mean age of the senders' newest messages, counted from when they were sent, or 0 without any.
 
         The age is measured in moves of the receiver. In contrast, `staleness` counts from the arrival of a message.
         """
-        ages = [move - held[0].arrived + held[0].in_transit for held in list(self._received.values()) if held]
-        return sum(ages) / len(ages) if ages else 0.0
+        return self.mean_ages(move)[1]
+
+    def mean_ages(self, move: int) -> tuple[float, float]:
+        """Returns `staleness` and `staleness_since_sent`."""
+        count = stored = in_transit = 0
+        for held in list(self._received.values()):
+            if held:
+                count += 1
+                stored += move - held[0].arrived
+                in_transit += held[0].in_transit
+        return (stored / count, (stored + in_transit) / count) if count else (0.0, 0.0)
 
     def resize(self, neighbours: Iterable[Hashable], former: Collection[Hashable] = ()) -> None:
         """Sets the accepted senders. If a sender is still accepted, its messages are kept.
@@ -256,7 +269,7 @@ class Mailbox:
             former: former neighbours. Their messages are kept only until the player has trained on them once.
         """
         with self._lock:
-            self._former = frozenset(former)
+            self._former = frozenset(former) or _NOBODY
             senders, held, used = (*neighbours, *former), self._received, self._read_up_to
             self._received = dict.fromkeys(senders, ())
             self._read_up_to = {sender: used.get(sender, -1) for sender in senders}

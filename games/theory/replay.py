@@ -6,13 +6,12 @@ moves, provided that the schedule does not depend on the content of messages. Fo
 by Monte Carlo simulation of the noise; each simulated realisation is called a history.
 
 Players record their moves in a `MoveLog`. `replay` applies the same moves to the means and variances of the players'
-states instead of to models. `_Moves` lists the inputs of each move, `_States` applies the moves, and `_Errors` collects
-the expected errors at the records. The records are the times at which the run recorded metrics.
+states instead of to models. `MoveInputs` lists the inputs of each move, `_States` applies the moves, and `_Errors`
+collects the expected errors at the records. The records are the times at which the run recorded metrics.
 """
 
-from collections.abc import Callable, Container, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Hashable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from itertools import islice, pairwise
 from typing import Any, TypeAlias, final
 
 import networkx as nx
@@ -21,45 +20,36 @@ from numpy.typing import NDArray
 
 from ..families.base import Array, ExponentialFamily
 from ..families.composite import ClassConditional
-from ..former_edges import weights_with_former
-from ..game import Game, drawing_noise, own_rows, rows_held
-from ..gossip import Gossip
-from ..player_spec import PlayerSpec
+from ..game import Game, drawing_noise
 from .equilibrium import ClosedForm, is_of_bits
 from .message_noise import SIMULATED, effective_rows, simulated_errors
+from .move_inputs import MoveInputs, in_parts, ranges
+from .move_inputs import ReplayError as ReplayError
 from .move_log import MoveLog as MoveLog
-from .move_log import Senders, senders_by_graph
 from .move_log import stack_moves as stack_moves
 
 _Integers: TypeAlias = NDArray[np.int64]
 
-_HISTORIES = 256
+HISTORIES = 256
 """The number of simulated realisations of the noise (histories) from which a replay estimates standard errors."""
+
+_FEWER_HISTORIES = {300: 64, 3000: 32, 30_000: 16}
+"""The number of histories above each number of players. The noise of more players averages out in fewer histories."""
 
 _MOST_EXACT = 4096
 """The largest number of noise sources that a replay tracks exactly. With more, it relies on simulated noise instead."""
 
-_MOST_COVARIED = 5000
-"""The largest number of players for which a replay computes the covariance matrix. At this size it takes 200 MB."""
+_MOST_COVARIED = 1000
+"""The largest number of players for which a replay computes the covariance matrix. At this size it takes 8 MB."""
 
 _AHEAD = 8
 """The number of records (times at which metrics were recorded) by which one player may lead another in a replay."""
-
-_MOST_UNLOGGED = 100_000
-"""The largest number of messages that a player may have sent since its last logged move."""
 
 _NEGLIGIBLE = 1e-12
 """The fraction of the variance below which a squared bias counts as 0."""
 
 _SHARED_SEED = 7
 """The seed for the noise of resampled private rows, which is common to all players with a shared stream of rows."""
-
-
-class ReplayError(ValueError):
-    """A run cannot be replayed. The message gives the reason.
-
-    It differs from `NoClosedFormError`: the equilibrium of the game may still have a closed form.
-    """
 
 
 @dataclass(frozen=True, eq=False)
@@ -82,9 +72,10 @@ class Replay:
         noise: the root mean square of the noise along the mode, `[T]`.
         level: the expected mean parameters E μ, averaged over the late records, `[N, d]`. The late records start at the
             argument `since` of `replay`.
-        covariance: the covariance between the players' noise, `[N, N]`; None for more than 5,000 players. The noise is
+        covariance: the covariance between the players' noise, `[N, N]`; None for more than 1,000 players. The noise is
             that of one statistic, and is first averaged over the late records.
         drawn: the number of histories from which `covariance` is estimated; infinite if it is exact.
+        sampling: each history's estimate of `variances`, averaged over the players, `[T, R]`; None if they are exact.
     """
 
     squares: Array
@@ -97,6 +88,7 @@ class Replay:
     level: Array | None = None
     covariance: Array | None = None
     drawn: float = np.inf
+    sampling: Array | None = None
 
     @property
     def together(self) -> Array:
@@ -121,9 +113,17 @@ class Replay:
     def mean(self, late: NDArray[np.bool_]) -> tuple[float, float]:
         """Returns the expected value and the standard deviation of the time-averaged mean square error.
 
-        The mask `late` selects the times to average over, among the times at which the run recorded metrics.
+        The mask `late` selects the times to average over, among the times at which the run recorded metrics. The
+        standard deviation includes the `sampling_error` of the expected value.
         """
-        return float(self.together[late].mean()), float(self.histories[late].mean(axis=0).std())
+        deviation = np.hypot(self.histories[late].mean(axis=0).std(), self.sampling_error(late))
+        return float(self.together[late].mean()), float(deviation)
+
+    def sampling_error(self, late: NDArray[np.bool_]) -> float:
+        """Returns the Monte Carlo standard error of the mean of `together` over the times that `late` selects."""
+        if self.sampling is None:
+            return 0.0
+        return float(self.sampling[late].mean(axis=0).std(ddof=1) / np.sqrt(self.sampling.shape[1]))
 
     def part(self, records: NDArray[np.intp], players: NDArray[np.bool_]) -> "Replay":
         """Returns the replay restricted to some players and to some of the times at which metrics were recorded.
@@ -132,8 +132,9 @@ class Replay:
         selected times.
         """
         each = {name: getattr(self, name)[np.ix_(records, players)] for name in ("squares", "variances", "deviations")}
-        rest = {name: getattr(self, name) for name in ("histories", "amplitudes", "along", "noise")}
-        return Replay(**each, **{name: values[records] for name, values in rest.items() if values is not None})
+        rest = {name: getattr(self, name) for name in ("histories", "amplitudes", "along", "noise", "sampling")}
+        rest = {name: values[records] for name, values in rest.items() if values is not None}
+        return Replay(**each, **rest, drawn=self.drawn)
 
 
 def replay(
@@ -155,7 +156,7 @@ def replay(
     the player's previous state. The move then gives E μ_m = c E μ_m⁻ + a μ̂_i + Σ_ℓ w_ℓ E μ_s(ℓ). The noise of each
     message has the variance E V(μ_s(ℓ)) / n_j and propagates with the same weights. For up to 4,096 messages, the noise
     of each message is tracked exactly. For more messages, 256 realisations (histories) of the noise of one statistic
-    are simulated. Independent moves are applied together.
+    are simulated, or 16 to 64 for more than 300 players. Independent moves are applied together.
 
     Arguments:
         records: the number of moves that each player had made at each of the T records (times at which metrics were
@@ -177,7 +178,7 @@ def replay(
     closed_form = closed_form or ClosedForm.of(game)
     if any(spec.commons for spec in game.specs.values()) and not is_of_bits(closed_form):
         raise ReplayError("the variance of a shared data pool (commons) does not follow from its mean")
-    moves = _Moves(game, graphs or (game.graph,), log, absent)
+    moves = MoveInputs(game, graphs or (game.graph,), log, absent)
     states = _States(game, closed_form, moves, np.random.default_rng(seed))
     errors = _Errors(states, records.shape, equilibrium, vector, since)
     for players, at in states.follow(records):
@@ -196,218 +197,11 @@ def expected_means(
 
     This is the deterministic part of `replay`, which has the same arguments and raises the same exceptions.
     """
-    states = _States(game, closed_form, _Moves(game, graphs or (game.graph,), log), None)
+    states = _States(game, closed_form, MoveInputs(game, graphs or (game.graph,), log), None)
     means = np.zeros((*records.shape, closed_form.anchors.shape[1]))
     for players, at in states.follow(records):
         means[at, players] = states.matrix[players, states.mean]
     return means
-
-
-# --- what each move learns from ---------------------------------------------------------------------------------------
-
-
-@final
-class _Moves:
-    """The inputs and weights of all players' moves, stored in flat arrays.
-
-    A move has one entry for each message that it learns from. The moves of each player are stored contiguously, and so
-    are the entries of each move. The messages of a player are numbered in the order in which they were sent.
-
-    If a receiver's memory has no age limit (`accumulate`, or a budget of rows), the number of entries per move would
-    grow without bound. Such a memory is therefore tracked as a separate state, which is the mean of its rows. Each
-    message updates this state once. A move has one entry for the whole memory.
-
-    Attributes:
-        first: the index of each player's first move, `[N + 1]`.
-        kept: the fraction c of the previous state that each move keeps, `[M]`.
-        own: the weight a of the private rows in each move, `[M]`.
-        entry: the index of each move's first entry, `[M + 1]`.
-        sender: the sender j of each entry.
-        weight: the weight w_ℓ of each entry.
-        message: the message number ℓ of each entry. It is -1 if the entry has no message, and -2 - e if the entry
-            stands for the memory with the index e.
-        memories: a mapping from a pair (receiver, sender) to the index e of the receiver's memory of that sender. It
-            lists only memories without an age limit.
-    """
-
-    def __init__(
-        self, game: Game, graphs: "Sequence[nx.DiGraph[Any]]", log: MoveLog, absent: Sequence[Container[Hashable]] = ()
-    ) -> None:
-        specs = [game.specs[player] for player in game.players]
-        if any(spec.weighting is not None for spec in specs):
-            raise ReplayError("a defence weights messages by their content, which the log of moves does not contain")
-        if any(spec.verifier is not None for spec in specs):
-            raise ReplayError("a verifier filters rows by their values, which the log of moves does not contain")
-        if log.lack:
-            raise ReplayError(log.lack)
-        logs = [log.of(i) for i in range(len(specs))]
-        place, private_rows = {player: i for i, player in enumerate(game.players)}, own_rows(game)
-        self.first = np.cumsum([0, *map(len, logs)])
-        self.memories: dict[tuple[int, int], int] = {}
-        own, total, eta = np.zeros((3, self.first[-1]))
-        empty = np.empty(0, np.int64)  # fixes the types, also of a run without moves
-        entries: list[tuple[NDArray[Any], ...]] = [(empty, empty, np.empty(0), empty)]
-        samples = np.array([spec.samples for spec in specs], np.float64)
-        for i, (player, spec) in enumerate(zip(game.players, specs, strict=True)):
-            moves, window = slice(self.first[i], self.first[i + 1]), spec.gossip.keeps.window
-            by_rows = spec.gossip.weights == "rows"
-            # The columns of a log refer to the neighbours in the current graph, so it is split where the graph changes.
-            cuts = np.flatnonzero(np.diff(logs[i][:, 0], prepend=-1, append=-1))  # no graph has the number −1
-            numbers = logs[i][cuts[:-1], 0].tolist()
-            by_graph = senders_by_graph(game, player, place, graphs, absent, numbers)
-            if numbers:
-                private: Any
-                senders, mailboxes = [by_graph[number] for number in numbers], logs[i][:, 2:]
-                # With weights by rows, α only selects the senders.
-                sizes = samples if by_rows else None
-                if window is not None:
-                    private, sender, weight, sequence = _window_entries(
-                        senders, np.diff(cuts), place, window, mailboxes, sizes
-                    )
-                elif len(senders) > 1 or senders[0].former:
-                    raise ReplayError("players accumulate received rows while the graph changes")
-                else:
-                    alphas = {place[j]: a if sizes is None else sizes[place[j]] for j, a in senders[0].current.items()}
-                    private = senders[0].self_weight
-                    sender, weight, sequence = self._memory_entries(i, alphas, spec.gossip, mailboxes)
-                if spec.rows:
-                    own[moves] = private_rows[i] * (private > 0) if by_rows else private
-                total[moves] = own[moves] + weight.sum(axis=1)
-                entries.append((np.full(len(weight), weight.shape[1]), sender, weight, sequence))
-            eta[moves] = _step_sizes(spec, total[moves] > 0)
-        counts, self.sender, weights, sequences = (np.concatenate(x, axis=None) for x in zip(*entries, strict=True))
-        scale = eta / np.where(total > 0, total, 1.0)  # redistributes the weight of senders without a message
-        self.kept, self.own, self.weight = 1 - eta, own * scale, weights * np.repeat(scale, counts)
-        self.entry = np.concatenate([[0], counts]).cumsum()
-        self._number_messages(sequences, [rows[:, 1] for rows in logs])
-
-    def _memory_entries(
-        self, listener: int, alphas: dict[int, float], gossip: Gossip, mailboxes: NDArray[np.int32]
-    ) -> tuple[_Integers, Array, _Integers]:
-        """For a receiver that accumulates messages, returns the sender, weight and sequence number of each entry.
-
-        An entry is one input of a move, which is either a message or a whole memory. The method also assigns a number
-        to each of the receiver's memories.
-
-        The three arrays have the same layout as in `_window_entries`. A new message has an effect only through the
-        memory that absorbs it. The message still gets an entry of weight 0, so that it is generated before the move and
-        kept until then.
-        """
-        for j in alphas:
-            self.memories[listener, j] = len(self.memories)
-        received, moves = dict.fromkeys(alphas, 0), []
-        for row in mailboxes.tolist():
-            entries, numbers = list[tuple[int, float, int]](), iter(row)
-            for j, alpha in alphas.items():
-                new = next(numbers)  # the log has the count of new messages, and then their numbers
-                entries += [(j, 0.0, sequence) for sequence in islice(numbers, new)]
-                received[j] += new
-                if received[j]:
-                    weight = rows_held(gossip.keeps, received[j], alpha) if gossip.weights == "rows" else alpha
-                    entries.append((j, weight, -2 - self.memories[listener, j]))
-            moves.append(entries)
-        width = max(map(len, moves))
-        padded = np.array([entries + [(0, 0.0, -1)] * (width - len(entries)) for entries in moves], np.float64)
-        padded = padded.reshape(len(moves), width, 3)
-        return padded[..., 0].astype(np.int64), padded[..., 1], padded[..., 2].astype(np.int64)
-
-    def _number_messages(self, sequence: _Integers, written: list[NDArray[np.int32]]) -> None:
-        """Gives each message a number that is unique across all players, based on its sender and sequence number.
-
-        For each player, `written` contains the number of messages that the player had sent before each of its moves.
-        """
-        needed = np.zeros(len(written), np.int64)  # messages after the last one that is read need no number
-        np.maximum.at(needed, self.sender, sequence + 1)
-        # The arrays have an element for every number, so one forged number could exhaust the memory.
-        if (needed > np.array([counts[-1] if len(counts) else 0 for counts in written]) + _MOST_UNLOGGED).any():
-            raise ReplayError("a player was restarted, or sent invalid sequence numbers")
-        offsets = np.cumsum([0, *needed])
-        self.message = np.where(sequence >= 0, offsets[self.sender] + sequence, sequence)
-        # A player with M moves writes in M + 1 states, which takes M + 2 bounds: those of i begin at first[i] + 2i.
-        spans = zip(written, offsets[:-1], offsets[1:], strict=True)
-        ends = [np.concatenate([[low], np.minimum(low + counts, high), [high]]) for counts, low, high in spans]
-        self._ends, self._place = np.concatenate(ends).astype(np.int64), self.first[:-1] + 2 * np.arange(len(written))
-
-    def written(self, turns: _Integers) -> tuple[_Integers, _Integers]:
-        """Returns the range of message numbers that each player sends after it has made `turns` moves.
-
-        The result is two arrays, `[N]` each, with the start and the exclusive end of each range.
-        """
-        at = self._place + turns
-        return self._ends[at], self._ends[at + 1]
-
-    def entries(self, numbers: _Integers) -> tuple[_Integers, _Integers]:
-        """Looks up the inputs of the moves with the given `numbers`. An input is a message or a memory of messages.
-
-        Returns two arrays with one element per input. The first is the input's index in the flat arrays, such as
-        `sender` and `weight`. The second is the position in `numbers` of the move that uses the input.
-        """
-        return _ranges(self.entry[numbers], self.entry[numbers + 1])
-
-
-def _window_entries(
-    by_graph: Sequence[Senders],
-    lengths: _Integers,
-    place: Mapping[Hashable, int],
-    window: int,
-    mailboxes: NDArray[np.int32],
-    sizes: Array | None,
-) -> tuple[Array, _Integers, Array, NDArray[Any]]:
-    """For a receiver that keeps a window of each sender's newest messages, returns the inputs of each move.
-
-    The first result is the self-weight α_ii of each move, `[moves]`. The other three results are the senders, the
-    weights and the sequence numbers of the messages that each move learns from, `[moves, entries]` each.
-
-    Arguments:
-        by_graph: the receiver's senders in each graph in which the receiver made moves.
-        lengths: the number of the receiver's moves in each of these graphs.
-        place: the index of each player in the game.
-        window: the number of messages that the receiver keeps from each sender. These are the newest messages.
-        mailboxes: the columns of `MoveLog.of` with the sequence numbers of the received messages.
-        sizes: the weight of a message of each player, `[N]`; None if the messages of a sender share its α evenly.
-    """
-    logged = [senders.logged(mailboxes.shape[1], window) for senders in by_graph]
-    width = max(map(len, logged))
-    # For each graph and column: the sender, its α, and for a former edge the self-weight at its time.
-    positions, alphas = np.zeros((len(logged), width), np.int64), np.zeros((len(logged), width))
-    then = np.full_like(alphas, np.inf)
-    for k, (senders, one) in enumerate(zip(by_graph, logged, strict=True)):
-        positions[k, : len(one)], alphas[k, : len(one)] = [place[j] for j in one], list(one.values())
-        former = islice(senders.former.values(), len(one) - len(senders.current))
-        then[k, len(senders.current) : len(one)] = [own for _, own in former]
-    own = np.array([senders.self_weight for senders in by_graph])
-    own, positions, alphas, then = (np.repeat(x, lengths, axis=0) for x in (own, positions, alphas, then))
-
-    sequences = stack_moves([np.empty((0, width * window), np.int32), mailboxes[:, : width * window]])
-    held = (sequences >= 0).reshape(len(mailboxes), width, window)
-    if sizes is not None:
-        weights = (sizes[positions][..., None] * held).reshape(sequences.shape)
-    else:
-        weights = alphas[..., None] * (held / np.maximum(held.sum(axis=-1, keepdims=True), 1))
-        weights = weights.reshape(sequences.shape)
-        smallest = np.where(held.any(axis=-1), then, np.inf).min(axis=1, initial=np.inf)
-        used = np.isfinite(smallest)  # the moves that use former edges
-        own[used], factor = weights_with_former(own[used], smallest[used], weights[used].sum(axis=1))
-        weights[used] *= factor[:, None]
-    return own, np.repeat(positions, window, axis=1), weights, sequences
-
-
-def _step_sizes(spec: PlayerSpec, learned: NDArray[np.bool_]) -> Array:
-    """Returns the step size η of each move of a player.
-
-    A move without data to learn from has η = 0, and does not advance the schedule of a decreasing step size.
-    """
-    # A black-box model without rows is untrained before its first move, which therefore replaces its state.
-    blank = spec.family is None and not spec.rows
-    taken: list[int] = (np.cumsum(learned) - learned).tolist()
-    return np.array([spec.step.at(t - blank) if t >= blank else 1.0 for t in taken]) * learned
-
-
-def _ranges(begin: _Integers, end: _Integers) -> tuple[_Integers, _Integers]:
-    """Concatenates `range(begin[k], end[k])` for all k, and returns these integers and the index k of each integer."""
-    counts = end - begin
-    owners = np.repeat(np.arange(len(counts)), counts)
-    return (end - np.cumsum(counts))[owners] + np.arange(len(owners)), owners
 
 
 # --- applying the moves -----------------------------------------------------------------------------------------------
@@ -424,7 +218,7 @@ class _States:
     - the first `exact` columns: the standard deviation that each noise source contributes. These columns exist only if
       there are at most 4,096 sources. The sources are independent, so the sum of squares is Var μ, and the product of
       two rows is their covariance;
-    - `histories`: 256 simulated realisations of all noise. They replace the columns of the individual sources if there
+    - `histories`: R simulated realisations of all noise. They replace the columns of the individual sources if there
       are too many sources. They also give the fluctuation of the mean error over the players, whose errors are
       correlated;
     - `mean`: the d values of E μ.
@@ -434,7 +228,7 @@ class _States:
     matrix therefore depends on the number of messages in transit, not on the length of the run.
     """
 
-    def __init__(self, game: Game, closed_form: ClosedForm, moves: _Moves, rng: np.random.Generator | None) -> None:
+    def __init__(self, game: Game, closed_form: ClosedForm, moves: MoveInputs, rng: np.random.Generator | None) -> None:
         self._moves, self.closed_form, self._rng = moves, closed_form, rng
         specs = [game.specs[player] for player in game.players]
         self._samples = np.array([spec.samples for spec in specs], np.float64)
@@ -448,19 +242,21 @@ class _States:
         noise = None if rng is None else drawing_noise(game, closed_form.family, closed_form.anchors)
         self._stream_deviations = None if noise is None else np.sqrt(np.diag(noise))
         self._loadings = np.zeros((len(specs), 0)) if noise is None else _shared_loadings(noise, self._shares_rows)
-        self._readers = np.bincount(moves.message[moves.message >= 0])  # moves that are still to read each message
+        self._readers = np.zeros(moves.message.max(initial=-1) + 1, np.int32)  # moves still to read each message
+        np.add.at(self._readers, moves.message[moves.message >= 0], np.int32(1))
         self._received = [0] * len(moves.memories)  # messages that each memory has taken in
 
         sources = int((self._readers > 0).sum())  # each message that is read is a noise source
-        for spec, keeps, (begin, end) in zip(specs, self._keeps, pairwise(moves.first), strict=True):
-            if keeps.budget is not None:  # so is each subsampling of rows for a budget
-                sources += int((moves.message[moves.entry[begin] : moves.entry[end]] >= 0).sum())
-            if spec.stream is not None:  # and each draw of private rows
-                sources += int(end - begin)
+        # So is each subsampling of rows for a budget, and each draw of private rows.
+        budgets = np.flatnonzero([keeps.budget is not None for keeps in self._keeps])
+        entries, _ = moves.entries(ranges(moves.first[budgets], moves.first[budgets + 1])[0])
+        sources += int((moves.message[entries] >= 0).sum())
+        sources += int(np.diff(moves.first)[[spec.stream is not None for spec in specs]].sum())
         turns = np.diff(moves.first)[self._shares_rows]  # the fastest player opens all shared sources of a turn
         sources += max(0, int(self._loadings.shape[1] * turns.max(initial=0) - turns.sum()))
         self.exact = sources if rng is not None and sources <= _MOST_EXACT else 0
-        columns = 0 if rng is None else self.exact + _HISTORIES
+        self.drawn = min([HISTORIES, *(count for above, count in _FEWER_HISTORIES.items() if len(specs) > above)])
+        columns = 0 if rng is None else self.exact + self.drawn
         self.histories, self.mean = slice(self.exact, columns), slice(columns, None)
         self._used = 0  # columns of single sources that have been given out
         self._shared = dict[int, int]()  # turn → first column of the noise of shared streams
@@ -469,7 +265,8 @@ class _States:
         fixed = n + len(moves.memories)
         self.matrix = np.zeros((fixed + 2 * n, columns + d))
         self.matrix[:n, self.mean] = closed_form.start
-        self._row = np.full(len(self._readers), -1)  # of each message
+        self._row = np.full(len(self._readers), -1, np.int32)  # of each message
+        self._written = np.append(np.zeros(len(self._readers), bool), True)  # The last stands for "no message".
         self._free = list(range(fixed, fixed + 2 * n))
 
     def follow(self, records: _Integers) -> Iterator[tuple[_Integers, _Integers]]:
@@ -488,34 +285,39 @@ class _States:
         if len(records) == 0 or (records > last).any():
             raise ReplayError("the records refer to moves that are not in the log")
         turns, record = np.zeros((2, n), np.int64)  # of each player: moves so far, and its next record
-        movers = np.arange(n)
+        movers, awaited = np.arange(n), np.full(n, -1)  # a message that the next move of each player lacked
         while True:
-            self._write(movers, turns)
+            for part in in_parts(movers):
+                self._write(part, turns[part])
             due = movers
             while True:  # a player is due at several records in a row if it made no move between them
                 due = due[record[due] < len(records)]
                 due = due[records[record[due], due] <= turns[due]]
                 if not len(due):
                     break
-                yield due, record[due]
+                for part in in_parts(due):
+                    yield part, record[part]
                 record[due] += 1
             if (record == len(records)).all():
                 return
             # no player runs far ahead, as each of its unread messages takes a row
-            movers = np.flatnonzero((turns < last) & (record <= record.min() + _AHEAD))
+            movers = np.flatnonzero((turns < last) & (record <= record.min() + _AHEAD) & self._written[awaited])
             entries, owners = moves.entries(moves.first[movers] + turns[movers])
-            unwritten = moves.message[entries] >= moves.written(turns)[1][moves.sender[entries]]
-            movers = np.delete(movers, owners[unwritten])
+            messages = np.maximum(moves.message[entries], -1)
+            lacking = np.flatnonzero(~self._written[messages])
+            awaited[movers[owners[lacking]]] = messages[lacking]
+            movers = np.delete(movers, owners[lacking])
             if not len(movers):  # in a consistent log, the earliest remaining move depends on no other
                 raise ReplayError("a move read a message that, according to the log, was never sent")
-            self._move(movers, turns[movers])
+            for part in in_parts(movers):
+                self._move(part, turns[part])
             turns[movers] += 1
 
     def _move(self, players: _Integers, turns: _Integers) -> None:
         """Applies the next move of the given players to their expected parameters E μ and to their noise.
 
-        The update is μ ← c μ + a μ̂ + Σ_ℓ w_ℓ z_ℓ, where z_ℓ are the received messages. `_Moves` provides the weights
-        c, a and w_ℓ.
+        The update is μ ← c μ + a μ̂ + Σ_ℓ w_ℓ z_ℓ, where z_ℓ are the received messages. `MoveInputs` provides the
+        weights c, a and w_ℓ.
         """
         from scipy.sparse import csr_array
 
@@ -536,13 +338,14 @@ class _States:
                     self._remember(listener, sender, self.matrix[row])
         starts = np.searchsorted(owners, np.arange(len(players) + 1))
         new = csr_array((moves.weight[entries], rows, starts), shape=(len(players), len(self.matrix))) @ self.matrix
-        new += moves.kept[numbers, None] * self.matrix[players]
+        if (kept := moves.kept[numbers, None]).any():
+            new += kept * self.matrix[players]
         new[:, self.mean] += moves.own[numbers, None] * self.closed_form.anchors[players]  # μ̂ has no noise
         self.matrix[players] = new
         if self._stream_deviations is not None:
             self._add_stream_noise(players, turns + 1, moves.own[numbers] * self._stream_deviations[players])
         # a message frees its row after its last reader
-        np.subtract.at(self._readers, messages, 1)
+        np.subtract.at(self._readers, messages, np.int32(1))
         self._free += self._row[np.unique(messages[self._readers[messages] == 0])].tolist()
 
     def _remember(self, listener: int, sender: int, message: Array) -> None:
@@ -574,14 +377,16 @@ class _States:
 
         For stratified or rounded rows, n is the effective number of rows at the equilibrium.
         """
-        begin, end = self._moves.written(turns)
-        messages, owners = _ranges(begin[players], end[players])
+        messages, owners = ranges(*self._moves.written(players, turns))
+        self._written[messages] = True
         read = self._readers[messages] > 0  # a message that was lost or replaced would never free its row
         writers, messages = players[owners[read]], messages[read]
         while len(self._free) < len(messages):
-            self._free += range(len(self.matrix), 2 * len(self.matrix))
-            self.matrix = np.concatenate([self.matrix, np.zeros_like(self.matrix)])
-        self._row[messages] = rows = np.array([self._free.pop() for _ in messages], np.int64)
+            more = len(self.matrix) // 4 + 1
+            self._free += range(len(self.matrix), len(self.matrix) + more)
+            self.matrix = np.pad(self.matrix, ((0, more), (0, 0)))
+        self._row[messages] = rows = np.array(self._free[len(self._free) - len(messages) :], np.int64)
+        del self._free[len(self._free) - len(messages) :]
         self.matrix[rows] = states = self.matrix[writers]
         if self._rng is None or not len(rows):
             return
@@ -602,7 +407,7 @@ class _States:
         tracked exactly, each row also gets a new column that holds its standard deviation.
         """
         assert self._rng is not None  # without a generator there is no noise
-        self.matrix[rows, self.histories] += deviations[:, None] * self._rng.standard_normal((len(rows), _HISTORIES))
+        self.matrix[rows, self.histories] += deviations[:, None] * self._rng.standard_normal((len(rows), self.drawn))
         if self.exact:
             self.matrix[rows, self._used + np.arange(len(rows))] += deviations
             self._used += len(rows)
@@ -621,7 +426,7 @@ class _States:
         for turn in np.unique(turns[shared]).tolist():
             now = shared & (turns == turn)
             rows, added = players[now], deviations[now, None] * self._loadings[players[now]]
-            normal = np.random.default_rng((_SHARED_SEED, turn)).standard_normal((count, _HISTORIES))
+            normal = np.random.default_rng((_SHARED_SEED, turn)).standard_normal((count, self.drawn))
             self.matrix[rows, self.histories] += added @ normal
             if self.exact:
                 if turn not in self._shared:
@@ -634,7 +439,7 @@ class _States:
         Each row stands for a player, a memory or a message. The covariance is that of the noise in one statistic. It is
         exact if each noise source is tracked, and is otherwise estimated from simulated realisations of the noise.
         """
-        return states[..., : self.exact] if self.exact else states[..., self.histories] / np.sqrt(_HISTORIES)
+        return states[..., : self.exact] if self.exact else states[..., self.histories] / np.sqrt(self.drawn)
 
     def variances(self, states: Array) -> Array:
         """Returns the variance of the mean parameters μ, averaged over the statistics, for each row of `states`.
@@ -681,11 +486,11 @@ class _Errors:
     Let u = E μ − μ* be a player's bias, and ν its noise, which has the variance C in each statistic. The mean square
     error ‖u + ν‖²/d then has the mean ‖u‖²/d + C and the variance 2 C² tr Σ² + 4 C uᵀΣu / d. Here Σ is the covariance
     between statistics, scaled to trace 1. The terms with Σ are estimated from samples of the family, without forming
-    the matrix. The attribute `_independent` is 1/tr Σ². The attribute `_directions`, `[d, 256]`, holds random vectors
+    the matrix. The attribute `_independent` is 1/tr Σ². The attribute `_directions`, `[d, R]`, holds random vectors
     ξ/d with E ξξᵀ = dΣ, whose products with u estimate uᵀΣu.
 
     The errors of different players are correlated. The fluctuation of the mean over players is therefore estimated from
-    the same 256 histories for all players.
+    the same R histories for all players.
     """
 
     def __init__(
@@ -708,14 +513,14 @@ class _Errors:
         self._independent, _ = _independent_statistics(rows)
         rng = np.random.default_rng(0)
         self._directions = (
-            rows.T @ rng.standard_normal((SIMULATED, _HISTORIES)) / (np.sqrt(SIMULATED) * scale * rows.shape[1])
+            rows.T @ rng.standard_normal((SIMULATED, self._states.drawn)) / (np.sqrt(SIMULATED) * scale * rows.shape[1])
         )
         # at each record, of each player
         self._squares, self._variances, self._deviations = np.zeros((3, *shape))
         # at each record, of all players together: ‖ν‖², 2uᵀν, and u and ν along the mode
-        self._noise, self._crossed = np.zeros((2, shape[0], _HISTORIES))
+        self._noise, self._crossed = np.zeros((2, shape[0], self._states.drawn))
         self._path = np.zeros((shape[0], self._fixed.shape[1]), np.complex128)
-        self._along = np.zeros((shape[0], _HISTORIES), np.complex128)
+        self._along = np.zeros((shape[0], self._states.drawn), np.complex128)
         # over all late records, of each player
         self._level = np.zeros_like(self._fixed)
         self._sources = np.zeros_like(states.sources(states.matrix[: len(self._fixed)]))
@@ -732,10 +537,11 @@ class _Errors:
         if self._equilibrium is None:
             errors = expected - self._fixed[players]
         else:
-            targets = {k: self._equilibrium(k) for k in set(at.tolist())}
-            errors = expected - np.stack([targets[k][i] for k, i in zip(at.tolist(), players, strict=True)])
+            errors = expected.copy()
+            for k in np.unique(at).tolist():
+                errors[at == k] -= self._equilibrium(k)[players[at == k]]
         bias = (errors**2).mean(axis=1)
-        crossed = np.zeros((len(players), _HISTORIES))
+        crossed = np.zeros((len(players), self._states.drawn))
         # Skip the product once the initial error has decayed. The negation lets the NaN of absent players through.
         if (biased := ~(bias <= _NEGLIGIBLE * variances)).any():
             crossed[biased] = errors[biased] @ self._directions
@@ -769,7 +575,8 @@ class _Errors:
             (strayed + self._crossed) / np.maximum(present, 1),
             level=self._level / late,
             covariance=sources @ sources.T if len(sources) <= _MOST_COVARIED else None,
-            drawn=np.inf if self._states.exact else _HISTORIES,
+            drawn=np.inf if self._states.exact else self._states.drawn,
+            sampling=None if self._states.exact else self._noise / np.maximum(present, 1),
         )
         if self._vector is None:
             return result

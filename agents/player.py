@@ -306,6 +306,10 @@ class Player:
 
     def state(self) -> State:
         """Returns everything that the next move depends on, for a checkpoint."""
+        return self._state(unused_streams=True)
+
+    def _state(self, *, unused_streams: bool) -> State:
+        """Returns the state. Without its unused random streams, it fits only a player with the same seed and index."""
         metrics = {key: metric.state(self.name, self.moves) for key, metric in self.metrics.items()}
         return {
             **({} if self.weighting is None else {"guard": self.weighting.state()}),
@@ -315,7 +319,7 @@ class Player:
             **self.speaker.state(),
             "model": self.model.state(),
             "mailbox": self.mailbox.state(),
-            "streams": {purpose: rng.bit_generator.state for purpose, rng in self.streams.items()},
+            "streams": self.streams.state(unused=unused_streams),
             "moves": self.moves,
             "ready": self.ready,
             "rejected": dict(self.rejected),
@@ -328,8 +332,7 @@ class Player:
         if len(state["mailbox"]["received"]) == len(self.neighbours):
             self._accept({})  # released versions saved nothing of former neighbours
         self.mailbox.load(state["mailbox"], [n.space for n in self._senders.values()])
-        for purpose, rng in self.streams.items():
-            rng.bit_generator.state = state["streams"][purpose]
+        self.streams.load(state["streams"])
         self.moves = operator.index(state["moves"])
         self.ready = bool(state["ready"])
         self.awaited = tuple(map(str, state.get("awaited", ())))

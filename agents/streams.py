@@ -2,7 +2,7 @@
 
 import threading
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import final
+from typing import Any, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -74,6 +74,18 @@ class PlayerStreams(Mapping[str, np.random.Generator]):
 
     def __setitem__(self, purpose: str, rng: np.random.Generator) -> None:
         self._streams[purpose] = rng
+
+    def state(self, *, unused: bool = True) -> dict[str, Any]:
+        """Returns the state of each stream. Without `unused`, a stream that was never created has the state None."""
+        return {key: self[key].bit_generator.state if rng or unused else None for key, rng in self._streams.items()}
+
+    def load(self, state: Mapping[str, Any]) -> None:
+        """Restores a result of `state`. Existing generators are changed in place, because others refer to them."""
+        for purpose, rng in self._streams.items():
+            if state[purpose] is not None:
+                self[purpose].bit_generator.state = state[purpose]
+            elif rng is not None:
+                rng.bit_generator.state = stream(self._seed, self._player, purpose).bit_generator.state
 
     def __iter__(self) -> Iterator[str]:
         return iter(self._streams)

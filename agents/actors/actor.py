@@ -13,13 +13,14 @@ from numpy.typing import NDArray
 from ray.exceptions import RayError, RayTaskError
 
 from ...topology import trust
-from ..garbage import allocating_in_bulk, space_out_collections
+from ..garbage import space_out_collections
 from ..metrics.view_table import ViewTable, objects
 from ..metrics.views import mean_parameters, spending, view_player
 from ..models.protocol import ModelError, State
 from ..player import Player
 from .asynchronous import AsynchronousPlay
 from .checkpointing import Checkpointer, ModelFailures
+from .compact import Compact
 from .host import Host
 from .plan import HostPlan, Report
 from .side_thread import SideThread
@@ -318,11 +319,11 @@ class PlayerActor:
                 fields.setdefault(name, {}).update(values)
         return fields
 
-    async def models(self) -> dict[Hashable, State]:
-        """Returns the entries `model` and `ready` of each player's state, which suffice to generate rows."""
+    async def models(self) -> Compact:
+        """Returns the entries `model` and `ready` of each player's state by name. They suffice to generate rows."""
         players = list(self._host.players.items())
         return await self._thread.run(
-            lambda: {name: {"model": p.model.state(), "ready": p.ready} for name, p in players}
+            lambda: Compact({name: {"model": p.model.state(), "ready": p.ready} for name, p in players})
         )
 
     async def state(self) -> dict[Hashable, State]:
@@ -356,7 +357,7 @@ def find_actor(namespace: str, run: str, index: int) -> Any:
 
 
 def fetch_plan(plan: Any) -> HostPlan:
-    """Returns the plan of the calling actor, given the driver's pickle and its large arrays, or a reference to them.
+    """Returns the plan of the calling actor, fetching the plan from Ray's object store if given a reference.
 
     If the actor requested no GPU, this function also hides all GPUs from the actor. Otherwise every actor would use the
     first GPU.
@@ -365,9 +366,7 @@ def fetch_plan(plan: Any) -> HostPlan:
         os.environ["CUDA_VISIBLE_DEVICES"] = ""
     if isinstance(plan, bytes):  # a pickled reference
         plan = pickle.loads(plan)
-    pickled, *arrays = ray.get(plan) if isinstance(plan, ray.ObjectRef) else plan
-    with allocating_in_bulk():
-        fetched: HostPlan = pickle.loads(pickled, buffers=arrays)
+    fetched: HostPlan = ray.get(plan) if isinstance(plan, ray.ObjectRef) else plan
     space_out_collections(len(fetched.blueprints_by_graph[0]))
     return fetched
 

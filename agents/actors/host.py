@@ -203,9 +203,9 @@ class Host:
         return {
             **kept,
             "graph_index": self.graph_index,
-            "players": [[self._positions[name], player.state()] for name, player in self.players.items()],
+            "players": [[self._positions[name], p._state(unused_streams=False)] for name, p in self.players.items()],
             "heard": [[self._positions[name], player.logged] for name, player in self.players.items()],
-            "away": [[self._positions[name], player.state()] for name, player in self._away.items()],
+            "away": [[self._positions[name], p._state(unused_streams=False)] for name, p in self._away.items()],
             "sent": [[self._positions[name], count] for name, count in sent.items()],
             "bytes": [[self._positions[name], count] for name, count in sizes.items()],
         }

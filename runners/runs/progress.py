@@ -172,7 +172,7 @@ def showing_play(
                 display(done, moves, _learning_line(steps))
             elif not playing:
                 display(done, moves, "starting")
-            elif names := sorted(map(str, busy_players())):
+            elif names := busy_players():
                 others = f" and {len(names) - 1} others" if len(names) > 1 else ""
                 display(done, moves, f"waiting for player {names[0]}{others}")
 

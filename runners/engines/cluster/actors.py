@@ -27,7 +27,9 @@ from ray.util import list_named_actors
 
 from ....agents import ModelError, PlayerActor
 from ....agents.actors.actor import fetch_plan, find_actor, was_restarted
+from ....agents.actors.compact import Compact
 from ....agents.actors.synchronous import OutOfStepError
+from ....agents.actors.transport import LARGE
 from ....agents.garbage import allocating_in_bulk
 from ....agents.models.protocol import WaitingFor
 from ...storage.checkpoints import CheckpointError
@@ -39,7 +41,6 @@ from .nodes import RESOLUTION
 from .placement import describe
 from .provisioning import turn_to_start
 from .session import FEW_S, answers
-from .shipping import shipped
 
 _RETRY_S = 0.2
 """The delay in seconds before a call to an unavailable actor is retried."""
@@ -55,8 +56,7 @@ _SET_BACK = (OutOfStepError, RayError)
 """The errors that an actor raises in synchronous play if another actor has died, or if it was restarted itself."""
 
 _DONE = {
-    "storage": "have started",
-    "begin": "have prepared their players",
+    "begin": "have started",
     "connect": "have switched to the next graph",
     "move": "have played the round",
     "restore": "are back at the checkpoint",
@@ -188,9 +188,11 @@ class ActorPool:
                     )
                 time.sleep(_RETRY_S / 10)
             finder = partial(find_actor, namespace, run)
-            plan = self.layout.plan(index, find=finder, put=ray.put, restarted=was_restarted)
-            argument, self._plans[index] = shipped(plan)
-            self.handles[index] = self._class.options(**self._options(index)).remote(partial(fetch_plan, argument))
+            plan: Any = Compact(self.layout.plan(index, find=finder, put=ray.put, restarted=was_restarted))
+            if plan.nbytes > LARGE / 2:  # Ray discards large arguments, and could then not restart the actor.
+                self._plans[index] = ray.put(plan)
+                plan = _as_bytes(self._plans[index])
+            self.handles[index] = self._class.options(**self._options(index)).remote(partial(fetch_plan, plan))
 
     def end(self, index: int) -> None:
         """Kills one actor permanently."""
@@ -344,7 +346,7 @@ class ActorPool:
                 if results and method in _DONE:
                     self._deployment.persistence.say(counted)
             seconds = min(answered + patience, retry, announced + pause) - now
-            with WaitingFor(partial(self.layout.players_of, *calls.values())):
+            with WaitingFor(partial(self.layout.hosted_by, *calls.values())):
                 ready = ready_of(calls, 1, seconds)
             if ready:
                 index = calls.pop(ready[0])
@@ -401,6 +403,22 @@ class ActorPool:
             if self.layout.synchronous:
                 raise Rollback from error
             raise Lost(index, error, lives=True) from error  # If the process is dead, the next call detects it.
+
+
+def _as_bytes(reference: Any) -> Any:
+    """Returns a reference to an object as bytes, which are valid while the caller keeps the reference.
+
+    If a restartable actor gets a reference as an argument, Ray prints an error about objects that go out of scope,
+    although the pool keeps them. The reference of a Ray Client has no such form, and is returned as it is.
+    """
+    from ray._private import worker
+
+    if type(reference) is not ray.ObjectRef:
+        return reference
+    modules: Any = ray.cloudpickle, worker.global_worker
+    pickled = modules[0].dumps(reference)
+    modules[1].core_worker.remove_object_ref_reference(reference)  # Pickling would keep the object for ever.
+    return pickled
 
 
 def ready_of(calls: Iterable[Any], count: int, seconds: float) -> list[Any]:

@@ -4,6 +4,7 @@ import math
 from bisect import bisect_right
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from functools import cached_property, partial
+from itertools import chain
 from typing import Any, final
 
 import numpy as np
@@ -104,8 +105,12 @@ class Layout:
 
     def players_of(self, *indices: int) -> list[Hashable]:
         """Returns the players of the given actors, in the graph's order."""
-        players = (player for index in set(indices) for player in self._members.get(index, ()) if player != self.server)
-        return sorted(players, key=self._positions.__getitem__)
+        return sorted(self.hosted_by(*set(indices)), key=self._positions.__getitem__)
+
+    def hosted_by(self, *indices: int) -> list[Hashable]:
+        """Returns the players of the given actors, actor by actor."""
+        players = list(chain.from_iterable(self._members.get(index, ()) for index in indices))
+        return players if self.server is None else [player for player in players if player != self.server]
 
     def positions_of(self, players: Iterable[Hashable]) -> list[int]:
         """Returns the positions of players in the graph's order. A server is left out."""
@@ -131,6 +136,11 @@ class Layout:
                 homes[self.homes[blueprint.name]] |= {self.homes[other] for other in others}
             by_graph.append({index: sorted(others - {index}) for index, others in homes.items()})
         return by_graph
+
+    def forget_blueprints(self) -> None:
+        """Frees the memory of the blueprints, unless players join or leave and further actors may need them."""
+        if not any(self.absent):
+            vars(self).pop("_blueprints_by_graph", None)
 
     def plan(self, index: int, **services: Callable[..., Any]) -> HostPlan:
         """Returns the `HostPlan` from which the actor with this index is built.

@@ -26,7 +26,7 @@ from .deployment import Deployment, as_saved, packed
 from .errors import PlayerLostError
 from .gpu_use import gpu_notes, require_requested_gpus
 from .layout import Layout
-from .nodes import Node
+from .nodes import Node, StartEstimate
 from .placement import find_shortage
 from .provisioning import provide, require_whole_devices
 from .session import RAY_START_S, nodes_to_start, ray_session, warnings_of_ray
@@ -102,16 +102,16 @@ def cluster(
     # The CPUs of this machine are known without Ray. If they suffice, the start cost is reported before Ray starts.
     early = bool(local) and find_shortage(needed, local) is None
     if early:
-        deployment = _announced(deployment, game, moves, local, RAY_START_S)
+        deployment, estimate = _announced(deployment, game, moves, local, RAY_START_S)
     with ray_session(deployment):
         there = provide(needed, deployment.wanted(game.players), deployment, private=bool(local))
         if not local:
             require_whole_devices(deployment, game.players, there)
         if not early:
-            deployment = _announced(deployment, game, moves, there)
+            deployment, estimate = _announced(deployment, game, moves, there)
         if not deployment.oversubscribe:
             resources: dict[str, float] = ray.cluster_resources()  # type: ignore[no-untyped-call]
-            require_room(estimate_start(game, deployment, resources.get("CPU", 1.0), moves), resources)
+            require_room(estimate, resources)
         for note in gpu_notes(game, deployment, sum(node.gpus for node in there)):
             deployment.persistence.say(note)
         layout = Layout(game, seed, deployment, graphs, synchronous=synchronous)
@@ -128,10 +128,10 @@ def cluster(
 
 def _announced(
     deployment: Deployment, game: Game, moves: int, there: Sequence[Node], more_seconds: float = 0.0
-) -> Deployment:
+) -> tuple[Deployment, StartEstimate]:
     """Chooses `players_per_actor` to fit the nodes in `there`, and returns the deployment with that value.
 
-    It also reports the estimated memory and time that are needed to start the actors.
+    It also reports and returns the estimated memory and time that are needed to start the actors.
     """
     if deployment.players_per_actor is None and deployment.gpus:
         single = Counter(deployment.requests(game.players).values())
@@ -143,7 +143,7 @@ def _announced(
     deployment.persistence.say(f"starting {estimate}")
     if deployment.persistence.on_start is not None:
         deployment.persistence.on_start(estimate)
-    return deployment
+    return deployment, estimate
 
 
 def _asynchronously(supervisor: Supervisor, deployment: Deployment, moves: int, pause: float) -> Iterator[Observation]:

@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 
 from ....agents import Player
 from ....agents.actors.plan import Report, tell
+from ....agents.garbage import allocating_in_bulk
 from ....agents.metrics.view_table import ViewTable
 from ....games import Batch
 from ...storage.journal import Journal
@@ -62,6 +63,7 @@ class Supervisor:
         layout, deployment = pool.layout, pool.layout.deployment
         self._game, self._layout, self._pool, self._synchronous = layout.game, layout, pool, layout.synchronous
         self._measurements, self._budget, self._keep_states = measurements, moves, keep_states
+        self._measures_at_start = bool(measurements.rows) or measurements.test is not None
         self._patience, self._storage = deployment.patience, deployment.storage
         self._persistence = deployment.persistence
         self._log = None if self._storage is None else Journal(self._storage / "logs" / "laboratory.jsonl")
@@ -98,6 +100,7 @@ class Supervisor:
             ModelError: a model failed.
         """
         self._pool.admit(self._living(self.graph_index), self.counts.moves)
+        self._layout.forget_blueprints()
         if not self._synchronous:  # Asynchronous checkpoints may be from an earlier graph. Rounds share one checkpoint.
             self.call("connect", self.graph_index)
         self.counts.begin()
@@ -134,7 +137,8 @@ class Supervisor:
         if self._storage is None:
             return False
         try:
-            self.call("save", number)
+            if number != 0 or self._measures_at_start:  # Otherwise nothing has changed since `begin` saved it.
+                self.call("save", number)
         except StoreError as error:
             if not last:
                 raise
@@ -391,6 +395,7 @@ class Supervisor:
 
     # --- observations ---------------------------------------------------------------------------------------------
 
+    @allocating_in_bulk()
     def observe(self, *, first: bool = False, last: bool = False) -> Observation:
         """Returns an observation of all players as of the last `poll`, with a measurement if one is due.
 
@@ -422,6 +427,8 @@ class Supervisor:
 
         Each actor calls the function `measured` separately for each of its players.
         """
+        if first and not self._measures_at_start:
+            return {}
         without_tests = replace(self._measurements, test=None)
         states = self._layout.deployment.source is None  # a driver without rows gets only aggregates
         personal = sum(spec.personal is not None for spec in self._game.specs.values())

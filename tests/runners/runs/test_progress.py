@@ -100,7 +100,7 @@ def test_between_records_a_run_shows_what_its_models_do(
 ) -> None:
     monkeypatch.setattr(module, "_QUIET_S", 0.001)
     monkeypatch.setattr(protocol, "steps_taken", lambda: steps)
-    monkeypatch.setattr(protocol, "busy_players", lambda: ["b", "a", "c"])
+    monkeypatch.setattr(protocol, "busy_players", lambda: ["a", "b", "c"])
     lines = Lines()
     with showing_play(lines, load_experiment("ring", ["moves=5"]), 3):
         assert [lines.shown.get(timeout=60) for _ in range(2)] == [(0.0, 5, line)] * 2

@@ -51,8 +51,9 @@ from ray.actor import ActorClass
 from ray.util import list_named_actors
 
 from nashgossip.agents.actors.actor import fetch_plan, find_actor, was_restarted
+from nashgossip.agents.actors.compact import Compact
 from nashgossip.runners.engines.cluster import session as sessions
-from nashgossip.runners.engines.cluster.shipping import _as_bytes, _pickled
+from nashgossip.runners.engines.cluster.actors import _as_bytes
 
 from ....ray_runs import ray_session, wait_until
 
@@ -169,8 +170,8 @@ def test_a_named_actor_is_listed_until_it_has_died_for_the_last_time() -> None:
     process, restarted = ray.get(handle.facts.remote(), timeout=120)
     assert not restarted
     plan = SimpleNamespace(blueprints_by_graph=[[]])
-    assert ray.get(handle.gpus.remote([ray.put(_pickled(plan))]), timeout=120) == (plan, "")  # as it asked for none
-    stored = ray.put(_pickled(plan))
+    assert ray.get(handle.gpus.remote([ray.put(Compact(plan))]), timeout=120) == (plan, "")  # as it asked for none
+    stored = ray.put(Compact(plan))
     assert isinstance(pickled := _as_bytes(stored), bytes)
     assert ray.get(handle.gpus.remote([pickled]), timeout=120) == (plan, "")
     key, counts = stored.hex().encode(), ray._private.worker.global_worker.core_worker.get_all_reference_counts

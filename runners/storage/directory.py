@@ -29,7 +29,8 @@ Format 1 stores records in numbered parts (`run-00000.parquet`, …), and calls 
 file per table, and adds `moves`. Format 3 stores the format number in `about.json`, `audit.json` and checkpoints. In
 format 4, experiments have `data.schema` and `data.holdout_gaps`, and mailboxes and logged moves include a player's
 former neighbours. In format 5, experiments have the versions of their reading rules and the roles of columns, and
-checkpoints keep the state of the evaluation. Runs in formats 3 and 4 can be used without conversion.
+checkpoints keep the state of the evaluation. They may lie between two records, and those of actors omit unused random
+streams. Runs in formats 3 and 4 can be used without conversion.
 """
 
 

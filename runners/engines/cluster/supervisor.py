@@ -25,8 +25,8 @@ from .errors import StoreError, named
 from .failures import FailurePolicy
 from .views import LatestViews
 
-_ANSWER_S = 2.0
-"""The timeout in seconds for the actors' reports at an observation in asynchronous play."""
+_ANSWER_S, _ANSWER_PER_PLAYER_S = 2.0, 2e-4
+"""The timeout in seconds for the actors' reports in asynchronous play, and the seconds that each player adds."""
 
 _REST_S = 5.0
 """The seconds that players get to finish their current move when the run is asked to stop."""
@@ -352,7 +352,7 @@ class Supervisor:
     def _take_reports(self, *, thorough: bool = True) -> None:
         """Collects the reports of the actors.
 
-        If `thorough` is set, the method waits for every actor. Otherwise it skips actors that do not answer within 2 s.
+        If `thorough` is set, the method waits for every actor. Otherwise it skips actors that do not answer in time.
         """
         if thorough:
             # Read the pending reports first, because they are older and have lower counts.
@@ -363,7 +363,7 @@ class Supervisor:
             for index, handle in self._pool.handles.items():
                 if index not in self._pending:
                     self._pending[index] = handle.report.remote()
-            self._await_reports(_ANSWER_S)
+            self._await_reports(_ANSWER_S + _ANSWER_PER_PLAYER_S * len(self._game.graph))
 
     def _await_reports(self, seconds: float, *, thorough: bool = False) -> None:
         """Collects the requested reports that arrive within `seconds`.

@@ -17,7 +17,7 @@ from scipy.optimize import nnls
 
 from nashgossip.games import Game, Gaussian, PlayerSpec
 from nashgossip.runners import Deployment, Measurements, cluster
-from nashgossip.runners.engines.cluster.partition import homes_of
+from nashgossip.runners.engines.cluster.driver.partition import homes_of
 from nashgossip.runners.engines.cluster.session import ray_session
 from nashgossip.topology import attach_alpha, generate_graph
 

@@ -60,17 +60,19 @@ MODULES: dict[str, str] = {
     "runners.diagnosis": "runners.evaluation",
     "runners.engines.assignment": "runners.network.assignment",
     "runners.engines.averaging": "games.exchange.settings",
-    "runners.engines.cluster.actors": "runners.engines.cluster.failures",
+    "runners.engines.cluster.actors": "runners.engines.cluster.driver.actors runners.engines.cluster.driver.failures",
     "runners.engines.cluster.deployment": (
-        "runners.engines.cluster.capacity runners.engines.cluster.errors runners.engines.cluster.layout "
+        "runners.engines.cluster.capacity runners.engines.cluster.errors runners.engines.cluster.driver.layout "
         "runners.engines.cluster.nodes"
     ),
     "runners.engines.cluster.errors": "runners.engines.cluster.deployment",
-    "runners.engines.cluster.failures": "runners.engines.cluster.actors",
-    "runners.engines.cluster.layout": "runners.engines.cluster.deployment",
+    "runners.engines.cluster.failures": "runners.engines.cluster.driver.failures runners.engines.cluster.driver.actors",
+    "runners.engines.cluster.layout": "runners.engines.cluster.driver.layout runners.engines.cluster.deployment",
     "runners.engines.cluster.released": "runners._compat.cluster",
-    "runners.engines.cluster.supervisor": "runners.engines.cluster.play",
-    "runners.engines.cluster.play": "runners.engines.cluster.supervisor runners.engines.cluster.counts",
+    "runners.engines.cluster.supervisor": (
+        "runners.engines.cluster.driver.supervisor runners.engines.cluster.driver.counts runners.engines.cluster.play"
+    ),
+    "runners.engines.cluster.play": ("runners.engines.cluster.driver.supervisor runners.engines.cluster.driver.counts"),
     "runners.engines.contact_times": "runners.network.contact_times",
     "runners.engines.durations": "runners.network.durations",
     "runners.engines.event_queue": "runners.engines.local.event_queue",

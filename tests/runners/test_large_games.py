@@ -20,7 +20,7 @@ from nashgossip.games.fleet import array_graph, synthetic_fleet
 from nashgossip.runners import Deployment, Outcome, play
 from nashgossip.runners.cli.output import players as player_output
 from nashgossip.runners.engines.cluster.capacity import estimate_start, start_limit
-from nashgossip.runners.engines.cluster.layout import Layout
+from nashgossip.runners.engines.cluster.driver.layout import Layout
 from nashgossip.runners.engines.observation import PlayerArrays
 from nashgossip.runners.reports.figures import draw_samples
 from nashgossip.runners.runs import run as runs

@@ -20,17 +20,17 @@ from ....topology import GraphSequence
 from ....topology._support.ignored import warn_unknown
 from ..compatibility import Setup, require_support
 from ..observation import Measurements, Observation, require_whole
-from .actors import ActorPool, Rollback
 from .capacity import estimate_start, require_room
 from .deployment import Deployment, as_saved, packed
+from .driver.actors import ActorPool, Rollback
+from .driver.layout import Layout
+from .driver.supervisor import Supervisor
 from .errors import PlayerLostError
 from .gpu_use import gpu_notes, require_requested_gpus
-from .layout import Layout
 from .nodes import Node, StartEstimate
 from .placement import find_shortage
 from .provisioning import provide, require_whole_devices
 from .session import RAY_START_S, nodes_to_start, ray_session, warnings_of_ray
-from .supervisor import Supervisor
 
 _INTERVAL_S, _INTERVAL_PER_PLAYER_S = 0.1, 5e-4
 """The minimum and the per-player value of the default interval between observations, in seconds.

@@ -21,7 +21,7 @@ from nashgossip.games import Batch, Game, Gaussian, PlayerSpec, Space
 from nashgossip.games.families import synthetic_data, synthetic_family
 from nashgossip.runners import ENGINES, Deployment, Outcome, Resources, play
 from nashgossip.runners.engines.cluster import PlayerLostError, StallError, StartError
-from nashgossip.runners.engines.cluster.actors import ActorPool
+from nashgossip.runners.engines.cluster.driver.actors import ActorPool
 from nashgossip.topology import attach_alpha, generate_graph
 
 from ....ray_runs import alive, end_session, free_cpus, ray_session, wait_until
@@ -238,7 +238,9 @@ class TestInOneSession:
     def test_a_player_that_hangs_in_gossip_is_named(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         """The clock of patience goes on by 100 s whenever both others have moved, however long that takes."""
         ticks = [[0, 0]]
-        monkeypatch.setattr("nashgossip.runners.engines.cluster.failures.perf_counter", lambda: 100.0 * len(ticks))
+        monkeypatch.setattr(
+            "nashgossip.runners.engines.cluster.driver.failures.perf_counter", lambda: 100.0 * len(ticks)
+        )
 
         def tick(record: Any) -> None:
             moves = [view.moves for view in record.players[:2]]

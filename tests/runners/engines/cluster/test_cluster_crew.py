@@ -22,10 +22,10 @@ from nashgossip.games import Game
 from nashgossip.runners import Deployment, Resources, load_experiment, play
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines.cluster import PlayerLostError, StartError, StoreError, TooLargeError
-from nashgossip.runners.engines.cluster.actors import ActorPool, Lost, Silent, ready_of
 from nashgossip.runners.engines.cluster.deployment import PACKING, Persistence
-from nashgossip.runners.engines.cluster.failures import FailurePolicy
-from nashgossip.runners.engines.cluster.layout import Layout
+from nashgossip.runners.engines.cluster.driver.actors import ActorPool, Lost, Silent, ready_of
+from nashgossip.runners.engines.cluster.driver.failures import FailurePolicy
+from nashgossip.runners.engines.cluster.driver.layout import Layout
 from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.experiments.prepare import reading
 from nashgossip.runners.storage import CheckpointStore

@@ -20,8 +20,8 @@ from nashgossip.runners import Deployment, Measurements, Outcome, cluster, play
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.engines.checkpointing import Interrupted
 from nashgossip.runners.engines.cluster import PlayerLostError
-from nashgossip.runners.engines.cluster.counts import Counts
 from nashgossip.runners.engines.cluster.deployment import PACKING, Persistence
+from nashgossip.runners.engines.cluster.driver.counts import Counts
 from nashgossip.runners.experiments import prepare as preparing
 from nashgossip.runners.storage import read_journal
 from nashgossip.runners.storage.checkpoints import CheckpointStore

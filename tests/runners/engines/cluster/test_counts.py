@@ -8,7 +8,7 @@ import pytest
 
 from nashgossip.agents.actors import Report
 from nashgossip.agents.metrics.views import PlayerView
-from nashgossip.runners.engines.cluster.counts import Counts
+from nashgossip.runners.engines.cluster.driver.counts import Counts
 
 
 def report(moves: Mapping[str, int], sent: int = 0, undelivered: int = 0) -> Report:

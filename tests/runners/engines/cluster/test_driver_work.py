@@ -7,8 +7,8 @@ import numpy as np
 from nashgossip.agents.actors import Report
 from nashgossip.agents.metrics.views import PlayerView
 from nashgossip.runners import Deployment, Measurements, Playthrough
-from nashgossip.runners.engines.cluster.counts import Counts
-from nashgossip.runners.engines.cluster.views import LatestViews
+from nashgossip.runners.engines.cluster.driver.counts import Counts
+from nashgossip.runners.engines.cluster.driver.views import LatestViews
 from nashgossip.runners.runs import RecordWriter
 
 from ....ray_runs import ray_session, ring_game

@@ -11,7 +11,7 @@ import pytest
 from nashgossip import Game, Gaussian, PlayerSpec, attach_alpha, play
 from nashgossip.runners import Cluster, Deployment
 from nashgossip.runners.engines.cluster.deployment import Persistence, Resources
-from nashgossip.runners.engines.cluster.partition import HOMES, homes_of
+from nashgossip.runners.engines.cluster.driver.partition import HOMES, homes_of
 from nashgossip.runners.storage.checkpoints import CheckpointError
 
 from ....ray_runs import ray_session

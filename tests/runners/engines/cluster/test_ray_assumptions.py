@@ -53,7 +53,7 @@ from ray.util import list_named_actors
 from nashgossip.agents.actors.actor import fetch_plan, find_actor, was_restarted
 from nashgossip.agents.actors.compact import Compact
 from nashgossip.runners.engines.cluster import session as sessions
-from nashgossip.runners.engines.cluster.actors import _as_bytes
+from nashgossip.runners.engines.cluster.driver.actors import _as_bytes
 
 from ....ray_runs import ray_session, wait_until
 

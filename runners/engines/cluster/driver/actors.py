@@ -25,22 +25,22 @@ from ray.exceptions import (
 )
 from ray.util import list_named_actors
 
-from ....agents import ModelError, PlayerActor
-from ....agents.actors.actor import fetch_plan, find_actor, was_restarted
-from ....agents.actors.compact import Compact
-from ....agents.actors.synchronous import OutOfStepError
-from ....agents.actors.transport import LARGE
-from ....agents.garbage import allocating_in_bulk
-from ....agents.models.protocol import WaitingFor
-from ...storage.checkpoints import CheckpointError
-from .capacity import equal_share, start_limit
-from .cluster_state import survey
-from .errors import StartError, StoreError, named
+from .....agents import ModelError, PlayerActor
+from .....agents.actors.actor import fetch_plan, find_actor, was_restarted
+from .....agents.actors.compact import Compact
+from .....agents.actors.synchronous import OutOfStepError
+from .....agents.actors.transport import LARGE
+from .....agents.garbage import allocating_in_bulk
+from .....agents.models.protocol import WaitingFor
+from ....storage.checkpoints import CheckpointError
+from ..capacity import equal_share, start_limit
+from ..cluster_state import survey
+from ..errors import StartError, StoreError, named
+from ..nodes import RESOLUTION
+from ..placement import describe
+from ..provisioning import turn_to_start
+from ..session import FEW_S, answers
 from .layout import Layout
-from .nodes import RESOLUTION
-from .placement import describe
-from .provisioning import turn_to_start
-from .session import FEW_S, answers
 
 _RETRY_S = 0.2
 """The delay in seconds before a call to an unavailable actor is retried."""

@@ -10,17 +10,17 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ....agents import Blueprint, blueprints
-from ....agents.actors.plan import HostPlan
-from ....agents.exchange.plan import server_of
-from ....agents.garbage import allocating_in_bulk
-from ....games import Game
-from ....games.game import game_on
-from ....topology import GraphSequence, trusted
-from ...storage.checkpoints import CheckpointStore
-from ...storage.journal import Journal
-from ...storage.paths import is_listed
-from .deployment import PACKING, Deployment
+from .....agents import Blueprint, blueprints
+from .....agents.actors.plan import HostPlan
+from .....agents.exchange.plan import server_of
+from .....agents.garbage import allocating_in_bulk
+from .....games import Game
+from .....games.game import game_on
+from .....topology import GraphSequence, trusted
+from ....storage.checkpoints import CheckpointStore
+from ....storage.journal import Journal
+from ....storage.paths import is_listed
+from ..deployment import PACKING, Deployment
 from .partition import homes_of
 
 

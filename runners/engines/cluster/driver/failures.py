@@ -8,9 +8,9 @@ from typing import NoReturn, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ....agents.actors.plan import Failure, Report
+from .....agents.actors.plan import Failure, Report
+from ..errors import PlayerLostError, StallError, named
 from .actors import ActorPool, Lost, Rollback, reason_of
-from .errors import PlayerLostError, StallError, named
 
 
 @final

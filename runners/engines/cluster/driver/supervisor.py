@@ -12,16 +12,16 @@ import numpy as np
 import ray
 from numpy.typing import NDArray
 
-from ....agents import Player
-from ....agents.actors.plan import Report, tell
-from ....agents.garbage import allocating_in_bulk
-from ....agents.metrics.view_table import ViewTable
-from ....games import Batch
-from ...storage.journal import Journal
-from ..observation import Measurements, Observation, measured
+from .....agents import Player
+from .....agents.actors.plan import Report, tell
+from .....agents.garbage import allocating_in_bulk
+from .....agents.metrics.view_table import ViewTable
+from .....games import Batch
+from ....storage.journal import Journal
+from ...observation import Measurements, Observation, measured
+from ..errors import StoreError, named
 from .actors import ActorPool, Lost, Rollback, Silent, ready_of
 from .counts import Counts
-from .errors import StoreError, named
 from .failures import FailurePolicy
 from .views import LatestViews
 

@@ -10,8 +10,8 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ....agents.actors.plan import Report
-from ....agents.metrics.view_table import MISSING, ViewTable
+from .....agents.actors.plan import Report
+from .....agents.metrics.view_table import MISSING, ViewTable
 
 
 @final

@@ -9,12 +9,12 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy import sparse
 
-from ....games import Game
-from ....topology._support.json_text import load_json
-from ...storage.atomic import write_whole
-from ...storage.checkpoints import CheckpointError
-from ...storage.paths import RunPath
-from .deployment import Deployment
+from .....games import Game
+from .....topology._support.json_text import load_json
+from ....storage.atomic import write_whole
+from ....storage.checkpoints import CheckpointError
+from ....storage.paths import RunPath
+from ..deployment import Deployment
 
 HOMES = "placement.json"
 """The file that stores the process of each player. Without it, consecutive players share a process."""

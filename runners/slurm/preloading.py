@@ -4,6 +4,7 @@ import re
 from collections.abc import Callable, Iterable
 from typing import Any
 
+from ...games.data.errors import DatasetNotFound
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ..experiments.experiment import Experiment, ExperimentError, inputs_of
 from ..experiments.prepare import build_measurements, prepare
@@ -18,7 +19,8 @@ def preload(plans: Iterable[Experiment], say: Callable[[str], None]) -> None:
     """Builds the games of experiments as a run does, and downloads their language models.
 
     Experiments with the same data, graph, network and kind of model are loaded once. A study continues after a failed
-    trial, so a failure is only passed to `say` if another experiment can be loaded.
+    trial, so a failure is only passed to `say` if another experiment can be loaded. An input that cannot be opened or
+    downloaded is always passed to `say`, because it may exist only on the compute nodes.
 
     Raises:
         ValueError: no experiment can be loaded.
@@ -34,11 +36,21 @@ def preload(plans: Iterable[Experiment], say: Callable[[str], None]) -> None:
                 for name, weights in _hub_models(plan):
                     _download(name, weights=weights)
             except ValueError as error:
-                failures.append(error)
+                if _is_unavailable(error):
+                    say(f"the job will fail unless its nodes can load this input: {error}")
+                else:
+                    failures.append(error)
     if failures and len(failures) == len(seen):
         raise ExperimentError(f"{failures[0]} (to skip this check, use: nashgossip slurm --no-load)") from failures[0]
     for failure in dict.fromkeys(map(str, failures)):
         say(f"some trials will fail: {failure}")
+
+
+def _is_unavailable(error: BaseException | None) -> bool:
+    """Returns whether an error was caused by a file or a server that this machine cannot reach."""
+    if error is None:
+        return False
+    return isinstance(error, OSError | DatasetNotFound) or _is_unavailable(error.__cause__ or error.__context__)
 
 
 def _load_data(plan: Experiment, say: Callable[[str], None]) -> None:
@@ -77,4 +89,4 @@ def _download(name: str, *, weights: bool) -> None:
         )
     except Exception as error:  # The errors of the library have no common base class.
         reason = " ".join(str(error).split())
-        raise ExperimentError(f"the model {name!r} cannot be downloaded ({reason:.200}); name a local folder") from None
+        raise DatasetNotFound(f"the model {name!r} cannot be downloaded ({reason:.200}); name a local folder") from None

@@ -37,5 +37,5 @@ def test_only_language_models_on_the_hub_are_requested(places, monkeypatch):
     (places / "local/config.json").write_text("{}")
     players = "{code: {options: {model: local}}, licences: {options: {model: vendor/model}}}"  # The third has `tiny`.
     result = CliRunner().invoke(app, ["slurm", "run", "writers", f"--set=model.players={players}"])
-    assert (result.exit_code, asked) == (2, ["vendor/model"])
+    assert (result.exit_code, asked) == (0, ["vendor/model"])
     assert "the model 'vendor/model' cannot be downloaded (no network)" in " ".join(result.output.split())

@@ -103,6 +103,13 @@ def test_wrong_request_is_refused_before_anything_is_written(arguments, message)
     assert os.listdir() == ["taken"]
 
 
+@pytest.mark.parametrize("setting", ["data={source: table, file: staged.csv}", "topology={file: staged.csv}"])
+def test_input_that_only_compute_nodes_may_have_gets_a_warning(setting):
+    result = CliRunner().invoke(app, ["slurm", "run", "digits", "--set", setting])
+    assert result.exit_code == 0, result.output
+    assert "the job will fail unless its nodes can load this input" in " ".join(result.output.split())
+
+
 def test_data_are_not_checked_with_no_load():
     command = ["run", "digits", "--set", *shlex.split(TOO_MANY)]
     assert CliRunner().invoke(app, command).exit_code == 2

@@ -106,6 +106,8 @@ class Mailbox:
     for the first time.
     """
 
+    __slots__ = ("_former", "_key", "_lock", "_read_up_to", "_received", "_unread", "counts", "memory", "news")
+
     def __init__(
         self,
         neighbours: Iterable[Hashable],

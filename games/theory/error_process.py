@@ -16,6 +16,9 @@ _LEFT = 1e-10
 _COLUMNS = 64
 """The number of noise sources that `ErrorProcess.variances` follows at a time, so that they stay in the CPU cache."""
 
+_DEGREE, _SKETCH = 64, 16
+"""The steps of `ErrorProcess.largest_amplitude`, and the number of statistics onto which it projects any more."""
+
 
 @final
 @dataclass(frozen=True, eq=False)
@@ -89,16 +92,28 @@ class ErrorProcess:
             return float(np.linalg.norm(vector @ self.loadings) ** 2 / (1 - abs(value) ** 2))
         return float(np.abs(vector) ** 2 @ (self.eta * self.noise) / (1 - value.real))
 
-    def after(self, error: Array, moves: int) -> Array:
-        """Returns the expected error after some moves per player, `[N, d]`, given the initial `error`."""
-        if self.schedule.clock == "rounds":
-            for _ in range(moves):
-                error = self.update @ error
-            return error
-        term = total = error
-        for k in range(1, 10 * moves):  # The number of moves has a Poisson distribution.
-            total = total + (term := self.update @ term * (moves / k))
-        return total * float(np.exp(-moves))
+    def largest_amplitude(self, error: Array, time: float) -> float:
+        """Estimates from above the largest amplitude that any mode of the initial `error`, `[N, d]`, has at `time`.
+
+        For every polynomial p, a mode with the eigenvalue λ has an amplitude of at most ‖p(A) e‖ / |p(λ)|. Arnoldi's
+        iteration from e gives the least of these bounds at its Ritz values, which a dominant mode attracts.
+        """
+        if error.shape[1] > _SKETCH:
+            error = error @ np.random.default_rng(0).normal(0, _SKETCH**-0.5, (error.shape[1], _SKETCH))
+        basis, h = np.zeros((_DEGREE + 1, error.size)), np.zeros((_DEGREE + 1, _DEGREE))
+        basis[0] = error.ravel() / (norm := np.linalg.norm(error))
+        for k in range(1, _DEGREE + 1):
+            x = (self.update @ basis[k - 1].reshape(error.shape)).ravel()
+            for _ in range(2):  # The second pass removes the rounding errors of the first.
+                h[:k, k - 1] += (along := basis[:k] @ x)
+                x -= along @ basis[:k]
+            h[k, k - 1] = length = np.linalg.norm(x)
+            if length < _LEFT:
+                break
+            basis[k] = x / length
+        values, vectors = np.linalg.eig(h[:k, :k].T)
+        kept = np.abs(values) if self.schedule.clock == "rounds" else np.exp(values.real - 1)
+        return float(norm * (np.abs(vectors[0]) * kept**time).max())
 
 
 def update_matrix(eta: Array, w: Any) -> Any:

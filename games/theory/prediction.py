@@ -94,7 +94,8 @@ class Prediction:
         noise_floor_rms: the root mean square of `floors` over all players.
         mode: the mode that `rate` belongs to. A run measures its actual convergence rate along this mode.
         samples_factor: the factor by which messages must be longer to make a mode measurable, if no mode is measurable
-            at present. It is None if longer messages do not help, and for stratified or rounded messages.
+            at present. It is None if longer messages do not help, and for stratified or rounded messages. Above 300
+            players it may refer to the slowest modes alone, so that a smaller factor can suffice.
         replay: the expected error of a completed run, given the moves that the run actually made. There is a value for
             each time at which the run recorded metrics. If a replay is present, `floors` and `rate` refer to these
             moves.
@@ -248,8 +249,7 @@ def _measurable_mode(
     must be to make a mode measurable. That factor assumes that the noise falls with the square root of the message
     length. Rates and noise are computed without delay or loss, for any schedule.
 
-    In a large game, the search ends after the slowest modes if the whole error falls below their detection threshold
-    too early, because the amplitude of a mode cannot exceed the norm of the error.
+    In a large game, the search ends after the slowest modes if no other mode can stay above their detection threshold.
     """
     schedule = process.schedule
     if len(process.eta) > MOST_SOLVED:
@@ -273,7 +273,11 @@ def _measurable_mode(
             if noise and mode.amplitude(error) > _ROUNDING * scale:
                 factors.append((np.exp(-rate * _SHORTEST) / span) ** 2)
         # One move fewer allows for the smaller noise of faster modes.
-        if factors and np.linalg.norm(process.after(error, int(_SHORTEST) - 1)) < ABOVE_NOISE * min(noises):
+        if (
+            factors
+            and len(values) < len(error)
+            and process.largest_amplitude(error, _SHORTEST - 1) < ABOVE_NOISE * min(noises)
+        ):
             break
     return None, 0.0, min(factors, default=None)
 

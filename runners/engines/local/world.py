@@ -328,7 +328,9 @@ class World:
 
     def _begin_move(self, player: Hashable) -> None:
         now, unit = self._queue.time, self._unit
-        takes = self._compute(player, player, now * unit, self._pace(player), self._turn[player]) / unit
+        takes = 1.0
+        if self._network.compute.kind != "constant":  # A constant time needs no random stream.
+            takes = self._compute(player, player, now * unit, self._pace(player), self._turn[player]) / unit
         if self._work_of is not None:
             takes *= self._work_of(player)
         self._turn[player] += 1

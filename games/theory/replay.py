@@ -295,7 +295,7 @@ class _States:
                 due = due[records[record[due], due] <= turns[due]]
                 if not len(due):
                     break
-                for part in in_parts(due):
+                for part in in_parts(due[np.argsort(record[due], kind="stable")]):  # few records in each part
                     yield part, record[part]
                 record[due] += 1
             if (record == len(records)).all():
@@ -551,12 +551,13 @@ class _Errors:
         self._deviations[at, players] = np.sqrt(2 * variances**2 / self._independent + cross_variance)
         here = ~np.isnan(bias)  # absent players have no target
         for k in np.unique(at[here]):
-            now = here & (at == k)
-            self._noise[k] += np.einsum("ij,ij->j", noise[now], noise[now])
-            self._crossed[k] += 2 * np.einsum("ij,ij->j", noise[now], crossed[now])
+            now = np.flatnonzero(here & (at == k))
+            own = noise[now]
+            self._noise[k] += np.einsum("ij,ij->j", own, own)
+            self._crossed[k] += 2 * np.einsum("ij,ij->j", own, crossed[now])
             if self._vector is not None:
                 self._path[k] += self._vector[players[now]] @ errors[now]
-                self._along[k] += self._vector[players[now]] @ noise[now]
+                self._along[k] += self._vector[players[now]] @ own
 
     def replay(self) -> Replay:
         """Returns a `Replay` that holds the collected errors.

@@ -140,6 +140,15 @@ def received_by(simulation: Simulation, kind: str) -> int:
 # --- equal to rounds ------------------------------------------------------------------------------------------------
 
 
+def test_the_size_of_batched_groups_changes_no_bit(monkeypatch: pytest.MonkeyPatch) -> None:
+    game = noisy(attach_alpha(generate_graph("small_world", n=8, k=4, p=0.3, seed=2), 0.3), Gossip(memory=3))
+    network = Network(link=Link(latency=0.2, loss=0.3))
+    expected = whole(virtual(game, seed=0, moves=6, network=network, keep_states=True))
+    for size in (1, 3):
+        monkeypatch.setattr("nashgossip.runners.engines.local.loop._TOGETHER", size)
+        assert whole(virtual(game, seed=0, moves=6, network=network, keep_states=True)) == expected
+
+
 def test_players_who_move_at_one_time_generate_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     family, graph, crowds = Gaussian((2,)), attach_alpha(generate_graph("ring", n=5), 0.3), list[int]()
     game = Game(graph, {p: PlayerSpec(family=family, data=np.full((9, 2), float(p)), samples=5) for p in graph})

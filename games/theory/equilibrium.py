@@ -16,11 +16,8 @@ from ..gossip import Memory
 from ..player_spec import PlayerSpec
 from .coverage import not_covered
 
-_DENSE, _DENSE_BY_ROWS = 300, 2000
-"""The largest number of players for which the weight matrix W is stored as a dense array.
-
-The second limit applies if sources are weighted by their numbers of rows, which needs a dense array.
-"""
+_DENSE = 2000
+"""The largest number of players for which the weight matrix W is stored as a dense array."""
 
 _ROWS, _NUMBERS = 20_000, 4_000_000
 """The sample sizes for estimating the effect of a verifier by simulation.
@@ -133,8 +130,7 @@ class ClosedForm:
         if not all(family is first or first.same_as(family) for family in families):
             raise NoClosedFormError("players have different families: the equilibrium has no closed form")
         anchors, start = anchors_and_start(specs, first)
-        by_rows = any(spec.gossip.weights == "rows" for spec in specs)
-        own, listening = learned_weights(game, sparse=len(specs) > (_DENSE_BY_ROWS if by_rows else _DENSE))
+        own, listening = learned_weights(game, sparse=len(specs) > _DENSE)
         noise = drawing_noise(game, first, anchors)
         drawn = None if noise is None else noise * np.outer(own, own)
         verifiers = tuple(s.verifier for s in specs)
@@ -142,7 +138,7 @@ class ClosedForm:
             raise NoClosedFormError("a verifier depends on its player's model, so the equilibrium has no closed form")
         verifiers = verifiers if any(verifiers) else ()
         limit = None
-        if by_rows and not (own > 0).all():
+        if any(spec.gossip.weights == "rows" for spec in specs) and not (own > 0).all():
             limit = _pooled_limit(game, listening, anchors)
         return ClosedForm(first, listening, own, anchors, start, verifiers, drawn, limit)
 

@@ -39,8 +39,8 @@ _FEWER_HISTORIES = {300: 64, 3000: 32, 30_000: 16}
 _MOST_EXACT = 4096
 """The largest number of noise sources that a replay tracks exactly. With more, it relies on simulated noise instead."""
 
-_MOST_COVARIED = 1000
-"""The largest number of players for which a replay computes the covariance matrix. At this size it takes 8 MB."""
+_MOST_COVARIED = 5000
+"""The largest number of players for which a replay computes the covariance matrix. At this size it takes 200 MB."""
 
 _AHEAD = 8
 """The number of records (times at which metrics were recorded) by which one player may lead another in a replay."""
@@ -72,7 +72,7 @@ class Replay:
         noise: the root mean square of the noise along the mode, `[T]`.
         level: the expected mean parameters E μ, averaged over the late records, `[N, d]`. The late records start at the
             argument `since` of `replay`.
-        covariance: the covariance between the players' noise, `[N, N]`; None for more than 1,000 players. The noise is
+        covariance: the covariance between the players' noise, `[N, N]`; None for more than 5,000 players. The noise is
             that of one statistic, and is first averaged over the late records.
         drawn: the number of histories from which `covariance` is estimated; infinite if it is exact.
         sampling: each history's estimate of `variances`, averaged over the players, `[T, R]`; None if they are exact.

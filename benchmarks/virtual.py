@@ -53,7 +53,7 @@ def whole_call(game: Game) -> tuple[float, float]:
     began = time.process_time()
     steps = Playthrough(game, "virtual", moves=MOVES, network=Network(link=Link(latency=LATENCY, loss=LOSS)))
     predicted = time.process_time()
-    for _ in steps:
+    for _ in steps._steps():  # as `play` does without a callback
         pass
     played = time.process_time()
     steps.outcome()

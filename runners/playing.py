@@ -4,8 +4,9 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from dataclasses import asdict, dataclass, replace
 from functools import partial
 from itertools import islice
-from typing import Any, final
+from typing import Any, TypeVar, final
 
+from ..agents.metrics.view_table import ViewTable
 from ..agents.releases import releases_of
 from ..games import Batch, FleetGame, Game, Prediction, Space, Variable
 from ..games.game import sampling_warning
@@ -93,9 +94,9 @@ def play(
         keep_states=keep_states,
         **options,
     )
-    for step in steps:
+    for step in steps._steps():
         if on_record is not None:
-            on_record(step.record)
+            on_record(_with_list(step.record))
     return steps.outcome()
 
 
@@ -190,6 +191,11 @@ class Playthrough:
         return self._monitor.last is not None and self._monitor.last.time >= self._moves
 
     def __iter__(self) -> Iterator[Step]:
+        for step in self._steps():
+            yield replace(step, observed=_with_list(step.observed), record=_with_list(step.record))
+
+    def _steps(self) -> Iterator[Step]:
+        """Yields the steps with the players as the engine gives them, which creates no object for each player."""
         monitor, phases = self._monitor, self._monitor.reference.phases
         if self.ended:
             return
@@ -221,7 +227,7 @@ class Playthrough:
             )
         first = Observation(0.0, 0.0, 0, 0, (), samples=self._before)
         outcome = conclude(self._runner, self._seed, self._game, self._monitor, first, last, self._examiner)
-        return replace(outcome, clock=self._clock)
+        return replace(outcome, clock=self._clock, last=_with_list(outcome.last))
 
     def _closed_form(self) -> ClosedForm | None:
         """Returns the closed form of the game on its own graph, or None. It is solved only if the run has another."""
@@ -257,6 +263,14 @@ class Playthrough:
             self._monitor.trace._load(state["trace"])
         before = state["before"]
         self._before = {player: _batch(**before[str(player)]) for player in self._game.players if str(player) in before}
+
+
+_Snapshot = TypeVar("_Snapshot", Observation, Record)
+
+
+def _with_list(snapshot: _Snapshot) -> _Snapshot:
+    """Replaces a table of players by a list of their views, which is what programs of released versions expect."""
+    return replace(snapshot, players=list(snapshot.players)) if isinstance(snapshot.players, ViewTable) else snapshot
 
 
 def _without_warning_again(observations: Iterator[Observation]) -> Iterator[Observation]:

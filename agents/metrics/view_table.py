@@ -2,7 +2,8 @@
 
 import math
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
+from functools import cached_property
 from typing import Any, TypeAlias, final, overload
 
 import numpy as np
@@ -23,7 +24,7 @@ CountColumns: TypeAlias = Mapping[str, NDArray[np.int64]]
 @final
 @dataclass(frozen=True, eq=False)
 class ViewTable(Sequence[PlayerView]):
-    """A sequence of `PlayerView` with one column, `[N]`, for each field. A view is created when it is accessed.
+    """A sequence of `PlayerView` with one column, `[N]`, for each field. A view is created on first access.
 
     An actor reports its players in this form, so that the driver handles a few arrays per process instead of several
     objects per player. Unlike the engines' `PlayerArrays`, the table keeps every field. A count that is None or absent
@@ -102,7 +103,7 @@ class ViewTable(Sequence[PlayerView]):
                 return {key: joined([part.get(key, missing) for part, missing in filled]) for key in _keys(parts)}
             return Ragged.concatenate(parts) if isinstance(parts[0], Ragged) else np.concatenate(parts)
 
-        return ViewTable(**{name: joined([getattr(table, name) for table in tables]) for name in vars(tables[0])})
+        return ViewTable(**{name: joined([getattr(table, name) for table in tables]) for name in _FIELDS})
 
     def take(self, at: NDArray[np.int64]) -> "ViewTable":
         """Returns the rows at the given positions."""
@@ -110,7 +111,7 @@ class ViewTable(Sequence[PlayerView]):
         def taken(column: Any) -> Any:
             return {key: one[at] for key, one in column.items()} if isinstance(column, Mapping) else column.take(at)
 
-        return ViewTable(**{name: taken(column) for name, column in vars(self).items()})
+        return ViewTable(**{name: taken(getattr(self, name)) for name in _FIELDS})
 
     @property
     def rejections(self) -> NDArray[np.int64]:
@@ -127,6 +128,21 @@ class ViewTable(Sequence[PlayerView]):
     def __getitem__(self, at: int | slice) -> PlayerView | list[PlayerView]:
         if isinstance(at, slice):
             return [self[k] for k in range(len(self))[at]]
+        at = range(len(self))[at]
+        return self._views.get(at) or self._views.setdefault(at, self._view(at))
+
+    def __add__(self, other: Sequence[PlayerView]) -> list[PlayerView]:
+        return [*self, *other]
+
+    def __radd__(self, other: Sequence[PlayerView]) -> list[PlayerView]:
+        return [*other, *self]
+
+    @cached_property
+    def _views(self) -> dict[int, PlayerView]:
+        """The views that were accessed. They compare by identity, so `in` and `index` need the same objects again."""
+        return {}
+
+    def _view(self, at: int) -> PlayerView:
         size, age = self.bytes.item(at), self.staleness_since_sent.item(at)
         return PlayerView(
             self.moves.item(at),
@@ -142,6 +158,9 @@ class ViewTable(Sequence[PlayerView]):
             self.sent.item(at),
             None if math.isnan(age) else age,
         )
+
+
+_FIELDS = tuple(field.name for field in fields(ViewTable))
 
 
 def objects(values: Iterable[Any]) -> NDArray[np.object_]:

@@ -72,9 +72,9 @@ def mean_parameters(player: Player) -> NDArray[np.float64] | None:
         return None
     try:  # `model_failures` would take longer than the rest of this function
         mean: NDArray[np.float64] | None = getattr(player.model, "mean_parameters", None)
+        return None if mean is None else np.asarray(mean)
     except Exception as error:
         raise ModelError.of(player.name, player.moves, "mean_parameters", error) from error
-    return mean
 
 
 def view_player(

@@ -30,6 +30,9 @@ from .schedule import Schedule, mode_rates
 
 _ROUNDING = 1e-9
 
+_NEARLY = 4.0
+"""If messages of this many times the length would make a mode measurable, its exact noise replaces the estimate."""
+
 MOST_SOLVED = 1000
 """The largest number of players for which the modes and the exact noise floors are computed."""
 
@@ -171,6 +174,8 @@ def predict(
     process = ErrorProcess(eta, noise, w, schedule, slowest)
     covariance = _covariance(game, closed_form, schedule) if _needs_covariance(process, closed_form) else None
     mode, value, factor = _measurable_mode(closed_form, process, covariance)
+    if covariance is None and schedule.clock != "rounds" and (mode is not None or (factor or np.inf) < _NEARLY):
+        mode, value, factor = _measurable_mode(closed_form, process, _covariance(game, closed_form, schedule))
     factor = factor if has_plain_noise(game) else None
     asymptotic = _slope(slowest, eta, schedule)
     rate = asymptotic if mode is None else _slope(value, eta, schedule)

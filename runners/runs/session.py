@@ -349,7 +349,7 @@ class Session:
         story = Story(self._game, self._ready.examiner, self._plan.play.moves, self._run.folder)
         observed, clock = None, Clock.of(self._ready.engine)
         changing_weights = isinstance(self._game, Game) and judged_without_equilibrium(self._game)
-        for step in steps:
+        for step in steps._steps():
             observed = step.observed
             for change in step.changes:
                 self._progress.say(change.sentence)

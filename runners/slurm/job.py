@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ..engines.cluster.allocation import job_cluster, job_signals_blocked, join_cluster
+from ..engines.cluster.deployment import PACKING
 from ..engines.cluster.errors import StartError
 from ..engines.cluster.session import nodes, start_reaper
 from ..runs.interruption import PATIENCE_VARIABLE
@@ -175,6 +176,8 @@ def _progress(directory: str) -> float | None:
         for store in (CheckpointStore(where, "checkpoints"), CheckpointStore(where / "checkpoints", "laboratory")):
             if numbers := store.numbers():
                 return numbers[-1]
+        if not (where / PACKING).is_file():  # Without actors or a checkpoint, the run starts from the beginning.
+            return 0.0
         from ..runs.records import RUN_SCHEMA
         from ..runs.run import Run
         from ..storage.growing_table import read_table

@@ -40,7 +40,8 @@ def preload(plans: Iterable[Experiment], say: Callable[[str], None]) -> None:
                     say(f"the job will fail unless its nodes can load this input: {error}")
                 else:
                     failures.append(error)
-    if failures and len(failures) == len(seen):
+                    seen.remove(key)  # The cause may be a setting that the next experiment changes.
+    if failures and not seen:
         raise ExperimentError(f"{failures[0]} (to skip this check, use: nashgossip slurm --no-load)") from failures[0]
     for failure in dict.fromkeys(map(str, failures)):
         say(f"some trials will fail: {failure}")

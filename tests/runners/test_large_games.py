@@ -17,7 +17,7 @@ import pytest
 from nashgossip.agents.garbage import space_out_collections
 from nashgossip.games import Game, Gaussian, PlayerSpec
 from nashgossip.games.fleet import array_graph, synthetic_fleet
-from nashgossip.runners import Deployment, Outcome, play
+from nashgossip.runners import Deployment, Outcome, Playthrough, play, rounds
 from nashgossip.runners.cli.output import players as player_output
 from nashgossip.runners.engines.cluster.capacity import estimate_start, start_limit
 from nashgossip.runners.engines.cluster.driver.layout import Layout
@@ -99,6 +99,16 @@ def test_players_of_several_actors_are_in_the_order_of_the_graph() -> None:
     layout = Layout(ring_of(5), 0, Deployment(players_per_actor=2, nodes={"1": {"site": "north"}}))
     for indices in ((1, 0), (2,)):
         assert layout.players_of(*indices) == [player for player in range(5) if layout.homes[player] in indices]
+
+
+def test_programs_can_treat_the_players_of_a_record_as_a_list():
+    records = []
+    last = play(ring_of(3), moves=2, on_record=records.append).last
+    step = next(iter(Playthrough(ring_of(3))))
+    assert {type(one.players) for one in (*records, last, step.record, step.observed)} == {list}
+    players = next(rounds(ring_of(3), seed=0, moves=1)).players
+    assert players.index(players[-1]) == 2
+    assert players + players == 2 * list(players)
 
 
 def test_edges_between_equal_players_share_one_space() -> None:

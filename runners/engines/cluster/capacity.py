@@ -54,14 +54,14 @@ Without torch, the measured costs are 60 to 69 MiB and 1.2 to 1.5 s. With torch,
 excluding the neural networks. A worker of a local Ray needs about 0.5 s less; see `launcher`.
 """
 
-PLAYER_BYTES = 80_000
+PLAYER_BYTES = 55_000
 """The estimated memory of one player in bytes, excluding its rows, its messages and its process.
 
-A Gaussian player takes 20 kB in its actor. At the peak of a run it takes 80 to 90 kB, including checkpoints and
+A Gaussian player takes 20 kB in its actor. At the peak of a run it takes about 55 kB, including checkpoints and
 the driver's records. These values were measured with `benchmarks/scale.py ray`.
 """
 
-PLAYER_SECONDS = (0.0005, 0.0015)
+PLAYER_SECONDS = (0.0003, 0.0004)
 """The CPU time in seconds that one small player adds to the start of a run.
 
 The first value is spent in the driver, and the second in the player's actor. Both were measured with

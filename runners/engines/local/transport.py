@@ -157,9 +157,10 @@ class Transport:
         names = list(self._order)
         self.cut = {(names[a], names[b]) for a, b in state["cut"]}
         self._paths, arrivals = {}, {(a, b): at for a, b, at in state["last_arrival"]}
-        for a, b, turn in state["link_turn"]:
+        turns = {(a, b): turn for a, b, turn in state["link_turn"]}
+        for a, b in turns | arrivals:  # The first release counted turns only on links with a trace.
             path = self._new_path((names[a], names[b]))
-            path.turn, path.last_arrival = turn, arrivals.get((a, b), 0.0)
+            path.turn, path.last_arrival = turns.get((a, b), 0), arrivals.get((a, b), 0.0)
         if self._shared is not None:
             self._shared.load(state["shared"], names)
 

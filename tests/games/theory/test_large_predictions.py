@@ -49,6 +49,13 @@ def test_a_fast_mode_is_found_if_it_holds_the_initial_error(monkeypatch: pytest.
     assert predict(Game(attach_alpha(nx.cycle_graph(60), 0.3), specs)).rate == pytest.approx(np.log(0.35))
 
 
+def test_a_measurable_mode_has_its_exact_noise_on_poisson_clocks(monkeypatch):
+    game, schedule = game_on(nx.cycle_graph(30), start="reference"), Schedule("poisson", delay=0.1)
+    exact = predict(game, schedule)
+    monkeypatch.setattr(f"{THEORY}.prediction._SMALL", 0)
+    assert predict(game, schedule).mode.noise == pytest.approx(exact.mode.noise)
+
+
 def test_the_error_of_a_sampled_floor_enters_the_comparison() -> None:
     prediction = predict(game_on(nx.cycle_graph(3)))
     floor, times = prediction.noise_floor_rms, np.arange(100.0)

@@ -1,6 +1,7 @@
 """Virtual time: equal to rounds where nothing takes time, resumed exactly, and as fast and as noisy as predicted."""
 
 from collections.abc import Sequence
+from copy import deepcopy
 from pathlib import Path
 from typing import Any
 
@@ -13,12 +14,13 @@ from nashgossip.agents import ExponentialFamilyModel, Source, State
 from nashgossip.agents.metrics.views import mean_parameters
 from nashgossip.games import Batch, Game, Gaussian, Gossip, PlayerSpec, Space, StepSize, Variable, predict
 from nashgossip.games.theory import ClosedForm
-from nashgossip.runners import Measurements, Observation, play, rounds
+from nashgossip.runners import Measurements, Observation, Virtual, play, rounds
 from nashgossip.runners.engines.local.loop import Simulation, virtual
 from nashgossip.runners.network.durations import Duration
 from nashgossip.runners.network.settings import Churn, Link, Network, Partition, schedule_of
 from nashgossip.topology import GraphSequence, attach_alpha, failing_edges, generate_graph
 
+from ...ray_runs import ring_game
 from ...trees import frozen, through_a_file
 
 STANDARD_ERRORS = 4
@@ -472,3 +474,11 @@ def test_latency_counts_in_units_of_the_time_of_a_move() -> None:
         return [view.mean.tolist() for view in last.players]
 
     assert played(1.0, 1.5) == played(2.0, 3.0) != played(1.0, 3.0)
+
+
+def test_ordered_links_stay_ordered_after_a_checkpoint_without_turns():
+    game, saved = ring_game(), []
+    network = Network(link=Link(Duration("exponential", 4.0), ordered=True))
+    list(Virtual(network, on_observation=lambda run: saved.append(deepcopy(run.state())))(game, seed=0, moves=20))
+    *_, last = Virtual(network, resume=saved[10] | {"link_turn": []})(game, seed=0, moves=20)
+    assert [view.received["outdated"] for view in last.players] == [0] * len(game.players)

@@ -110,6 +110,12 @@ def test_input_that_only_compute_nodes_may_have_gets_a_warning(setting):
     assert "the job will fail unless its nodes can load this input" in " ".join(result.output.split())
 
 
+def test_study_whose_first_point_alone_is_impossible_gets_a_script():
+    result = CliRunner().invoke(app, ["slurm", "study", "ring", "--vary", "gossip.fan_out=5,1"])
+    assert result.exit_code == 0, result.output
+    assert "some trials will fail" in " ".join(result.output.split())
+
+
 def test_data_are_not_checked_with_no_load():
     command = ["run", "digits", "--set", *shlex.split(TOO_MANY)]
     assert CliRunner().invoke(app, command).exit_code == 2

@@ -18,7 +18,7 @@ def calls_in_a_round(players, folder):
     """Counts the Python functions of the package that the driver calls for one round and its record."""
     game, calls = ring_game(players), []
     options = {"deployment": Deployment(players_per_actor=players), "measurements": Measurements(baseline=False)}
-    steps = iter(Playthrough(game, "ray", moves=9, mode="synchronous", **options))
+    steps = Playthrough(game, "ray", moves=9, mode="synchronous", **options)._steps()
     with RecordWriter(folder, game.players) as writer:
         for _ in range(3):
             writer.write(next(steps).record)

@@ -104,6 +104,8 @@ PRIVATE = {
 @pytest.mark.parametrize("name", ["family", *(pytest.param(n, marks=pytest.mark.slow) for n in ("trees", "network"))])
 def test_the_baseline_of_a_private_player_has_no_noise(name):
     settings, budget = PRIVATE[name]
+    if name != "family":  # A budget selects the declared schema of a built-in table, so the plain run needs it too.
+        settings = [*settings, "data.declared=true"]
     private, plain = played(*settings, budget), played(*settings)
     assert all(player.gains.measured for player in private.players)
     for player, other in zip(private.players, plain.players, strict=True):

@@ -1,0 +1,83 @@
+"""Plays a study, and stores its command, commit and trials as a record that the manual can cite.
+
+    python benchmarks/manual/record.py [--jobs N] NAME [ARGUMENTS OF nashgossip study]
+
+Without arguments, the command of the existing record NAME is repeated. The study's directory, with its figures, is
+kept in runs/records/. An interrupted study resumes there as long as the commit is the same.
+"""
+
+import argparse
+import json
+import math
+import os
+import shlex
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+ROOT = Path(__file__).parents[2]
+RECORDS = Path(__file__).parent / "records"
+STUDIES = "benchmarks/studies"
+
+_SOURCES = ("agents", "games", "runners", "topology", STUDIES)
+
+
+def main() -> None:
+    """Plays the study and writes its record."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--jobs", default="1", help="the number of trials that run at once")
+    parser.add_argument("name")
+    parser.add_argument("arguments", nargs=argparse.REMAINDER)
+    given = parser.parse_args()
+    file = RECORDS / f"{given.name}.json"
+    if not given.arguments and not file.exists():
+        parser.error(f"there is no record {given.name}; add the arguments of nashgossip study")
+    command = ["nashgossip", "study", *given.arguments]
+    if not given.arguments:
+        command = shlex.split(json.loads(file.read_text("utf-8"))["command"])
+    if changed := _git("status", "--porcelain", "--", *_SOURCES):
+        parser.error(f"a record names its commit, so commit these changes first:\n{changed}")
+    commit = _git("rev-parse", "--short=8", "HEAD")
+    out = ROOT / "runs" / "records" / f"{given.name}-{commit}"
+    played = subprocess.run([sys.executable, "-m", *command, "--jobs", given.jobs, "--out", str(out)], cwd=ROOT)
+    if played.returncode:
+        sys.exit(f"the study ended with status {played.returncode}, so nothing was recorded")
+    RECORDS.mkdir(exist_ok=True)
+    file.write_text(record_text(out, shlex.join(command), commit), "utf-8")
+    print(f"wrote {file.relative_to(ROOT)}; the study took {sum(os.times()[2:4]):.0f} CPU seconds")
+
+
+def record_text(directory: Path, command: str, commit: str) -> str:
+    """Returns the record of a finished study as JSON, with one line for each column of its table of trials."""
+    from nashgossip.runners import read_study
+
+    study = read_study(directory)
+    table = study.table.sort_by([("point", "ascending"), ("replicate", "ascending")]).to_pydict()
+    head = {"command": command, "commit": commit, "varied": study.varied}
+    columns = {
+        name: values if name in study.varied else [_rounded(value) for value in values]
+        for name, values in table.items()
+        if name in (*study.varied, "outcome")
+        or (name not in ("trial", "seconds") and any(isinstance(value, int | float) for value in values))
+    }
+    return f'{{\n{_lines(head, " ")},\n "trials": {{\n{_lines(columns, "  ")}\n }}\n}}\n'
+
+
+def _lines(content: dict[str, Any], indent: str) -> str:
+    encode = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
+    return ",\n".join(f"{indent}{encode(key)}: {encode(value)}" for key, value in content.items())
+
+
+def _rounded(value: Any) -> Any:
+    if not isinstance(value, float):
+        return value
+    return float(f"{value:.6g}") if math.isfinite(value) else None
+
+
+def _git(*arguments: str) -> str:
+    return subprocess.run(["git", *arguments], cwd=ROOT, check=True, capture_output=True, text=True).stdout.strip()
+
+
+if __name__ == "__main__":
+    main()

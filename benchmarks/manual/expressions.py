@@ -1,6 +1,7 @@
 """Evaluates expressions such as `100 * accuracy_mean("ring")` on the trials of a record."""
 
-from collections.abc import Mapping
+import re
+from collections.abc import Callable, Mapping
 from functools import partial
 from types import SimpleNamespace
 from typing import Any
@@ -14,11 +15,14 @@ def evaluate(expression: str, record: Record) -> tuple[float, float | None]:
     """Returns the mean of the expression's values, and its standard error if there are several values.
 
     Raises:
-        ValueError: the expression selects no trial or an ambiguous point, or a selected trial has no value.
+        ValueError: the expression selects no column, no trial or an ambiguous point, or a value is missing.
     """
     columns = list(record["trials"])
+    if not set(re.findall(r"\w+", expression)).intersection(columns):
+        raise ValueError(f"{expression} reads no column of the record")
     names = {name: partial(_of_point, record, name) for name in columns} | {
-        "points": SimpleNamespace(**{name: partial(_means, record, name) for name in columns}),
+        "points": SimpleNamespace(**{name: partial(_by_point, np.mean, record, name) for name in columns}),
+        "errors": SimpleNamespace(**{name: partial(_by_point, _error, record, name) for name in columns}),
         "trials": SimpleNamespace(**{name: partial(_selected, record, name) for name in columns}),
         "np": np,
         "mean": np.mean,
@@ -28,7 +32,11 @@ def evaluate(expression: str, record: Record) -> tuple[float, float | None]:
     values = np.atleast_1d(eval(expression, names)).astype(float)
     if not np.isfinite(values).all():
         raise ValueError("a selected trial has no value")
-    return float(values.mean()), float(values.std(ddof=1) / np.sqrt(len(values))) if len(values) > 1 else None
+    return float(values.mean()), _error(values) if len(values) > 1 else None
+
+
+def _error(values: np.ndarray) -> float:
+    return float(values.std(ddof=1) / np.sqrt(len(values)))
 
 
 def _of_point(record: Record, column: str, /, *values: Any, **named: Any) -> np.ndarray:
@@ -37,9 +45,9 @@ def _of_point(record: Record, column: str, /, *values: Any, **named: Any) -> np.
     return _selected(record, column, *values, **named)
 
 
-def _means(record: Record, column: str, /, *values: Any, **named: Any) -> np.ndarray:
+def _by_point(summary: Callable[..., Any], record: Record, column: str, /, *values: Any, **named: Any) -> np.ndarray:
     points, found = (_selected(record, name, *values, **named) for name in ("point", column))
-    return np.array([found[points == point].mean() for point in np.unique(points)])
+    return np.array([summary(found[points == point]) for point in np.unique(points)])
 
 
 def _selected(record: Record, column: str, /, *values: Any, **named: Any) -> np.ndarray:

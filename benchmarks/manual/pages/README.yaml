@@ -1,0 +1,13 @@
+recorded:
+  niid-bench:
+    - '#accuracy) | {100 * accuracy_mean("fashion", "one-class")}'
+    - 'mild label skew ({100 * accuracy_mean("fashion", "dirichlet")}'
+  speech:
+    - '#results) | {100 * accuracy_ear("matched", "game")} % | {100 * accuracy_ear("matched", "pooled")}'
+  private-images:
+    - '#private-images) | {100 * accuracy_mean("fashion", "tight")}'
+    - 'at ε = 10 ({100 * accuracy_mean("fashion", "loose")}'
+published:
+  Flower's replication of NIID-Bench: 38.0 88.6
+  Dockhorn et al., table 1: 79.4 86.2
+constants: 3.11 2.7 0.2 2.0

@@ -1,0 +1,18 @@
+recorded:
+  niid-bench:
+    - 'complete graph, three seeds | {mean(points.bytes()) / 1e6} | {100 * accuracy_mean("fashion", "one-class")} / {100 * accuracy_mean("mnist", "one-class")} | {100 * accuracy_mean("fashion", "two-classes")} / {100 * accuracy_mean("mnist", "two-classes")} | {100 * accuracy_mean("fashion", "dirichlet")} / {100 * accuracy_mean("mnist", "dirichlet")} |'
+    - 'standard errors are at most {100 * max(errors.accuracy_mean())}'
+  private-images:
+    - 'the game on the complete graph | {100 * accuracy_mean("mnist", "tight")} | {100 * accuracy_mean("fashion", "tight")} | {100 * accuracy_mean("mnist", "loose")} | {100 * accuracy_mean("fashion", "loose")} |'
+unrecorded:
+  nashgossip study benchmarks/studies/images/leak.yaml: 84.8 0.540 85.7 0.545 85.7 0.595 87.0 0.672
+  nashgossip study private-images --vary graph=ring --vary budget=tight: 95.4 80.6
+  nashgossip study benchmarks/studies/images/private-leak.yaml: 0.514 0.505
+  nashgossip study benchmarks/studies/images/engines.yaml: 85.8 85.3
+  nashgossip run niid-bench, with 100 players: 79.0
+timings:
+  nashgossip run niid-bench: 50 1.9 170 3.2 300 8.3 7.7
+published:
+  Flower's replication of NIID-Bench: 38.0 81.3 81.0 96.9 88.6 99.1
+  Dockhorn et al., table 1: 95.3 79.4 98.1 86.2
+constants: 0.5 3.73 0.575 4.7

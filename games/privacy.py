@@ -8,6 +8,7 @@ from hashlib import blake2b
 
 import numpy as np
 
+from ..topology._support.extras import missing_extra
 from .data.errors import abridged
 from .data.tables.columns import Column
 from .families.base import Array, ExponentialFamily
@@ -28,10 +29,7 @@ class PrivacyError(ValueError):
 
         `what` names the feature that needs the package, and `error` is the exception from the failed import.
         """
-        return PrivacyError(
-            f"{what} needs the extra 'privacy', and {error.name} is not installed: pip install '.[privacy]', "
-            "or make install-dev in a checkout"
-        )
+        return PrivacyError(missing_extra(what, "privacy", error.name))
 
 
 class PrivacyWarning(UserWarning):

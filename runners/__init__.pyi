@@ -59,10 +59,10 @@ from .runs.session import run_experiment as run_experiment
 from .storage.paths import RunPath as RunPath
 from .storage.paths import run_path as run_path
 from .studies.compare import compare as compare
+from .studies.directory import read_study as read_study
 from .studies.figures import draw_study as draw_study
 from .studies.page import save_for_paper as save_for_paper
 from .studies.results import Study as Study
-from .studies.results import read_study as read_study
 from .studies.run import study as study
 from .studies.study import StudyFile as StudyFile
 from .studies.study import load_study as load_study

@@ -18,6 +18,7 @@ from numpy.typing import ArrayLike, NDArray
 
 from ...topology import require_name
 from ...topology._support.encodings import encoding_of
+from ...topology._support.extras import missing_extra
 from ..space import TEXT_BYTES, Space, Variable
 from ..space import is_text as is_text  # a released version had it here
 from .dataset import Dataset, label_column
@@ -242,10 +243,7 @@ def _from_hugging_face(name: str, *, stored: bool) -> Table:
     try:
         import datasets
     except ModuleNotFoundError as error:
-        raise DatasetNotFound(
-            f"data sets of Hugging Face need the extra 'language-models', and {error.name} is not installed: pip "
-            "install '.[language-models]', or make install-dev in a checkout"
-        ) from None
+        raise DatasetNotFound(missing_extra("a data set of Hugging Face", "language-models", error.name)) from None
     try:
         loaded = datasets.load_from_disk(name) if stored else datasets.load_dataset(name)
     except Exception as error:  # the hub, the file system and pyarrow raise different types

@@ -233,6 +233,7 @@ MODULES: dict[str, str] = {
     "runners.studies.metric_references": "runners.studies.columns.metric_references",
     "runners.studies.metrics": "runners.studies.columns.metrics",
     "runners.studies.papers": "runners.studies.page",
+    "runners.studies.results": "runners.studies.directory",
     "runners.studies.run": "runners.studies.compare runners.studies.trials",
     "runners.studies.run_columns": "runners.studies.columns.run_columns",
     "runners.studies.titles": "runners.studies.columns.titles runners.studies.columns.declarations",

@@ -9,6 +9,8 @@ from typing import Any
 
 MISSING = "–"
 
+_SIZES = ("B", "kB", "MB", "GB", "TB", "PB")
+
 _SMALL, _LARGE = 1e-3, 1e7
 """A value with a standard error is written in fixed-point notation if its magnitude is between these limits."""
 
@@ -46,6 +48,22 @@ def with_error(value: Any, error: float | None, digits: int) -> str:
     if places < 0:
         return f"{round(value, places):z,.0f} ± {round(error, places):,.0f}"
     return f"{value:z,.{places}f} ± {error:.{places}f}"
+
+
+def size_text(count: float, error: float | None = None, digits: int = 2) -> str:
+    """Formats a number of bytes with a convenient decimal unit, and with its standard error as in `with_error`.
+
+    >>> size_text(5.898e11), size_text(78_000, 2_100), size_text(999_999), size_text(0)
+    ('589.8 GB', '78.0 ± 2.1 kB', '1 MB', '0 B')
+    """
+    unit, scale = size_unit(max(abs(count), error or 0))
+    return f"{with_error(count / scale, error and error / scale, digits)} {unit}"
+
+
+def size_unit(count: float) -> tuple[str, float]:
+    """Returns the unit in which a number of bytes is below 1,000 after rounding, and the bytes in that unit."""
+    power = sum(count >= 0.99995 * 1000**k for k in range(1, len(_SIZES)))
+    return _SIZES[power], 1000.0**power
 
 
 def with_interval(share: float | None, interval: Sequence[float] | None, spec: str = ".1%") -> str:

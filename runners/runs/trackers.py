@@ -23,6 +23,7 @@ from ...agents.metrics.measures import MEASURES, Measure, own_metrics
 from ...agents.metrics.recorded import COUNTERS
 from ...games.theory.equilibrium import ClosedForm
 from ...topology._compat.adapters import released, warn_old
+from ...topology._support.extras import install_command
 from ..engines.observation import PlayerArrays, mean_column, total_moves, total_rejected
 from ..evaluation.outcome import Outcome
 from ..evaluation.trace import Record
@@ -109,7 +110,7 @@ def require_observers(section: ObserveSection, directory: RunPath | None = None)
         if find_spec(package) is None:
             raise MissingExtraError(
                 f"observe.{name} needs the package {package}, which is not installed; "
-                f'install the extra: pip install ".[{name}]" in the checkout, or leave observe.{name} out'
+                f"run {install_command(name)}, or leave observe.{name} out"
             )
         if directory is not None and not is_local(directory):
             raise ExperimentError(

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ...topology._support.units import Dimension, quantity, time_text
+from ..reports.numbers import size_text
 from .curves import TRAINING_TIME, measured_columns
 from .objective import Objective, setting_text
 
@@ -31,7 +32,7 @@ class Budget:
     seconds: float = math.inf
 
     def __str__(self) -> str:
-        limits = [f"{self.bytes / 1e6:g} MB"] if self.bytes < math.inf else []
+        limits = [size_text(self.bytes)] if self.bytes < math.inf else []
         return " and ".join([*limits, *([time_text(self.seconds)] if self.seconds < math.inf else [])])
 
     def column(self, metric: str) -> str:

@@ -22,13 +22,8 @@ from ..storage.file_names import readable
 from ..storage.paths import RunPath
 from .columns.run_columns import summary_columns
 from .curves import CURVE_COLUMNS, PREDICTED_CURVES, TRAINING_TIME, curve_of, mean_or_none
-from .results import (
-    Result,
-    Study,
-    open_study,
-    write_tables,
-    write_trial,
-)
+from .directory import open_study, write_tables, write_trial
+from .results import Result, Study
 from .study import FigureSection, StudyError, StudyFile
 from .training_time import plays_game, training_times
 from .trials import Trial

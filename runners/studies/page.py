@@ -32,6 +32,7 @@ from ..storage.paths import RunPath, run_path
 from .budgets import budgets_of
 from .columns.clock_columns import RATES, clocks_of
 from .columns.titles import axis_title, column_title, reference_of
+from .directory import read_study
 from .figures import caption_of, draw_figure
 from .plots.printing import PAGE, fit_for_print
 from .results import (
@@ -41,7 +42,6 @@ from .results import (
     figure_columns,
     leading_columns,
     mean_words,
-    read_study,
     successful_trials,
     trial_count,
 )

@@ -41,18 +41,11 @@ from .columns.measures import KEPT_MESSAGES, Played, built_in_measures, measured
 from .columns.metric_references import metric_entries, stored_entries
 from .columns.metrics import StudyMetric, StudyMetricError, load_metric, metric_code, metric_columns
 from .curves import PREDICTED_CURVES, RECORDED_CURVES, TRAINING_TIME, curve_of
-from .inputs import study_search
-from .overwrites import applying_order, overwrite_warnings
-from .results import (
-    FAILED,
+from .directory import (
     METRIC_CODE,
     REORDERED,
-    UNSCORED,
-    Result,
-    Study,
     as_begun,
     edited_metrics,
-    failure_note,
     is_mislabelled,
     open_study,
     read_metric_code,
@@ -64,6 +57,9 @@ from .results import (
     write_tuning,
     write_warnings,
 )
+from .inputs import study_search
+from .overwrites import applying_order, overwrite_warnings
+from .results import FAILED, UNSCORED, Result, Study, failure_note
 from .scheduling import play_all
 from .study import StudyError, StudyFile, load_study, parse_study
 from .training_time import training_times

@@ -10,6 +10,7 @@ import torch
 from numpy.typing import ArrayLike, NDArray
 from torch import nn
 
+from ....topology._support.extras import missing_extra
 from .steps import MemoryLimitError
 
 
@@ -35,10 +36,7 @@ def loading(what: str, name: Any, extra: str) -> Iterator[None]:
     try:
         yield
     except ModuleNotFoundError as error:
-        raise PretrainedError(
-            f"this needs the extra {extra!r}, and {error.name} is not installed: pip install '.[{extra}]', or "
-            "make install-dev in a checkout"
-        ) from None
+        raise PretrainedError(missing_extra("this", extra, error.name)) from None
     except (PretrainedError, MemoryLimitError):
         raise
     except Exception as error:

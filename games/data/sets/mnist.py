@@ -14,6 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....topology import require_name
+from ....topology._support.extras import install_command
 from ...space import Space, Variable
 from ..dataset import Dataset, cache_folder, own_folders, user_cache
 from ..errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option, unreadable
@@ -470,7 +471,7 @@ def load_photographs() -> list[NDArray[np.uint8]]:
     except ModuleNotFoundError as error:
         raise DatasetNotFound(
             f"data set 'polymnist-built' is made of photographs of scikit-image, and {error.name} is not installed: "
-            "pip install '.[photographs]' in the checkout; or take data set 'polymnist' with its published files"
+            f"{install_command('photographs')}; or take data set 'polymnist' with its published files"
         ) from None
     photographs = []
     for name in PHOTOGRAPHS:
@@ -479,7 +480,7 @@ def load_photographs() -> list[NDArray[np.uint8]]:
         except (AttributeError, OSError, ValueError, ImportError) as error:
             raise DatasetNotFound(
                 f"scikit-image {version('scikit-image')} has no photograph {name!r} ({type(error).__name__}: {error}); "
-                "install scikit-image 0.24 or newer: pip install -U '.[photographs]' in the checkout"
+                f"install a newer version: {install_command('photographs')}"
             ) from error
         photographs.append(pixels[:, :, :3])
     return photographs

@@ -11,6 +11,7 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
 from ....topology import require_name
+from ....topology._support.extras import missing_extra
 from ...space import Space, Variable
 from ..dataset import Dataset
 from ..errors import DatasetNotFound, DatasetOptionError, require_option
@@ -281,10 +282,7 @@ def _frequent(language: str, most: int) -> tuple[list[str], list[float]]:
     try:
         import wordfreq
     except ModuleNotFoundError as error:
-        raise DatasetNotFound(
-            f"word lists need the extra 'languages', and {error.name} is not installed: pip install "
-            "'.[languages]', or make install-dev in a checkout"
-        ) from None
+        raise DatasetNotFound(missing_extra("a word list", "languages", error.name)) from None
     require_name("language", str(language), {*wordfreq.available_languages("small"), "sr"})
     # wordfreq keeps Serbian in Latin letters, in one list with Bosnian and Croatian.
     buckets = wordfreq.get_frequency_list("sh" if language == "sr" else language, "small")

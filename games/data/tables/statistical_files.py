@@ -5,6 +5,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
+from ....topology._support.extras import missing_extra
 from ..errors import DatasetNotFound
 
 _PYREADSTAT = {".sav": "read_sav", ".zsav": "read_sav", ".sas7bdat": "read_sas7bdat", ".xpt": "read_xport"}
@@ -24,8 +25,7 @@ def read_statistical(name: str, suffix: str, data: bytes, encoding: str | None) 
         import pyreadstat
     except ModuleNotFoundError as error:
         raise DatasetNotFound(
-            f"{name} is a file of SAS or SPSS, which needs the extra 'sas-spss', and {error.name} is not installed: "
-            "pip install '.[sas-spss]', or make install-dev in a checkout"
+            missing_extra(f"{name} is a file of SAS or SPSS, which", "sas-spss", error.name)
         ) from None
     with TemporaryDirectory(prefix="nashgossip-") as folder:  # the content may have been decompressed
         path = Path(folder) / f"table{suffix}"

@@ -31,7 +31,7 @@ from ....games.theory.costs import equilibrium_with, predict_privacy, wanted_dis
 from ....games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ....games.theory.joint_tables import closed_form_of
 from ....games.theory.volume import log_volume, predict_log_volume
-from ....topology import UnanchoredError, fates, homogenisation, influence, self_weights
+from ....topology import GraphError, fates, homogenisation, influence, self_weights, spectral_gap
 from ....topology._support.plugins import check_reference
 from ...engines.published import PublishedBatch
 from ...evaluation.columns import PLAYER_COLUMNS, Column, player_columns
@@ -218,9 +218,10 @@ def _mean_over_players(metric: Declaration) -> Declaration:
     Declaration("effective_sources", "effective number of data sources per model", limits=NON_NEGATIVE),
     Declaration("influence_top", "largest mean influence of a player", limits=FRACTION),
     Declaration("influence_concentration", "concentration of influence", unit="1 = equal", limits=NON_NEGATIVE),
+    Declaration("spectral_gap", "spectral gap", limits=FRACTION),
 )
 def _graph(played: Played) -> Sequence[Any]:
-    """Computes the number of edges and the metrics of the influence matrix.
+    """Computes the number of edges, the metrics of the influence matrix, and the spectral gap of the mixing matrix.
 
     `effective_sources` is the effective number of data sources of a model, averaged over the players. Let b̄_j be the
     share of player j's data in a model, averaged over all models. `influence_top` is the largest b̄_j.
@@ -228,14 +229,14 @@ def _graph(played: Played) -> Sequence[Any]:
     influence.
     """
     graph = played.require_players().graph
-    edges = sum(i != j for i, j in graph.edges)
+    edges, gap = sum(i != j for i, j in graph.edges), spectral_gap(graph)
     try:
         shares = influence(graph)
-    except UnanchoredError:
-        return edges, None, None, None
+    except GraphError:  # No real data reaches a player, or the matrix is too large.
+        return edges, None, None, None, gap
     logs = np.log(shares, out=np.zeros_like(shares), where=shares > 0)
     sources, mean = np.exp(-(shares * logs).sum(axis=1)), shares.mean(axis=0)
-    return edges, float(sources.mean()), float(mean.max()), float(len(mean) * (mean**2).sum())
+    return edges, float(sources.mean()), float(mean.max()), float(len(mean) * (mean**2).sum()), gap
 
 
 @_measure(

@@ -134,9 +134,7 @@ def test_where_nothing_can_be_kept_it_is_built_all_the_same(built: Callable[...,
 def test_without_scikit_image_the_error_names_both_ways(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "skimage", None)
     monkeypatch.setitem(sys.modules, "skimage.data", None)
-    with pytest.raises(
-        DatasetNotFound, match=r"pip install '\.\[photographs\]' in the checkout; or take data set 'polymnist'"
-    ):
+    with pytest.raises(DatasetNotFound, match=r"pip install .scikit-image>=[\d.]+.; or take data set 'polymnist'"):
         building.load_photographs()
 
 

@@ -79,7 +79,7 @@ def test_it_is_a_data_set_by_name() -> None:
 
 def test_without_wordfreq_the_extra_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "wordfreq", None)
-    with pytest.raises(DatasetNotFound, match=re.escape("wordfreq is not installed: pip install '.[languag")):
+    with pytest.raises(DatasetNotFound, match=re.escape('wordfreq is not installed: pip install "wordfreq')):
         read_word_list("en")
 
 

@@ -277,7 +277,7 @@ def test_a_missing_extra_ends_with_status_2_before_anything_is_written(
     result = CliRunner().invoke(app, ["run", "ring", "--set", f"observe.{name}=true", "--out", str(out)])
     assert result.exit_code == 2
     assert f"observe.{name} needs the package {package}, which is not installed" in result.output
-    assert f'pip install ".[{name}]"' in result.output
+    assert f'pip install "{package}' in result.output
     assert not out.exists()
     require_observers(load_experiment("ring", [f"observe.{name}=false"]).observe)
     with pytest.raises(MissingExtraError):

@@ -15,7 +15,8 @@ from nashgossip.runners import read_study, write_report
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.runs import RunDirectoryError
 from nashgossip.runners.studies import FigureSection, render_study, write_study_report
-from nashgossip.runners.studies.results import mean_words, open_study, write_trial
+from nashgossip.runners.studies.directory import open_study, write_trial
+from nashgossip.runners.studies.results import mean_words
 from nashgossip.runners.studies.run import play_trial
 from nashgossip.runners.studies.study import parse_study
 from nashgossip.runners.studies.trials import plan_trials

@@ -10,6 +10,7 @@ from typing import Any, ClassVar, final
 
 from .....games.data.errors import is_whole, require_option
 from .....games.data.media.encoders import Encoder, EncoderError, load_encoder
+from .....topology._support.extras import missing_extra
 from ...experiment import Experiment, ExperimentError
 
 
@@ -52,10 +53,7 @@ class _Pretrained(ABC):
         try:
             from .....agents.models.neural import encoders, pretrained
         except ModuleNotFoundError as error:
-            raise EncoderError(
-                f"the encoder {self.name} needs the extra 'language-models', and {error.name} is not installed: "
-                "pip install '.[language-models]'"
-            ) from None
+            raise EncoderError(missing_extra(f"the encoder {self.name}", "language-models", error.name)) from None
         try:
             return self._load(encoders)
         except pretrained.PretrainedError as error:

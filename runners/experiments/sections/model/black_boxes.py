@@ -26,6 +26,7 @@ from .....games.model_traits import ModelFactory, ModelTraits, declared_sampling
 from .....games.privacy import PrivacyError
 from .....games.space import describe_variables, is_text
 from .....topology import named, require_name
+from .....topology._support.extras import missing_extra
 from ...experiment import ExperimentError
 from ..data.loading import unbounded
 
@@ -180,10 +181,7 @@ def neural(name: str) -> Any:
     try:
         return getattr(networks, name)
     except ModuleNotFoundError as error:
-        raise ExperimentError(
-            f"this needs the extra 'neural', and {error.name} is not installed: pip install '.[neural]', "
-            "or make install-dev in a checkout"
-        ) from None
+        raise ExperimentError(missing_extra("this", "neural", error.name)) from None
 
 
 def judge_of(dataset: Dataset) -> tuple[Any, str]:

@@ -1,0 +1,291 @@
+"""Reads and writes the directory of a study."""
+
+import json
+import logging
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import asdict
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Any
+
+from ...topology._support.json_text import load_json
+from .._compat.old_keys import renewed_column
+from ..runs.run import about, parquet_bytes
+from ..storage.atomic import write_whole
+from ..storage.credentials import without_credentials
+from ..storage.directory import FORMAT, format_of, is_vacant, only_writer, write_format
+from ..storage.file_names import readable
+from ..storage.paths import RunPath, listing, new_folder, run_path
+from .budgets import budget_notes, budgets_of
+from .overwrites import applying_order
+from .results import Result, Study, tabulate
+from .study import StudyError, StudyFile, dump_study, load_study, parse_study
+from .tuned import Candidate, Tuning
+
+REORDERED = "reordered"
+"""The optional key that marks a trial whose varied keys were applied in another order than the study file lists."""
+
+METRIC_CODE = "metric_code"
+"""The optional key under which a trial's result holds the `code_digest` of each of the user's metrics."""
+
+_WARNINGS = "warnings.json"
+
+_TUNING = "tuning.json"
+"""The file with the candidates of `tune`, their validation scores and the choices."""
+
+_METRIC_CODE = "metric_code.json"
+"""The file with the digests of the metrics with which the study was last played."""
+
+
+def read_study(path: RunPath | str) -> Study:
+    """Reads the finished trials from the directory of a study. The study may be complete, running or killed.
+
+    If a trial's file cannot be read, the trial counts as not played. The problem is logged and listed in `Study.notes`.
+    The same holds for a trial that was measured before a metric was edited, and has not been played again yet.
+
+    Arguments:
+        path: the directory, or its URL.
+
+    Raises:
+        StudyError: the path is not a study directory, or its study.yaml is damaged.
+        NewerVersionError: a newer version of the program wrote it.
+        StorageError: the storage of the URL cannot be reached.
+    """
+    where = run_path(path)
+    if not (where / "study.yaml").is_file():
+        raise StudyError(f"{where} is not a study directory: it holds no study.yaml")
+    file = load_study(where / "study.yaml")
+    results, notes = read_trials(where, file)
+    code = read_metric_code(where)
+    if edited := edited_metrics(results, code):
+        results = [result for result in results if not edited_metrics([result], code)]
+        notes += (f"trials that were measured before {edited} changed are left out; resume the study in {where}",)
+        logging.getLogger(__name__).warning(notes[-1])
+    if wrong := sum(is_mislabelled(result, file) for result in results):
+        notes += (
+            f"{wrong} trials were played by an earlier version, in which a varied mapping replaced a varied key inside "
+            f"it, so the table shows values that were not played; play them again with: nashgossip study {where}",
+        )
+        logging.getLogger(__name__).warning(notes[-1])
+    return _study_of(where, file, results, notes)
+
+
+def _study_of(where: RunPath, file: StudyFile, results: Sequence[Result], notes: Sequence[str] = ()) -> Study:
+    budgets = budgets_of(file.budget)
+    notes = (*_read_warnings(where), *notes, *budget_notes(budgets, results, list(file.vary)))
+    return Study(where, file, file.planned, *tabulate(results, budgets), notes, read_tuning(where))
+
+
+def write_tuning(where: RunPath, tuning: Tuning) -> None:
+    """Stores the candidates of a study and the choices among them."""
+    _write(where / _TUNING, (json.dumps(without_credentials(asdict(tuning)), indent=1) + "\n").encode())
+
+
+def read_tuning(where: RunPath) -> Tuning | None:
+    """Returns the candidates of a study and the choices among them, or None if no choice has been made."""
+    file = where / _TUNING
+    if not file.is_file():
+        return None
+    try:
+        stored = load_json(file, dict)
+        return Tuning(stored["objective"], stored["seeds"], tuple(Candidate(**one) for one in stored["candidates"]))
+    except (ValueError, LookupError, TypeError) as error:
+        raise StudyError(f"{file} is damaged ({error}); remove it and resume the study") from None
+
+
+def is_mislabelled(result: Result, study: StudyFile) -> bool:
+    """Returns whether a trial's row shows one value of a varied key although the trial was played with another.
+
+    This is caused by a bug in an earlier version, in which a varied section could overwrite a varied key inside it.
+    """
+    if result.get(REORDERED) or not isinstance(study.experiment, dict):
+        return False
+    try:
+        return applying_order(study, {**study.experiment.get("variants", {}), **study.variants}) != list(study.vary)
+    except ValueError:  # a study that cannot be played again can still be read
+        return False
+
+
+def edited_metrics(results: Iterable[Result], code: Mapping[str, str]) -> str:
+    """Names the metrics that measured any of these trials with other code, or returns an empty string.
+
+    `code` holds the digest of each metric by name. A trial that has no digest of a metric is not compared.
+    """
+    names = {name for one in results for name, old in one.get(METRIC_CODE, {}).items() if code.get(name, old) != old}
+    return " and ".join(f"the metric {name!r}" for name in sorted(names))
+
+
+def write_metric_code(where: RunPath, code: Mapping[str, str]) -> None:
+    """Stores the digests of the metrics with which a study is being played."""
+    if code:
+        _write(where / _METRIC_CODE, _json(code))
+
+
+def read_metric_code(where: RunPath) -> dict[str, str]:
+    """Returns the digests of the metrics with which a study was last played. Earlier versions stored none."""
+    file = where / _METRIC_CODE
+    try:
+        return dict(load_json(file, dict)) if file.is_file() else {}
+    except ValueError as error:
+        raise StudyError(f"{file} is damaged ({error}); remove it and resume the study") from None
+
+
+def write_warnings(where: RunPath, messages: Sequence[str]) -> None:
+    """Stores the warnings about settings without effect. These warnings become `Study.notes`."""
+    if messages:
+        _write(where / _WARNINGS, _json(messages))
+
+
+def _read_warnings(where: RunPath) -> tuple[str, ...]:
+    file = where / _WARNINGS
+    try:
+        return tuple(map(str, load_json(file))) if file.is_file() else ()
+    except (ValueError, TypeError) as error:
+        return (f"{file} is damaged ({error}), so warnings about settings are missing",)
+
+
+def read_trials(where: RunPath, study: StudyFile) -> tuple[list[Result], tuple[str, ...]]:
+    """Returns the results of all finished trials, and a note for each file that cannot be read."""
+    results, notes = dict[int, Result](), list[str]()
+    for file in listing(where / "trials"):
+        if file.suffix != ".json":
+            continue
+        try:
+            result = load_json(file)
+            row = {renewed_column(name, study.vary): value for name, value in result["row"].items()}
+            results[row["trial"]] = {**result, "row": row}
+        except (ValueError, LookupError, TypeError, AttributeError) as error:
+            notes.append(f"{file} is damaged ({error}), and its trial counts as not played")
+            logging.getLogger(__name__).warning(notes[-1])
+    return list(results.values()), tuple(notes)
+
+
+@contextmanager
+def open_study(path: RunPath | str | None, study: StudyFile) -> Iterator[RunPath]:
+    """Opens a new or existing study directory for writing, and locks it against other processes.
+
+    The directory holds `study.yaml`, `about.json`, `trials/NUMBER.json`, and the Parquet tables `table`, `points` and
+    `curves`. A trial is finished once its file exists. Files are written atomically, so a killed study can always be
+    resumed.
+
+    Arguments:
+        path: the directory, or its URL; a new directory `runs/study-NAME-TIME` if None.
+        study: the study definition, with its experiment written out.
+
+    Raises:
+        StudyError: the directory holds another study or other files, or cannot be written to.
+        BusyError: another process plays this study.
+        StorageError: the storage of the URL cannot be reached, or a link leads out of the directory.
+    """
+    where = run_path(new_study_folder(study.name) if path is None else path)
+    file, text = where / "study.yaml", dump_study(study)
+    require_place(where)
+    with _writing(where):
+        where.mkdir(parents=True, exist_ok=True)
+    with only_writer(where):
+        if file.is_file():
+            _require_same(file, parse_study(text))
+        # The stored study has the same trials, but its texts or presentation may have changed.
+        if not file.is_file() or file.read_text("utf-8") != text:
+            _write(file, text.encode())
+        if not (where / "about.json").is_file():
+            _write(where / "about.json", _json(about(study.seed)))
+        elif (format_of(where) or 0) < FORMAT:  # an earlier version began it
+            write_format(where)
+        yield where
+
+
+def new_study_folder(name: str) -> Path:
+    """Creates and returns a new directory `runs/study-NAME-TIME`."""
+    return new_folder(Path("runs"), f"study-{readable(name)}-{datetime.now(UTC):%Y%m%d-%H%M%S}")
+
+
+def require_place(where: RunPath) -> None:
+    """Raises `StudyError` unless a directory is unused or already holds a study."""
+    if not (where / "study.yaml").is_file() and not is_vacant(where):
+        raise StudyError(f"{where} exists already and holds no study.yaml; choose another --out, or move it away")
+
+
+def write_trial(where: RunPath, result: Result) -> None:
+    """Writes the result of a finished trial to its own file in the study's directory."""
+    _write(where / "trials" / f"{result['row']['trial']:06d}.json", _json(result))
+
+
+def write_tables(where: RunPath, file: StudyFile, results: Iterable[Result]) -> Study:
+    """Rewrites the tables of a study, and returns the study."""
+    study = _study_of(where, file, list(results))
+    for name, table in (("table", study.table), ("curves", study.curves), ("points", study.points)):
+        if (content := parquet_bytes(table)) is not None:
+            _write(where / f"{name}.parquet", content)
+    return study
+
+
+def _write(file: RunPath, content: bytes) -> None:
+    """Writes a file atomically, and creates its folder if necessary."""
+    with _writing(file.parent):
+        file.parent.mkdir(parents=True, exist_ok=True)
+        write_whole(file, content)
+
+
+@contextmanager
+def _writing(folder: RunPath) -> Iterator[None]:
+    try:
+        yield
+    except OSError as error:
+        why = error.strerror or error
+        raise StudyError(f"{folder} cannot be written to: {why}; fix that, or choose another --out") from None
+
+
+def as_begun(study: StudyFile, path: RunPath | str) -> StudyFile:
+    """Returns a study definition with the defaults that applied when the study in `path` was first played.
+
+    These defaults determine which rows are held out, how tables are parsed, and which model is used.
+
+    Arguments:
+        study: the study definition, with its experiment written out.
+        path: its directory. If that holds no study yet, the definition is returned unchanged.
+    """
+    file = run_path(path) / "study.yaml"
+    if not file.is_file():
+        return study
+    base, stored = study.base(), load_study(file).base()
+    data = {**base["data"], "holdout_gaps": base["data"]["holdout_gaps"] and stored["data"]["holdout_gaps"]}
+    data["rules_version"] = min(data["rules_version"], stored["data"]["rules_version"])
+    if data["declared"] is None:
+        data["declared"] = stored["data"]["declared"]
+    if stored["data"]["options"].get("rules_version") == 1:  # it also keeps its reading rules and its default model
+        data["options"] = {"rules_version": 1, **data["options"]}
+        if (base["model"]["kind"], stored["model"]["kind"]) == ("trees", "naive-bayes"):
+            base = {**base, "model": {**base["model"], "kind": "naive-bayes"}}
+    if stored["topology"]["rules_version"] == 1:
+        base = {**base, "topology": {**base["topology"], "rules_version": 1}}
+    return study.model_copy(update={"experiment": {**base, "data": data}})
+
+
+def _require_same(file: RunPath, study: StudyFile) -> None:
+    """Raises `StudyError` unless the stored study defines the same trials as the given study.
+
+    The two studies may differ in their texts and in how their results are presented.
+    """
+    stored = parse_study(dump_study(load_study(file))).whole()  # earlier versions wrote credentials, and fewer keys
+    if isinstance(stored.experiment, dict) and isinstance(study.experiment, dict):
+        described = {**stored.experiment, "description": study.experiment.get("description", "")}
+        stored = stored.model_copy(update={"experiment": described})
+    free = ["description", "figures", "objective", "claim", "budget"]
+    if not listing(file.parent / "trials"):  # a metric that failed in the first trial may need another name or option
+        free.append("measure")
+    differing = [
+        field.alias or name
+        for name, field in StudyFile.model_fields.items()
+        if name not in free and getattr(stored, name) != getattr(study, name)
+    ]
+    if differing:
+        raise StudyError(
+            f"{file.parent} holds another study: {', '.join(differing)} differ{'' if len(differing) > 1 else 's'}; "
+            "choose another --out, or resume the stored study by giving its directory"
+        )
+
+
+def _json(value: Any) -> bytes:
+    return (json.dumps(value, allow_nan=False) + "\n").encode()

@@ -55,7 +55,7 @@ format: $(VENV)/.dev ## let ruff mend what it can
 	@$(BIN)/ruff format .
 
 bench: $(VENV)/.package ## speed, beside a raw limit measured in the same run
-	@$(BIN)/python benchmarks/foundation.py $(BENCH_ARGS)
+	@$(BIN)/python benchmarks/timing/foundation.py $(BENCH_ARGS)
 
 docs: $(VENV)/.dev ## the documentation site, into site/; a warning is an error
 	@$(BIN)/python -m sphinx -W --keep-going -q -j auto -b html -d site/.doctrees docs site/html

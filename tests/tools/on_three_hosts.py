@@ -1,6 +1,6 @@
 """Runs a command on the first of three simulated hosts, which form a Ray cluster.
 
-    python tests/tools/on_three_hosts.py --cpus 2 python benchmarks/scale.py ray --players 1000
+    python tests/tools/on_three_hosts.py --cpus 2 python benchmarks/timing/scale.py ray --players 1000
 
 The command runs in the current directory with RAY_ADDRESS set, and its exit status is returned. The hosts share the
 cores, memory and files of this machine, have no route to the outside, and end with this script. Ray's processes are not

@@ -58,14 +58,14 @@ PLAYER_BYTES = 55_000
 """The estimated memory of one player in bytes, excluding its rows, its messages and its process.
 
 A Gaussian player takes 20 kB in its actor. At the peak of a run it takes about 55 kB, including checkpoints and
-the driver's records. These values were measured with `benchmarks/scale.py ray`.
+the driver's records. These values were measured with `benchmarks/timing/scale.py ray`.
 """
 
 PLAYER_SECONDS = (0.0003, 0.0004)
 """The CPU time in seconds that one small player adds to the start of a run.
 
 The first value is spent in the driver, and the second in the player's actor. Both were measured with
-`benchmarks/scale.py ray`.
+`benchmarks/timing/scale.py ray`.
 """
 
 PROCESSES_PER_CPU = 100

@@ -3,7 +3,7 @@
     python -m venv peer
     peer/bin/pip install torch==2.13.0 cerberus diskcache omegaconf psutil rich scikit-learn seaborn torchmetrics
     peer/bin/pip install --no-deps fluke-fl==0.8.1
-    python benchmarks/fedavg_peer.py --peer-python peer/bin/python
+    python benchmarks/timing/fedavg_peer.py --peer-python peer/bin/python
 
 fluke's FedAvg needs none of its other dependencies, such as torchvision and the clients of wandb and ClearML.
 

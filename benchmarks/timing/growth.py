@@ -1,8 +1,8 @@
 """How the time and the peak memory of commands grow with the size of their input.
 
-    python benchmarks/growth.py                      # both parts
-    python benchmarks/growth.py players              # 200, 300 and 1,000 players; or --players 50 100
-    python benchmarks/growth.py commands             # other commands at 1, 3 and 10 times a usual size
+    python benchmarks/timing/growth.py                      # both parts
+    python benchmarks/timing/growth.py players              # 200, 300 and 1,000 players; or --players 50 100
+    python benchmarks/timing/growth.py commands             # other commands at 1, 3 and 10 times a usual size
 
 `players` plays the experiment `ring` on a small world for 50 rounds. In each, every player sends the same 10,000 rows
 of 4 values (320 kB) to its four neighbours on average. Three processes are measured:

@@ -1,6 +1,6 @@
 """Checks runs and studies on a real Slurm: the time limit, scancel, and two jobs on one node.
 
-    python benchmarks/slurm.py FOLDER
+    python benchmarks/timing/slurm.py FOLDER
 
 FOLDER is a new folder on storage that the nodes share. The script submits jobs of one CPU with a time limit of two
 minutes, two at a time, and takes several minutes. All play is synchronous on Ray, so its

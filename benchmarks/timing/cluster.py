@@ -1,6 +1,6 @@
 """Measures throughput, start-up time and memory of the Ray engine, compared with bare Ray actors.
 
-Run: python benchmarks/cluster.py throughput | start | packed | pace | memory | costs | soak | all [--seconds S]
+Run: python benchmarks/timing/cluster.py throughput | start | packed | pace | memory | costs | soak | all [--seconds S]
 """
 
 import argparse

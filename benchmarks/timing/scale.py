@@ -5,7 +5,7 @@ script prints the command, the time to start, the moves per second, the peak mem
 of the costs, and the error in the run's summary divided by the predicted noise floor. It counts only processes that the
 command starts, and needs Linux and psutil.
 
-Run: python benchmarks/scale.py ray | fleet [--players N] [--moves M] [--set KEY=VALUE] [--out FOLDER]
+Run: python benchmarks/timing/scale.py ray | fleet [--players N] [--moves M] [--set KEY=VALUE] [--out FOLDER]
 """
 
 import argparse

@@ -1,6 +1,6 @@
 """The estimated and the measured peak memory of a language model that learns and generates on the CPU.
 
-    python benchmarks/language_memory.py EleutherAI/pythia-14m distilbert/distilgpt2
+    python benchmarks/timing/language_memory.py EleutherAI/pythia-14m distilbert/distilgpt2
 
 Each model is measured in a new process, with all weights and with LoRA adapters. It makes two moves of one gradient
 step on the 16 longest texts, generates 100 texts, scores some, and returns its state. Linux only.

@@ -1,10 +1,10 @@
 """Times neural players against a plain PyTorch script, and the fast networks against those of the paper.
 
-    python benchmarks/neural.py            all parts, about ten minutes
-    python benchmarks/neural.py plain      the paper's networks in nashgossip and in a plain training loop
-    python benchmarks/neural.py overhead   the time that the engine adds to the training of the models
-    python benchmarks/neural.py fast       speed and quality of the fast networks and of the paper's
-    python benchmarks/neural.py cores      asynchronous play of four unequal players on one core and on all cores
+    python benchmarks/timing/neural.py            all parts, about ten minutes
+    python benchmarks/timing/neural.py plain      the paper's networks in nashgossip and in a plain training loop
+    python benchmarks/timing/neural.py overhead   the time that the engine adds to the training of the models
+    python benchmarks/timing/neural.py fast       speed and quality of the fast networks and of the paper's
+    python benchmarks/timing/neural.py cores      asynchronous play of four unequal players on one core and on all cores
 
 Both sides of each ratio are measured in the same run.
 """

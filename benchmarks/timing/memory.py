@@ -1,6 +1,6 @@
 """Measures the memory of a long run: 1,000 Gaussian players in simulated time, with 20,000 records.
 
-    python benchmarks/memory.py --records 20000 --directory
+    python benchmarks/timing/memory.py --records 20000 --directory
 
 The script prints the resident memory of the process at some records, and its peak while the outcome is computed. With
 `--directory` the records are also written as `nashgossip run` writes them, and the writer is closed. Linux only.

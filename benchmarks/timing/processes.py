@@ -3,7 +3,7 @@
 `placement` plays 4,000 players in 8 processes, with the nodes in their natural order and shuffled, in turn.
 `costs` measures the CPU time of a round with 2 to 32 processes, and estimates the speed-up on more cores from it.
 
-Run: python benchmarks/processes.py placement | costs [--players N] [--rounds R] [--repeats K]
+Run: python benchmarks/timing/processes.py placement | costs [--players N] [--rounds R] [--repeats K]
 """
 
 import argparse

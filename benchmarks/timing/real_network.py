@@ -18,7 +18,7 @@ from pathlib import Path
 import numpy as np
 import yaml
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from nashgossip.runners import Duration, load_experiment, read_records
 from nashgossip.runners.experiments.prepare import prepare

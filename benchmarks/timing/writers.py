@@ -1,7 +1,7 @@
 """Times how long a language model takes to train on, generate and score texts, compared with plain `transformers`.
 
-    python benchmarks/writers.py                         # the built-in tiny model
-    python benchmarks/writers.py EleutherAI/pythia-14m   # any other model
+    python benchmarks/timing/writers.py                         # the built-in tiny model
+    python benchmarks/timing/writers.py EleutherAI/pythia-14m   # any other model
 
 Texts have at most 64 bytes. Both implementations use one thread, as a player does, and CPU time is measured. The plain
 one pads each batch to its longest text, and generates as many tokens as the longest real text has.

@@ -189,17 +189,19 @@ def audit_batches(
     return concluded(experiment, tuple(findings), played, notes, budgets_of(game), untested)
 
 
-def membership_auc(experiment: Experiment, game: Game, kept: Sequence[PublishedBatch]) -> float | None:
+def membership_auc(
+    experiment: Experiment, game: Game, kept: Sequence[PublishedBatch], *, distance: int = 1
+) -> float | None:
     """Returns the AUC of the strongest membership inference attack on the honest players.
 
-    The attacker is a direct receiver of a player's messages.
+    The attacker is `distance` edges away from a player, as in `audit_run`. By default it is a direct receiver.
 
     This is the quick part of an audit. It runs only the attacks that need no replays of the game (shadow games),
     and uses at most 200 held-out rows of each player. The result is None if no message was kept, or if there are too
     few rows to attack.
     """
     victims = [victim for victim in _victims(experiment, game, []) if victim.spec.conduct is None]
-    units = _units(game, kept, victims, [], 1)
+    units = [unit for unit in _units(game, kept, victims, [], distance) if unit.distance == distance]
     for number, unit in enumerate(units):
         others = unit.others.select(np.random.default_rng(number).permutation(len(unit.others))[:_QUICK_ROWS])
         with limited_threads(1):

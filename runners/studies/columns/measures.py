@@ -670,23 +670,27 @@ KEPT_MESSAGES = 100
     Declaration("membership_auc", "membership inference AUC", limits=FRACTION),
     Declaration("membership_auc_first", "membership inference AUC on the first message", limits=FRACTION),
 )
-def _membership(played: Played) -> Sequence[Any]:
+def _membership(played: Played, *, distance: int = 1) -> Sequence[Any]:
     """Computes the AUC of membership inference attacks on the players' messages.
 
     For `membership_auc`, the attack uses all of a player's messages that the trial kept. For `membership_auc_first`, it
-    uses only the first of these messages.
+    uses only the first of these messages. An attacker at a `distance` above 1 reads other players' messages instead.
 
     The first message usually comes from a model that was trained on private rows only, and can therefore leak most.
     """
     from ...audits.audit import membership_auc  # It is slow to import.
 
+    if not isinstance(distance, int) or distance < 1:
+        raise StudyError(f"has the distance {distance!r}, expected a whole number of at least 1")
     game, plan = played.require_players(), played.plan
     if plan.data.pool or plan.data.distil:
         return None, None
     earliest = {one.sender: one.sequence for one in reversed(played.published)}  # They are sorted by sequence number.
     first = [one for one in played.published if one.sequence == earliest[one.sender]]
-    overall = membership_auc(plan, game, played.published)
-    return overall, overall if len(first) == len(played.published) else membership_auc(plan, game, first)
+    overall = membership_auc(plan, game, played.published, distance=distance)
+    if len(first) == len(played.published):
+        return overall, overall
+    return overall, membership_auc(plan, game, first, distance=distance)
 
 
 @_measure(

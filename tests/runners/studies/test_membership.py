@@ -48,6 +48,23 @@ def test_first_message_is_attacked_however_many_follow(tmp_path, monkeypatch, ex
     assert long["membership_auc"] != long["membership_auc_first"]
 
 
+def test_copied_rows_reach_a_distant_attacker_only_after_they_were_relayed():
+    experiment = {
+        "topology": {"generator": "complete", "arguments": {"n": 2}},
+        "data": {"source": "digits", "split": {"options": {"rows": 2 * ROWS}}, "holdout": 0.5},
+        "model": {"kind": "empirical"},
+        "play": {"runner": "rounds", "moves": 2, "samples": 400, "measure": 0, "baseline": False},
+    }
+
+    def trial(distance):
+        content = {"experiment": experiment, "seeds": [0], "measure": {"membership": {"distance": distance}}}
+        return study(content, jobs=1).table.to_pylist()[0]
+
+    relayed, error = trial(2), np.sqrt((1.5 * ROWS + 1) / (6 * ROWS**2) / 2)
+    assert relayed["membership_auc_first"] < 0.5 + 4 * error < relayed["membership_auc"]
+    assert "has the distance 0, expected a whole number of at least 1" in trial(0)["error"]
+
+
 def test_mahalanobis_scores_are_finite_with_two_published_rows():
     rows = load_dataset("digits", binarize=0.5).batch.select(slice(300))
     encoder = RowEncoder(rows.space, rows)

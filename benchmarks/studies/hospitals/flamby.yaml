@@ -1,0 +1,16 @@
+name: flamby
+description: The same hospitals on FLamby's split. The seeds change only the messages.
+experiment: heart-disease
+set:
+  play.measure: 0
+  play.measurements: 2
+  play.baseline: false
+  play.metrics:
+    own_accuracy: benchmarks.studies.hospitals.metrics:own_accuracy
+    accuracy_variance: benchmarks.studies.hospitals.metrics:accuracy_variance
+    logistic_accuracy: benchmarks.studies.hospitals.metrics:logistic_accuracy
+vary: {split: [flamby]}
+seeds: [0, 1, 2, 3, 4]
+curves: false
+measure: [players]
+objective: max:mean_own_accuracy

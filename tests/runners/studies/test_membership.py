@@ -50,6 +50,7 @@ def test_first_message_is_attacked_however_many_follow(tmp_path, monkeypatch, ex
 
 def test_copied_rows_reach_a_distant_attacker_only_after_they_were_relayed():
     experiment = {
+        "name": "relayed",
         "topology": {"generator": "complete", "arguments": {"n": 2}},
         "data": {"source": "digits", "split": {"options": {"rows": 2 * ROWS}}, "holdout": 0.5},
         "model": {"kind": "empirical"},

@@ -1,0 +1,12 @@
+name: quality
+description: Synthetic tables from the tree model, beside real rows and sequential CART.
+experiment: one-player.yaml
+variants:
+  table:
+    adult: {}
+    heart: {data.source: "benchmarks.studies.tables.plugins:heart", data.split.options.rows: 920, play.measure: 460}
+    census: {data.source: "benchmarks.studies.tables.plugins:census"}
+vary: {table: [adult, heart, census]}
+seeds: [0, 1, 2]
+curves: false
+measure: ["benchmarks.studies.tables.plugins:quality", "benchmarks.studies.tables.plugins:baselines"]

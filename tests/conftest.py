@@ -9,6 +9,8 @@ from collections.abc import Generator
 from pathlib import Path
 from typing import Any
 
+# On import, pooch binds its log to standard error. Inside a CliRunner, that stream would be closed for later tests.
+import pooch  # noqa: F401
 import pytest
 from _pytest.runner import runtestprotocol
 from hypothesis import settings

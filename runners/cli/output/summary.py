@@ -8,6 +8,7 @@ from rich.table import Table
 from rich.text import Text
 
 from ....games.theory import NoClosedFormError, expected_regrets
+from ....games.theory.prediction import MOST_SOLVED
 from ....topology.graph import names_of
 from ...engines.observation import LazySequence
 from ...evaluation.columns import examined_players, outcome_rows
@@ -106,11 +107,13 @@ def _speed(outcome: Outcome, predicted: float | None) -> str:
     if predicted is None:
         return "not predicted" if outcome.rate is None else shrinks
     prediction = f"predicted {shrinkage(predicted)}"
-    if outcome.prediction.mode is None:
-        return f"{prediction}; the players started too close to the equilibrium to measure it"
-    if outcome.rate is None:
-        return f"not measured, {prediction}"
-    return f"{shrinks}, {prediction}"
+    if outcome.rate is not None:
+        return f"{shrinks}, {prediction}"
+    if outcome.prediction.samples_factor is not None:
+        return f"{prediction}; the distance reaches the noise floor too soon to measure it"
+    if outcome.prediction.mode is None and outcome.graph is not None and len(outcome.players) > MOST_SOLVED:
+        return f"{prediction}; not measured for more than {MOST_SOLVED:,} players"
+    return f"not measured, {prediction}"
 
 
 def _expected_regret(outcome: Outcome) -> float | None:

@@ -176,14 +176,21 @@ def test_options_win_over_the_experiment() -> None:
     assert summary["predicted"]["spectral_radius"] == pytest.approx(0.5)
 
 
-def test_list_names_the_built_in_experiments_and_studies() -> None:
-    result = call("list")
-    assert result.exit_code == 0
-    experiments, _, studies = result.stdout.partition("\n\nStudies, for `nashgossip study`:\n")
-    assert [line.split()[0] for line in studies.splitlines()] == list(study_names())
-    lines = experiments.splitlines()
-    assert [line.split()[0] for line in lines] == list(experiment_names())
-    assert all(description in line for line, description in zip(lines, experiment_names().values(), strict=True))
+@pytest.mark.parametrize(("kind", "names"), [("experiments", experiment_names), ("studies", study_names)])
+def test_each_built_in_is_listed_in_one_group(kind: str, names: Any) -> None:
+    groups = json.loads(call("list", "--json").stdout)["groups"]
+    listed = sorted(entry for group in groups for entry in group[kind].items())
+    assert listed == sorted(names().items()), "add it to runners/cli/catalogue.py"
+
+
+def test_list_begins_with_first_steps_and_fits_the_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("COLUMNS", "80")
+    text = call("list").stdout
+    assert text.startswith("First steps\n  run ring ")
+    assert max(map(len, text.splitlines())) <= 80
+    for command, names in (("run", experiment_names()), ("study", study_names())):
+        for name, description in names.items():
+            assert f"{command}{name}{description}".replace(" ", "") in "".join(text.split())
 
 
 def test_topology_of_an_experiment(desk: Path) -> None:

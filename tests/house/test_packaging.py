@@ -1,5 +1,6 @@
 """What is built and installed: all of our four folders, under `nashgossip`, and nothing else."""
 
+import re
 import shutil
 import subprocess
 import sys
@@ -12,6 +13,7 @@ from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
+import yaml
 
 ROOT = Path(__file__).resolve().parents[2]
 FOLDERS = ["agents", "games", "runners", "topology"]
@@ -99,6 +101,13 @@ def test_what_is_installed_is_this_checkout(folder):
     installed, here = files_below(Path(place)), files_below(ROOT / folder)
     differ = sorted(name for name in installed.keys() | here.keys() if installed.get(name) != here.get(name))
     assert differ == [], "the installed package is not this checkout: make install"
+
+
+def test_citation_and_changelog_name_the_version_of_the_project():
+    citation = yaml.safe_load((ROOT / "CITATION.cff").read_text("utf-8"))
+    newest = re.findall(r"^## (\d.*)", (ROOT / "CHANGELOG.md").read_text("utf-8"), re.MULTILINE)[0]
+    assert citation["version"] == PROJECT["version"]
+    assert newest == f"{PROJECT['version']} ({citation['date-released']})"
 
 
 def test_the_lock_covers_every_dependency():

@@ -4,7 +4,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from dataclasses import asdict, dataclass, replace
 from functools import partial
 from itertools import islice
-from typing import Any, TypeVar, final
+from typing import Any, TypeVar, final, get_args
 
 from ..agents.metrics.view_table import ViewTable
 from ..agents.releases import releases_of
@@ -25,6 +25,7 @@ from .evaluation.conclusion import conclude
 from .evaluation.outcome import Outcome
 from .evaluation.quality.copying import checks_copies
 from .evaluation.quality.examiner import Examiner, Measurement
+from .evaluation.quality.gain_summary import CaresAbout
 from .evaluation.reference.prediction import monitor_of
 from .evaluation.trace import Record
 
@@ -40,6 +41,7 @@ def play(
     examiner: Examiner | None = None,
     keep_states: bool = False,
     on_record: Callable[[Record], None] | None = None,
+    cares_about: CaresAbout | None = None,
     **options: Any,
 ) -> Outcome:
     """Plays a game to the end.
@@ -58,6 +60,8 @@ def play(
         keep_states: whether the outcome holds the players' states.
         on_record: a callback that gets each record. A record compares the players' current models with the equilibrium.
             Use `Playthrough` to get the raw observations too.
+        cares_about: `own` if each player wants to model its own distribution, or `all` for that of all players. The
+            headline then reports only this gain over training alone. It changes neither the play nor any metric.
         options: the arguments of an engine that is given by name. `play(game, "virtual", network=network)` is the same
             as `play(game, Virtual(network=network))`. With `rounds`, `virtual` and `ray`, the option `exchange` sets
             `PlayerSpec.exchange` for all players.
@@ -92,6 +96,7 @@ def play(
         measurements=measurements or Measurements(measure),
         examiner=examiner,
         keep_states=keep_states,
+        cares_about=cares_about,
         **options,
     )
     for step in steps._steps():
@@ -124,8 +129,8 @@ class Playthrough:
     """A game in progress. Iterate over its steps to play it, then call `outcome`.
 
     Arguments:
-        game: the game. `runner`, `seed`, `moves`, `measurements`, `examiner`, `keep_states` and `options` are as for
-            `play`.
+        game: the game. `runner`, `seed`, `moves`, `measurements`, `examiner`, `keep_states`, `cares_about` and
+            `options` are as for `play`.
         history: if the engine resumes a run, the records from before the interruption.
         earlier_measurements: the measurements from before an interruption.
 
@@ -145,10 +150,14 @@ class Playthrough:
         keep_states: bool = False,
         history: Iterable[Record] = (),
         earlier_measurements: Iterable[Measurement] = (),
+        cares_about: CaresAbout | None = None,
         **options: Any,
     ) -> None:
         if moves < 1:
             raise ValueError(f"moves is {moves}, expected at least 1")
+        if cares_about not in (None, *get_args(CaresAbout)):
+            raise ValueError(f"cares_about is {cares_about!r}, expected 'own', 'all' or None")
+        self._cares_about = cares_about
         engine, game = engine_and_game(runner, options, game)
         self._warned = engine.require(game, measurements)
         metric_names(game)
@@ -227,7 +236,7 @@ class Playthrough:
             )
         first = Observation(0.0, 0.0, 0, 0, (), samples=self._before)
         outcome = conclude(self._runner, self._seed, self._game, self._monitor, first, last, self._examiner)
-        return replace(outcome, clock=self._clock, last=_with_list(outcome.last))
+        return replace(outcome, clock=self._clock, last=_with_list(outcome.last), cares_about=self._cares_about)
 
     def _closed_form(self) -> ClosedForm | None:
         """Returns the closed form of the game on its own graph, or None. It is solved only if the run has another."""

@@ -23,7 +23,7 @@ parentheses give what applies instead.
 """
 
 _CHAPTERS = {
-    "General": ("name description seed variants chosen", ""),
+    "General": ("name description cares_about seed variants chosen", ""),
     "Graph and weights": ("topology alpha", ""),
     "Data": ("data", "See [data](data.md) for details."),
     "Model": ("model", ""),

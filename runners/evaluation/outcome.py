@@ -20,13 +20,13 @@ from ...games.privacy import PrivacySpent
 from ...games.theory.mixtures import total_variation
 from ...topology import require_name
 from ..engines.clocks import ROUNDS, Axis, Clock, Timeline
-from ..plain_values import finite
+from ..plain_values import finite, flat
 from .columns import OPTIONAL_COLUMNS, RUN_COLUMNS, examined_players, outcome_rows
 from .diagnosis.outcomes import NOT_TESTED, Diagnosis
 from .quality.accuracy_summary import accuracy_sentence
 from .quality.copying import Copying
 from .quality.examiner import Examiner, Measurement, Quality, References, Variety
-from .quality.gain_summary import gain_headline, summarise_gains
+from .quality.gain_summary import ROWS, CaresAbout, gain_headline, measured_rows, summarise_gains
 from .quality.personal_summary import personal_sentence
 from .quality.table_quality import TableQuality, table_quality
 from .reference.costs import honesty_sentence
@@ -216,6 +216,7 @@ class Outcome:
         copying: which players' private rows were found among generated rows, or None unless the data is a table.
         clock: the units of `time` and of `simulated_time` in the records.
         personal_states: the states of the trained personal models, from which `load_personal` restores them.
+        cares_about: whose distribution the headline reports the gain on; see `play`.
     """
 
     runner: str
@@ -244,6 +245,7 @@ class Outcome:
     _shares: Iterable[Share] = field(default=(), repr=False)
     clock: Clock = field(default_factory=Clock)
     personal_states: Mapping[Hashable, State] = field(default_factory=dict, repr=False)
+    cares_about: CaresAbout | None = None
 
     def __repr__(self) -> str:
         return f"<Outcome of {len(self.players):,} players on {self.runner}, seed {self.seed}: {self._ending()}>"
@@ -275,7 +277,7 @@ class Outcome:
     @cached_property
     def gain(self) -> Mapping[str, Any]:
         """The gains of the honest players over training alone, as in the section `gain` of the summary."""
-        return summarise_gains(examined_players(self))
+        return summarise_gains(examined_players(self), self.cares_about)
 
     @property
     def headline(self) -> str:
@@ -437,10 +439,8 @@ _MAIN = (
     "nash_gap.max",
     "total_variation.mean",
     "accuracy.mean",
-    "gain.mean",
-    "gain.worst",
 )
-"""The metrics of a run that `str` and notebooks show."""
+"""The metrics of a run that `str` and notebooks show, before the gains."""
 
 
 def short_html(headline: str, figures: Mapping[str, Any], picture: "Picture | None" = None) -> str:
@@ -481,6 +481,18 @@ def class_names_of(examiner: Examiner | None) -> tuple[str, ...]:
 def _main_figures(figures: Mapping[str, Any]) -> dict[str, str]:
     """Returns the main metrics that have a value, formatted and keyed by their descriptions."""
     values = {c.heading: figures[c.name] for c in RUN_COLUMNS if c.name in _MAIN and figures.get(c.name) is not None}
+    values |= _gain_figures(flat(figures))
     texts = {name: f"{value:.4g}" if isinstance(value, float) else f"{value:,}" for name, value in values.items()}
     timed = {name: Clock.stored_in(figures).duration(v) for name, v in values.items() if name.startswith("simulated")}
     return texts | timed
+
+
+def _gain_figures(figures: Mapping[str, Any]) -> dict[str, float]:
+    """Returns the mean and the worst gain in log-likelihood on each kind of rows, keyed by their descriptions."""
+    players = {str(rows): figures.get(f"gain.{rows}.log_likelihood.players") for rows in ROWS}
+    return {
+        f"{key} gain on {ROWS[rows]} (nats per row)": value
+        for rows in measured_rows({**players, "cares_about": figures.get("gain.cares_about")})
+        for key in ("mean", "worst")
+        if (value := figures.get(f"gain.{rows}.log_likelihood.{key}")) is not None
+    }

@@ -5,6 +5,7 @@ from typing import Any
 from pydantic import PrivateAttr, model_validator
 
 from ...games import Gossip
+from ..evaluation.quality.gain_summary import CaresAbout
 from ..storage.paths import RunPath
 from .files.inputs import Inputs
 from .files.quantities import without_units
@@ -24,6 +25,9 @@ from .sections.section import ExperimentError as ExperimentError
 from .sections.section import Section, key
 from .sections.topology.keys import AlphaSection, TopologySection
 from .sections.verifier.keys import VerifierSection
+
+DESCRIPTIVE_KEYS = ("description", "cares_about")
+"""The keys that affect only how a run is presented. Experiments that differ in these alone have the same results."""
 
 _SOURCES_OF_ARRAYS = (
     "npz",
@@ -47,6 +51,11 @@ class Experiment(Section):
 
     name: str = key(..., "The experiment's name (the file name).", pattern=r"^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$")
     description: str = key("", "A description of the experiment.")
+    cares_about: CaresAbout | None = key(
+        None,
+        "Whether players want to model their `own` distribution or that of `all` players. The headline reports that "
+        "[gain](outcomes.md#gain-over-training-alone) (both).",
+    )
     seed: int = key(0, "The seed of the data, the split and all random streams.", label="seed", ge=0)
     topology: TopologySection
     alpha: AlphaSection = AlphaSection()
@@ -58,7 +67,9 @@ class Experiment(Section):
     conduct: ConductSection = ConductSection()
     defence: DefenceSection = DefenceSection()
     verifier: VerifierSection = VerifierSection()
-    commons: list[str] = key([], "The nodes that are shared data pools.", label="shared data pools")
+    commons: list[str] = key(
+        [], "The nodes that are shared data pools. They publish their real rows.", label="shared data pools"
+    )
     privacy: PrivacySection = key(
         PrivacySection(), "[Differential privacy](privacy.md) budgets. `privacy.players` overrides them by player."
     )

@@ -112,6 +112,7 @@ class Prepared:
             "moves": self.plan.play.moves,
             "measurements": self.measurements,
             "examiner": self.examiner,
+            "cares_about": self.plan.cares_about,
         }
         with warnings.catch_warnings():
             for message in self.ignored.values():  # `prepare` has issued these

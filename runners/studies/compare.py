@@ -28,7 +28,7 @@ from .study import FigureSection, StudyError, StudyFile
 from .training_time import plays_game, training_times
 from .trials import Trial
 
-_APART = ("name", "description", "seed", "variants", "observe", "cluster", "audit")
+_APART = ("name", "description", "cares_about", "seed", "variants", "observe", "cluster", "audit")
 """The top-level experiment keys that are ignored when runs with the same settings are grouped together."""
 
 _CURVES = ("error_rms", "nash_gap", "total_variation", "bits_per_byte", "accuracy", *(m.name for m in MEASURES))

@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, Literal
 
 from ....agents.metrics.gains import Gain, Gains, Metric, Rows
 from ....topology.graph import first_names, names_of
@@ -17,8 +17,14 @@ ROWS: Final[Mapping[Rows, str]] = {
 }
 """The kinds of rows on which gains over training alone are measured, with their descriptions.
 
-The main gain of a run is measured on the first of these kinds that the run has.
+The keys `gain.mean`, `gain.gained` and the like refer to the first of these kinds that a run has, whatever the players
+care about.
 """
+
+CaresAbout = Literal["own", "all"]
+"""Whose distribution the players want to model: each its own, or that of all players."""
+
+_ROWS_OF: Final[Mapping[str | None, tuple[Rows, ...]]] = {"own": ("held_out",), "all": ("test", "pooled")}
 
 METRICS: Final[Mapping[Metric, str]] = {"log_likelihood": "log-likelihood", "auc": "AUC", "accuracy": "accuracy"}
 """The metrics in which gains are measured, with their display names.
@@ -35,13 +41,15 @@ _NOT_MEASURED = "the run has no baseline; only the runners rounds, virtual and r
 _MOST_NAMED = 5
 
 
-def summarise_gains(players: Sequence["PlayerOutcome"]) -> dict[str, Any]:
+def summarise_gains(players: Sequence["PlayerOutcome"], cares_about: CaresAbout | None = None) -> dict[str, Any]:
     """Returns the section `gain` of a summary. The section covers the honest players that are present at the end.
 
     docs/runs.md lists its keys.
     """
     counted = {str(p.player): p.gains for p in players if p.present and p.conduct is None}
     summary: dict[str, Any] = {"note": _note(counted) if counted or not players else "no honest player is present"}
+    if cares_about is not None:
+        summary["cares_about"] = cares_about
     for rows in ROWS:
         by_metric = {metric: _over_players(counted, metric, rows) for metric in METRICS}
         summary[rows] = {metric: values for metric, values in by_metric.items() if values is not None} or None
@@ -60,24 +68,25 @@ def summarise_gains(players: Sequence["PlayerOutcome"]) -> dict[str, Any]:
     }
 
 
+def measured_rows(summary: Mapping[str, Any]) -> list[Rows]:
+    """Returns the kinds of rows on which gains were measured, beginning with those that the players care about."""
+    return sorted((rows for rows in ROWS if summary.get(rows)), key=lambda rows: rows not in _wanted_rows(summary))
+
+
 def gain_headline(summary: Mapping[str, Any]) -> str:
     """Returns sentences that state which players gained or lost over training alone.
 
-    There is one sentence for each set of rows on which gains were measured, such as the test rows. Another follows if
-    accuracy and log-likelihood disagree on these rows. The result is an empty string if no gain was measured.
+    They cover the rows that the players care about. If that is not stated, or was not measured, they cover all rows on
+    which gains were measured. A further sentence follows if accuracy and log-likelihood disagree on the same rows. The
+    result is an empty string if no gain was measured.
     """
-    sentences = list[str]()
-    for rows, description in ROWS.items():
-        if not summary.get(rows):
-            continue
-        metric = _deciding_metric(summary[rows])
-        verdicts = _verdicts(summary[rows][metric], named=not sentences)
-        if sentences:
-            other = "" if metric == summary["metric"] else f" by {METRICS[metric]}"
-            sentences.append(f"On {description}, {verdicts}{other}.")
-        else:
-            sentences.append(f"Compared with training alone, by {METRICS[metric]} on {description}, {verdicts}.")
-        sentences += _disagreements(summary[rows])
+    if not (measured := measured_rows(summary)):
+        return ""
+    wanted = [rows for rows in measured if rows in _wanted_rows(summary)]
+    sentences = list(_sentences({rows: summary[rows] for rows in wanted or measured}))
+    if summary.get("cares_about") and not wanted:
+        whose = "their own" if summary["cares_about"] == "own" else "everybody's"
+        sentences.insert(0, f"The players care about {whose} distribution, on which no gain was measured.")
     return " ".join(sentences)
 
 
@@ -87,10 +96,9 @@ def gain_cells(summary: Mapping[str, Any]) -> Iterator[tuple[str, list[list[str]
     Each item is a pair: a description of the set, such as `the test rows`, and the table. The table has one row per
     metric, and its column headings are `GAIN_HEADS`. Under a privacy budget, a second row has the noisy baseline.
     """
-    for rows, description in ROWS.items():
-        if summary.get(rows):
-            metrics = [metric for metric in METRICS if metric in summary[rows]]
-            yield description, [line for metric in metrics for line in _lines(metric, summary[rows][metric])]
+    for rows in measured_rows(summary):
+        metrics = [metric for metric in METRICS if metric in summary[rows]]
+        yield ROWS[rows], [line for metric in metrics for line in _lines(metric, summary[rows][metric])]
 
 
 def gains_as_json(gains: Gains | None) -> dict[str, dict[str, Any]] | None:
@@ -135,6 +143,33 @@ def _over_players(players: Mapping[str, Gains | None], metric: Metric, rows: Row
 
 def _deciding_metric(by_metric: Mapping[str, Mapping[str, Any]]) -> Metric:
     return max((metric for metric in METRICS if metric in by_metric), key=lambda metric: by_metric[metric]["players"])
+
+
+def _wanted_rows(summary: Mapping[str, Any]) -> tuple[Rows, ...]:
+    return _ROWS_OF.get(summary.get("cares_about"), ())
+
+
+def _sentences(by_rows: Mapping[Rows, Mapping[str, Any]]) -> Iterator[str]:
+    """Yields the verdicts on each kind of rows. If a player has opposite verdicts, a sentence first explains why."""
+    metrics = {rows: _deciding_metric(by_metric) for rows, by_metric in by_rows.items()}
+    deciding = {rows: by_rows[rows][metric] for rows, metric in metrics.items()}
+    first, *others = by_rows
+    opposite = [rows for rows in others if _have_opposite_verdicts(deciding[first], deciding[rows])]
+    opening = "Compared with training alone, by"
+    if opposite:
+        yield "Compared with training alone, the result depends on whose data the players care about."
+        opening = "By"
+    yield f"{opening} {METRICS[metrics[first]]} on {ROWS[first]}, {_verdicts(deciding[first], named=True)}."
+    yield from _disagreements(by_rows[first])
+    for rows in others:
+        however = " however," if rows in opposite else ""
+        metric = "" if metrics[rows] == metrics[first] else f" by {METRICS[metrics[rows]]}"
+        yield f"On {ROWS[rows]},{however} {_verdicts(deciding[rows], named=False)}{metric}."
+        yield from _disagreements(by_rows[rows])
+
+
+def _have_opposite_verdicts(one: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
+    return bool({*one["gained"]} & {*other["lost"]} or {*one["lost"]} & {*other["gained"]})
 
 
 def _disagreements(by_metric: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:

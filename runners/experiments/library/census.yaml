@@ -1,5 +1,6 @@
 name: census
 description: Twenty census districts with 20 to 500 rows each estimate their own densities.
+cares_about: own
 topology: {generator: complete, arguments: {n: 20}}
 alpha: {self_weight: 0.3}
 data:

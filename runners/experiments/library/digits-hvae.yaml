@@ -1,5 +1,6 @@
 name: digits-hvae
 description: Two small neural networks with five digits each learn all ten.
+cares_about: all
 topology: {generator: complete, arguments: {n: 2}}
 alpha: {self_weight: 0.5}
 data:

@@ -1,5 +1,6 @@
 name: digits
 description: Ten players with two digits each (label skew) learn all ten.
+cares_about: all
 seed: 1
 topology:
   generator: small_world

@@ -1,5 +1,5 @@
 name: fleet-million
-description: A million players on a random graph, in a minute or two.
+description: A million players on a random graph, stored as arrays.
 topology: {generator: array_k_out, arguments: {n: 1000000, k: 8}, seed: 1}
 model: {family: gaussian, dimension: 16, start: common}
 data: {spread: 4.0}

@@ -1,5 +1,6 @@
 name: heart-disease
 description: Four real hospitals predict heart disease in their own patients.
+cares_about: own
 topology: {generator: complete, arguments: {n: 4}}
 alpha: {self_weight: 0.3}
 data:

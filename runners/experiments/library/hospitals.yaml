@@ -1,5 +1,5 @@
 name: hospitals
-description: Five hospitals measure different features of different patients.
+description: Five simulated hospitals diagnose breast cancer, each from different features.
 topology: {generator: ring, arguments: {n: 5}}
 alpha: {self_weight: 0.3}
 data:

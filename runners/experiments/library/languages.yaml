@@ -1,5 +1,6 @@
 name: languages
 description: Twelve n-gram models, one per language, learn each other's words.
+cares_about: all
 topology:
   generator: edges
   arguments:

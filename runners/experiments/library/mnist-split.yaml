@@ -1,5 +1,6 @@
 name: mnist-split
 description: Two neural networks with MNIST digits 0-4 and 5-9 (paper, experiment A).
+cares_about: all
 topology: {generator: complete, arguments: {n: 2}}
 alpha: {self_weight: 0.5}
 data:

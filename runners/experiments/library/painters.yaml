@@ -1,5 +1,6 @@
 name: painters
 description: A diffusion model, a hierarchical VAE and a normalising flow learn digits from each other.
+cares_about: all
 topology: {generator: edges, arguments: {edges: [[diffusion, hvae], [hvae, flow], [flow, diffusion]]}}
 alpha: {self_weight: 0.4}
 data:

@@ -1,5 +1,6 @@
 name: three-kinds
 description: Three kinds of models learn digits from each other.
+cares_about: all
 topology: {generator: complete, arguments: {n: 3}}
 alpha: {self_weight: 0.4}
 data:

@@ -1,5 +1,6 @@
 name: writers
 description: Three small language models, trained on documentation, code and licences, learn from each other.
+cares_about: all
 topology: {generator: edges, arguments: {edges: [[code, documentation], [documentation, licences]]}}
 alpha: {self_weight: 0.4}
 data:

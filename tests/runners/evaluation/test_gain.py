@@ -58,9 +58,9 @@ def test_the_gain_equals_an_independent_computation():
             gain = player.gains.get(rows=rows)
             assert (gain.value, gain.error) == pytest.approx((differences.mean(), stats.sem(differences)), abs=1e-9)
     assert outcome.headline.endswith(
-        ". Compared with training alone, by log-likelihood on their own held-out rows, 1 of 3 players gained (small), "
-        "1 lost (other) and 1 shows no clear difference. On the held-out rows of all players, 2 of 3 players gained "
-        "and 1 shows no clear difference."
+        ". Compared with training alone, the result depends on whose data the players care about. By log-likelihood on "
+        "their own held-out rows, 1 of 3 players gained (small), 1 lost (other) and 1 shows no clear difference. On "
+        "the held-out rows of all players, however, 2 of 3 players gained and 1 shows no clear difference."
     )
     summary, gains = outcome.summary()["gain"], [player.gain for player in outcome.players]
     assert summary["mean"] == pytest.approx(np.mean([gain.value for gain in gains]))
@@ -307,3 +307,37 @@ def test_a_study_ranks_by_gain(tmp_path):
     mixed, alone = found.points.to_pylist()
     assert mixed["gain_worst"] < mixed["gain_mean"] < alone["gain_mean"] == 0
     assert mixed["gain_lost"] > alone["gain_lost"] == 0
+
+
+@pytest.mark.parametrize(
+    ("cares_about", "rows", "verdicts"),
+    [
+        ("own", "their own held-out rows", "1 of 3 players gained (small), 1 lost (other)"),
+        ("all", "the held-out rows of all players", "2 of 3 players gained (small, other)"),
+    ],
+)
+def test_cares_about_chooses_the_headline_and_changes_no_metric(cares_about, rows, verdicts):
+    plain, stated = play(game_of(), moves=3), play(game_of(), moves=3, cares_about=cares_about)
+    assert stated.headline.endswith(f"alone, by log-likelihood on {rows}, {verdicts} and 1 shows no clear difference.")
+    assert stated.summary()["gain"] == plain.summary()["gain"] | {"cares_about": cares_about}
+    assert dict(gain_cells(stated.gain)) == dict(gain_cells(plain.gain))
+    assert next(gain_cells(stated.gain))[0] == rows
+    assert str(stated).split("mean gain on ")[1].startswith(rows)
+
+
+def test_headline_says_that_the_wanted_gain_was_not_measured():
+    tested = [*TABLE, "model={kind: conditional-gaussian}", "data.test_share=0.3", "data.holdout=0"]
+    outcome = played(*tested, "cares_about=own")
+    assert "The players care about their own distribution, on which no gain was measured." in outcome.headline
+    assert replace(outcome, cares_about="all").headline == replace(outcome, cares_about=None).headline
+    with pytest.raises(ValueError, match="cares_about is 'mine', expected 'own', 'all' or None"):
+        play(game_of(), cares_about="mine")
+
+
+def test_stored_demo_leads_with_the_rows_of_all_players(tmp_path):
+    run_experiment(load_experiment("digits", SMALL[:1] + SMALL[2:]), out=tmp_path / "run")
+    run = read_run(tmp_path / "run")
+    assert run.headline.endswith("alone, by log-likelihood on the held-out rows of all players, all 10 players gained.")
+    assert (run.summary["gain"]["rows"], run.summary["gain"]["lost"]) == ("held_out", 10)
+    html = run._repr_html_()
+    assert html.index("mean gain on the held-out rows of all") < html.index("mean gain on their own")

@@ -301,6 +301,7 @@ TRACKERS = "chooses where metrics are sent; tests/runners/runs/test_observers.py
 LISTED = {
     "name": ("names the directory and the report",),
     "description": ("is shown in the terminal and in the report",),
+    "cares_about": ("chooses the gain in the headline; test_gain.py tests it",),
     "variants": ("offers groups of settings, which take effect when one is chosen",),
     "chosen": ("records the variants that were chosen",),
     "topology.isolated": ("applies only to a graph with isolated players",),

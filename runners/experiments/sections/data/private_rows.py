@@ -221,8 +221,8 @@ def pooled_rows(spaces: Sequence[Space], data: Sequence[PrivateRows]) -> list[tu
     Each player's pool is restricted to the variables of its model.
 
     A player's own rows come first, and all rows have equal weight. Missing values stay missing, and a row is dropped if
-    it shares no variable with the model. In the game, real rows never leave a player; pooling is a baseline that shows
-    how much can be gained.
+    it shares no variable with the model. Pooling gives every player the real rows of the others. It is not part of the
+    game, but a baseline that shows how much can be gained.
 
     >>> from nashgossip.games import Variable
     >>> c, x, y = Variable("c", "categorical", categories=2), Variable("x", "real"), Variable("y", "real")

@@ -1,6 +1,7 @@
 """The output directory of the benchmark. A directory belongs to one method and can be resumed."""
 
 import json
+import logging
 from importlib.metadata import version
 from pathlib import Path
 
@@ -26,7 +27,7 @@ def open_directory(folder: Path, suite: int, entry: Entry | None) -> Results | N
         entry: the user's method, or None for the built-in methods.
 
     Raises:
-        BenchmarkError: the directory holds other files, or the trials of another method, suite or nashgossip version.
+        BenchmarkError: the directory holds other files, or the trials of another method or suite version.
     """
     method = None if entry is None else [entry.name, entry.checksum]
     identity = {"suite version": suite, "nashgossip version": version("nashgossip"), "method": method}
@@ -40,8 +41,15 @@ def open_directory(folder: Path, suite: int, entry: Entry | None) -> Results | N
         stored = load_json(marker, dict)
     except (OSError, ValueError):
         raise BenchmarkError(f"{folder} exists already and holds no benchmark; choose another --out") from None
-    for what, value in identity.items():
-        if stored.get(what) != value:
+    for what in ("suite version", "method"):
+        if stored.get(what) != identity[what]:
             edited = ", or the method's code has changed" if what == "method" and method else ""
             raise BenchmarkError(f"{folder} holds a benchmark of another {what}{edited}; choose another --out")
+    if (begun := stored.get("nashgossip version")) != identity["nashgossip version"]:
+        logging.getLogger(__name__).warning(
+            "%s was begun with nashgossip %r, whose finished trials are kept; for results of this version alone, "
+            "choose another --out",
+            folder,
+            begun,
+        )
     return read_results(folder, suite) if (folder / "results.json").exists() else None

@@ -188,9 +188,9 @@ def test_list_begins_with_first_steps_and_fits_the_terminal(monkeypatch: pytest.
     text = call("list").stdout
     assert text.startswith("First steps\n  run ring ")
     assert max(map(len, text.splitlines())) <= 80
-    for command, names in (("run", experiment_names()), ("study", study_names())):
+    for verb, names in (("run", experiment_names()), ("study", study_names())):
         for name, description in names.items():
-            assert f"{command}{name}{description}".replace(" ", "") in "".join(text.split())
+            assert f"{verb}{name}{description}".replace(" ", "") in "".join(text.split())
 
 
 def test_topology_of_an_experiment(desk: Path) -> None:

@@ -25,30 +25,23 @@ def likelihood(differences: Callable[[np.random.Generator, int], NDArray[np.floa
     return lambda rng, n: _likelihood_gain("held_out", differences(rng, n), np.zeros(n))
 
 
-def classification(metric: str, share: float, skill: float, rng: np.random.Generator, n: int) -> Gain | None:
-    """Returns the gain between two equally good classifiers whose errors are independent.
-
-    `share` is the probability of class 1, and `skill` is the distance between the mean scores of the two classes.
-    """
-    classes = (rng.random(n) < share).astype(np.int64)
-    scores = rng.normal(skill * (classes - 0.5), 1.0, (2, n))
+def guessing(metric: str, rng: np.random.Generator, n: int) -> Gain | None:
+    """Returns the gain between two classifiers that independently guess one of two equally frequent classes."""
+    classes = (rng.random(n) < 0.5).astype(np.int64)
+    scores = rng.normal(size=(2, n))
     played, alone = 1 / (1 + np.exp(np.stack([scores, -scores], axis=2)))
     return next((gain for gain in _class_gains("held_out", classes, played, alone) if gain.metric == metric), None)
 
 
 CASES: dict[str, Draw] = {
     "log-likelihood, normal": likelihood(lambda rng, n: rng.normal(size=n)),
-    "log-likelihood, exponential": likelihood(lambda rng, n: rng.exponential(size=n) - 1),
     "log-likelihood, chi-squared (1)": likelihood(lambda rng, n: rng.chisquare(1, n) - 1),
     "log-likelihood, log-normal": likelihood(lambda rng, n: rng.lognormal(size=n) - np.exp(0.5)),
-    "log-likelihood, two values (20 %)": likelihood(lambda rng, n: (rng.random(n) < 0.2) - 0.2),
     "log-likelihood, rare outliers (5 %)": likelihood(
         lambda rng, n: 20 * (rng.random(n) < 0.05) + rng.normal(-1, 1, n)
     ),
-    "accuracy, guessing": partial(classification, "accuracy", 0.5, 0.0),
-    "accuracy, 84 % correct": partial(classification, "accuracy", 0.5, 2.0),
-    "AUC, guessing": partial(classification, "auc", 0.5, 0.0),
-    "AUC, rare class (10 %)": partial(classification, "auc", 0.1, 1.0),
+    "accuracy, guessing": partial(guessing, "accuracy"),
+    "AUC, guessing": partial(guessing, "auc"),
     "true gain of one standard deviation": likelihood(lambda rng, n: rng.normal(1.0, size=n)),
 }
 

@@ -47,15 +47,20 @@ def test_each_script_has_at_most_thirty_lines():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", [*METHODS, "median", "mine_study"])
-def test_script_runs(name, folder):
-    done = subprocess.run([sys.executable, f"{name}.py"], cwd=folder, capture_output=True, text=True, timeout=300)
+def test_script_runs(folder):
+    done = subprocess.run([sys.executable, "oldest.py"], cwd=folder, capture_output=True, text=True, timeout=300)
     assert (done.returncode, bool(done.stdout)) == (0, True), done.stderr
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["median", "mine_study"])
+def test_command_runs(name, folder):
+    assert summary(folder, *next(command for command in COMMANDS if name in command))
 
 
 @pytest.mark.exhaustive
 def test_commands_run(folder):
-    assert len(COMMANDS) == 6
+    assert len(COMMANDS) == 8
     for command in COMMANDS:
         assert summary(folder, *command)
 
@@ -63,7 +68,7 @@ def test_commands_run(folder):
 @pytest.mark.slow
 @pytest.mark.kills
 def test_all_methods_together_resume_after_a_kill_to_the_same_result(folder):
-    options = [word for command in COMMANDS[:4] for word in command[2:]]
+    options = [word for command in COMMANDS if {*command} & {*METHODS} for word in command[2:]]
     options += ["--moves", "400", "--set", "play.samples=50", "--set", "play.checkpoint_seconds=0.05"]
     whole = summary(folder, "run", "ring", *options, "--out", "whole")
     process = start(folder, "run", "ring", *options, "--out", "killed")

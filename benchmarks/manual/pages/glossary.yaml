@@ -1,0 +1,1 @@
+constants: 1.44

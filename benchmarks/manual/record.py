@@ -53,6 +53,8 @@ def record_text(directory: Path, command: str, commit: str) -> str:
     from nashgossip.runners import read_study
 
     study = read_study(directory)
+    if study.file.seed_streams is not None:
+        sys.exit(f"{directory} has kept seeds that the command alone would not give; remove it and record again")
     table = study.table.sort_by([("point", "ascending"), ("replicate", "ascending")]).to_pydict()
     head = {"command": command, "commit": commit, "varied": study.varied}
     columns = {

@@ -234,7 +234,7 @@ MODULES: dict[str, str] = {
     "runners.studies.metrics": "runners.studies.columns.metrics",
     "runners.studies.papers": "runners.studies.page",
     "runners.studies.results": "runners.studies.directory",
-    "runners.studies.run": "runners.studies.compare runners.studies.trials",
+    "runners.studies.run": "runners.studies.compare runners.studies.trials runners.studies.single_trial",
     "runners.studies.run_columns": "runners.studies.columns.run_columns",
     "runners.studies.titles": "runners.studies.columns.titles runners.studies.columns.declarations",
     "runners.studies.unit_axis": "runners.studies.plots.unit_axis",

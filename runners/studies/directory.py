@@ -19,7 +19,7 @@ from ..storage.file_names import readable
 from ..storage.paths import RunPath, listing, new_folder, run_path
 from .budgets import budget_notes, budgets_of
 from .overwrites import applying_order
-from .results import Result, Study, tabulate
+from .results import FAILED, Result, Study, tabulate
 from .study import StudyError, StudyFile, dump_study, load_study, parse_study
 from .tuned import Candidate, Tuning
 
@@ -29,6 +29,15 @@ REORDERED = "reordered"
 METRIC_CODE = "metric_code"
 """The optional key under which a trial's result holds the `code_digest` of each of the user's metrics."""
 
+TUNING_FOLDER = "tuning"
+"""The folder of a study that holds the trials on validation rows."""
+
+REVIEW = "review"
+"""The optional key under which a trial's result holds a `Review` of the trial's settings.
+
+This review covers the settings whose effect is known only after the trial has been played.
+"""
+
 _WARNINGS = "warnings.json"
 
 _TUNING = "tuning.json"
@@ -36,6 +45,22 @@ _TUNING = "tuning.json"
 
 _METRIC_CODE = "metric_code.json"
 """The file with the digests of the metrics with which the study was last played."""
+
+RESULT_FILES = (
+    "trials",
+    _TUNING,
+    TUNING_FOLDER,
+    _METRIC_CODE,
+    _WARNINGS,
+    "table.parquet",
+    "points.parquet",
+    "curves.parquet",
+    "report.html",
+)
+"""The files and folders with results, apart from figures. Removed in this order, none outlives what it depends on."""
+
+DEFINING_FILES = ("inputs.json", "about.json", "study.yaml")
+"""The other files of a study. The last one marks a directory as that of a study."""
 
 
 def read_study(path: RunPath | str) -> Study:
@@ -79,7 +104,7 @@ def _study_of(where: RunPath, file: StudyFile, results: Sequence[Result], notes:
 
 def write_tuning(where: RunPath, tuning: Tuning) -> None:
     """Stores the candidates of a study and the choices among them."""
-    _write(where / _TUNING, (json.dumps(without_credentials(asdict(tuning)), indent=1) + "\n").encode())
+    write_file(where / _TUNING, (json.dumps(without_credentials(asdict(tuning)), indent=1) + "\n").encode())
 
 
 def read_tuning(where: RunPath) -> Tuning | None:
@@ -119,7 +144,7 @@ def edited_metrics(results: Iterable[Result], code: Mapping[str, str]) -> str:
 def write_metric_code(where: RunPath, code: Mapping[str, str]) -> None:
     """Stores the digests of the metrics with which a study is being played."""
     if code:
-        _write(where / _METRIC_CODE, _json(code))
+        write_file(where / _METRIC_CODE, _json(code))
 
 
 def read_metric_code(where: RunPath) -> dict[str, str]:
@@ -133,8 +158,8 @@ def read_metric_code(where: RunPath) -> dict[str, str]:
 
 def write_warnings(where: RunPath, messages: Sequence[str]) -> None:
     """Stores the warnings about settings without effect. These warnings become `Study.notes`."""
-    if messages:
-        _write(where / _WARNINGS, _json(messages))
+    if messages or (where / _WARNINGS).is_file():
+        write_file(where / _WARNINGS, _json(messages))
 
 
 def _read_warnings(where: RunPath) -> tuple[str, ...]:
@@ -161,6 +186,12 @@ def read_trials(where: RunPath, study: StudyFile) -> tuple[list[Result], tuple[s
     return list(results.values()), tuple(notes)
 
 
+def finished_trials(where: RunPath, study: StudyFile) -> list[Result]:
+    """Returns the results of the trials that succeeded, and were played with the values that their rows show."""
+    results = read_trials(where, study)[0]
+    return [one for one in results if one["row"]["outcome"] != FAILED and not is_mislabelled(one, study)]
+
+
 @contextmanager
 def open_study(path: RunPath | str | None, study: StudyFile) -> Iterator[RunPath]:
     """Opens a new or existing study directory for writing, and locks it against other processes.
@@ -178,22 +209,37 @@ def open_study(path: RunPath | str | None, study: StudyFile) -> Iterator[RunPath
         BusyError: another process plays this study.
         StorageError: the storage of the URL cannot be reached, or a link leads out of the directory.
     """
-    where = run_path(new_study_folder(study.name) if path is None else path)
-    file, text = where / "study.yaml", dump_study(study)
+    with lock_study(path, study.name) as where:
+        refuse_other(where, differing_keys(where, study))
+        write_definition(where, study)
+        yield where
+
+
+@contextmanager
+def lock_study(path: RunPath | str | None, name: str) -> Iterator[RunPath]:
+    """Creates and locks a directory like `open_study`, but neither checks nor writes the definition."""
+    where = run_path(new_study_folder(name) if path is None else path)
     require_place(where)
     with _writing(where):
         where.mkdir(parents=True, exist_ok=True)
     with only_writer(where):
-        if file.is_file():
-            _require_same(file, parse_study(text))
-        # The stored study has the same trials, but its texts or presentation may have changed.
-        if not file.is_file() or file.read_text("utf-8") != text:
-            _write(file, text.encode())
-        if not (where / "about.json").is_file():
-            _write(where / "about.json", _json(about(study.seed)))
-        elif (format_of(where) or 0) < FORMAT:  # an earlier version began it
-            write_format(where)
         yield where
+
+
+def write_definition(where: RunPath, study: StudyFile) -> None:
+    """Stores the definition of a study. Any trials in the directory must be those of this definition."""
+    file, text = where / "study.yaml", dump_study(study)
+    if not file.is_file() or file.read_text("utf-8") != text:
+        write_file(file, text.encode())
+    if not (where / "about.json").is_file():
+        write_about(where, study)
+    elif (format_of(where) or 0) < FORMAT:  # an earlier version began it
+        write_format(where)
+
+
+def write_about(where: RunPath, study: StudyFile) -> None:
+    """Stores the current time, command and versions as those with which a study began."""
+    write_file(where / "about.json", _json(about(study.seed)))
 
 
 def new_study_folder(name: str) -> Path:
@@ -209,7 +255,7 @@ def require_place(where: RunPath) -> None:
 
 def write_trial(where: RunPath, result: Result) -> None:
     """Writes the result of a finished trial to its own file in the study's directory."""
-    _write(where / "trials" / f"{result['row']['trial']:06d}.json", _json(result))
+    write_file(where / "trials" / f"{result['row']['trial']:06d}.json", _json(result))
 
 
 def write_tables(where: RunPath, file: StudyFile, results: Iterable[Result]) -> Study:
@@ -217,11 +263,11 @@ def write_tables(where: RunPath, file: StudyFile, results: Iterable[Result]) -> 
     study = _study_of(where, file, list(results))
     for name, table in (("table", study.table), ("curves", study.curves), ("points", study.points)):
         if (content := parquet_bytes(table)) is not None:
-            _write(where / f"{name}.parquet", content)
+            write_file(where / f"{name}.parquet", content)
     return study
 
 
-def _write(file: RunPath, content: bytes) -> None:
+def write_file(file: RunPath, content: bytes) -> None:
     """Writes a file atomically, and creates its folder if necessary."""
     with _writing(file.parent):
         file.parent.mkdir(parents=True, exist_ok=True)
@@ -263,26 +309,35 @@ def as_begun(study: StudyFile, path: RunPath | str) -> StudyFile:
     return study.model_copy(update={"experiment": {**base, "data": data}})
 
 
-def _require_same(file: RunPath, study: StudyFile) -> None:
-    """Raises `StudyError` unless the stored study defines the same trials as the given study.
+def differing_keys(where: RunPath, study: StudyFile) -> list[str]:
+    """Returns the keys in which the study in a directory, if there is one, defines other trials than the given study.
 
     The two studies may differ in their texts and in how their results are presented.
     """
+    if not (file := where / "study.yaml").is_file():
+        return []
+    study = parse_study(dump_study(study))
     stored = parse_study(dump_study(load_study(file))).whole()  # earlier versions wrote credentials, and fewer keys
     if isinstance(stored.experiment, dict) and isinstance(study.experiment, dict):
         described = {**stored.experiment, "description": study.experiment.get("description", "")}
         stored = stored.model_copy(update={"experiment": described})
     free = ["description", "figures", "objective", "claim", "budget"]
-    if not listing(file.parent / "trials"):  # a metric that failed in the first trial may need another name or option
-        free.append("measure")
-    differing = [
+    reordered = {
+        "vary": list(stored.vary) != list(study.vary),
+        "settings": list(stored.settings) != list(study.settings),
+    }
+    return [
         field.alias or name
         for name, field in StudyFile.model_fields.items()
-        if name not in free and getattr(stored, name) != getattr(study, name)
+        if name not in free and (getattr(stored, name) != getattr(study, name) or reordered.get(name))
     ]
+
+
+def refuse_other(where: RunPath, differing: Sequence[str]) -> None:
+    """Raises `StudyError` if there are `differing_keys`."""
     if differing:
         raise StudyError(
-            f"{file.parent} holds another study: {', '.join(differing)} differ{'' if len(differing) > 1 else 's'}; "
+            f"{where} holds another study: {', '.join(differing)} differ{'' if len(differing) > 1 else 's'}; "
             "choose another --out, or resume the stored study by giving its directory"
         )
 

@@ -1,17 +1,12 @@
 """The objective of a study: how it ranks the settings, and whether the best one differs significantly from the rest."""
 
-import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from typing import Any, TypeAlias
 
-import numpy as np
-
 from ..reports.numbers import with_error
-
-_LEVEL = 0.05
-"""The significance level of the two-sided tests that compare settings. It matches the 95 % intervals in figures."""
+from .differences import LEVEL, difference_of
 
 _Row: TypeAlias = Mapping[str, Any]
 
@@ -76,23 +71,23 @@ def headline(objective: Objective, points: Sequence[_Row], trials: Sequence[_Row
     values: dict[int, list[tuple[int, float]]] = {}
     for row in trials:
         values.setdefault(row["point"], []).append((row["seed"], row[column]))
-    leads = [_difference(values[best["point"]], values[other["point"]]) for other in others]
+    leads = [difference_of(values[best["point"]], values[other["point"]]) for other in others]
     lead, second = leads[0], setting(others[0])
     among = f"Among the {len(ranked)} ranked settings, " if objective.failed_points else ""
     sentences = [f"{among}{setting(best)} has the {'highest' if objective.maximise else 'lowest'} {column}, {value}."]
-    evidence = f"{with_error(lead.size, lead.error, 2)} ({lead.test})"
-    if lead.size == 0 and not lead.error:
+    evidence = f"{with_error(abs(lead.mean), lead.error, 2)} ({lead.test})"
+    if lead.mean == 0 and not lead.error:
         sentences.append(f"It is tied with {second}.")
     elif lead.p is None:
-        sentences.append(f"It leads {second} by {lead.size:.3g}, but one seed cannot show whether that is chance.")
-    elif lead.p > _LEVEL:
+        sentences.append(f"It leads {second} by {abs(lead.mean):.3g}, but one seed cannot show whether that is chance.")
+    elif lead.p > LEVEL:
         sentences.append(f"It is not distinguishable from the runner-up, {second}: the difference is {evidence}.")
     else:
         sentences.append(f"It leads the runner-up, {second}, by {evidence}.")
-    close = [other for other, one in zip(others[1:], leads[1:], strict=True) if one.p is None or one.p > _LEVEL]
+    close = [other for other, one in zip(others[1:], leads[1:], strict=True) if one.p is None or one.p > LEVEL]
     if close and lead.p is not None:
         which = setting(close[0]) if len(close) == 1 else f"{len(close)} further settings"
-        sentences.append(f"It is not distinguishable from {which}{' either' if lead.p > _LEVEL else ''}.")
+        sentences.append(f"It is not distinguishable from {which}{' either' if lead.p > LEVEL else ''}.")
     settings = {point["point"] for point in points} | objective.failed_points
     if left_out := len(settings - objective.failed_points) - len(ranked):
         sentences.append(f"Not ranked for lack of values: {left_out} of {len(settings)} settings.")
@@ -102,40 +97,3 @@ def headline(objective: Objective, points: Sequence[_Row], trials: Sequence[_Row
 def setting_text(varied: Sequence[str], row: _Row) -> str:
     """Returns the values of the varied keys in the row of a point or a trial, as `key=value, …`."""
     return ", ".join(f"{key}={row[key]}" for key in varied)
-
-
-@dataclass(frozen=True)
-class _Difference:
-    """The absolute difference between two means, with its standard error and its p-value.
-
-    The standard error and the p-value are None if there is only one seed.
-    """
-
-    size: float
-    error: float | None = None
-    p: float | None = None
-    test: str = ""
-
-
-def _difference(one: Sequence[tuple[int, float]], other: Sequence[tuple[int, float]]) -> _Difference:
-    """Tests whether two settings differ in their mean. Each setting is given as a list of (seed, value) pairs.
-
-    The test is a paired t-test if both lists have the same seeds, and otherwise Welch's t-test.
-    """
-    from scipy.special import stdtr  # slow to import
-
-    seeds = [sorted(seed for seed, _ in trials) for trials in (one, other)]
-    a, b = (np.array([value for _, value in sorted(trials)], float) for trials in (one, other))
-    size = 0.0 if math.isclose(a.mean(), b.mean(), rel_tol=1e-12) else abs(float(a.mean() - b.mean()))
-    if min(len(set(own)) for own in seeds) < 2:
-        return _Difference(size)
-    paired = seeds[0] == seeds[1]
-    samples = [a - b] if paired else [a, b]
-    variances = np.array([sample.var(ddof=1) / len(sample) for sample in samples])
-    error = math.sqrt(variances.sum())
-    if error <= 1e-12 * max(np.abs(a).max(), np.abs(b).max()):  # rounding alone
-        return _Difference(size, None, 0.0 if size else 1.0, "the same for every seed")
-    freedom = 1 / ((variances / variances.sum()) ** 2 / [len(sample) - 1 for sample in samples]).sum()
-    p = float(2 * stdtr(freedom, -size / error))
-    test = f"paired t-test over {len(a)} seeds" if paired else "Welch's t-test, seeds not paired"
-    return _Difference(size, error, p, f"{test}, {'p < 0.001' if p < 0.001 else f'p = {p:.2g}'}")

@@ -13,6 +13,7 @@ from ...topology._support.json_text import load_json
 from ..engines.clocks import Axis, mixed_clocks_note
 from ..evaluation.columns import PLAYER_COLUMNS
 from ..evaluation.pictures import Picture
+from ..plain_values import finite
 from ..reports.figures import (
     draw_convergence,
     draw_influence,
@@ -23,29 +24,40 @@ from ..reports.figures import (
 )
 from ..reports.frame import MOST_FAILURES, MOST_ROWS, PageTable, render_page, svg_markup, write_page
 from ..reports.gain_figure import draw_gains
-from ..reports.numbers import MISSING
+from ..reports.numbers import MISSING, size_unit
 from ..reports.weights_figure import draw_weights
 from ..runs.run import Run, read_run
 from ..storage.export import write_latex, write_table
 from ..storage.latex import fitting_columns
 from ..storage.paths import RunPath, run_path
 from .budgets import budgets_of
-from .columns.clock_columns import RATES, clocks_of
+from .columns.clock_columns import RATES, clocks_of, incomparable_columns
 from .columns.titles import axis_title, column_title, reference_of
+from .differences import critical_value
 from .directory import read_study
 from .figures import caption_of, draw_figure
+from .objective import setting_text
 from .plots.printing import PAGE, fit_for_print
 from .results import (
     FAILED,
     MAIN_COLUMNS,
     Study,
+    counts_bytes,
     figure_columns,
     leading_columns,
     mean_words,
+    objective_of,
+    rows_by,
     successful_trials,
     trial_count,
 )
 from .study import StudyError, finding_cells
+
+_LEADING = 5
+"""The number of columns after the varied keys that a table shows until the reader asks for all."""
+
+_MOST_VALUES = 200_000
+"""The largest number of trial results that a report embeds for computing differences."""
 
 
 def write_study_report(
@@ -106,8 +118,12 @@ def render_study(found: Study) -> str:
         origin = load_json(about, dict) if about.is_file() else {}
     except ValueError as error:
         raise ValueError(f"{about} is damaged ({error}); remove it") from None
+    choices = _choices(found, title_of)
     return render_page(
         "report_study.html",
+        scripts=["report_table.js", *(["report_difference.js"] if choices else [])],
+        data=choices,
+        leading=len(found.varied) + _LEADING,
         settings=file.model_dump(mode="json", by_alias=True),
         name=file.name,
         outcome=trial_count(found),
@@ -122,7 +138,7 @@ def render_study(found: Study) -> str:
             [finding_cells(finding) for finding in found.findings],
         ),
         studied=[
-            file.description or f"The study {file.name}.",
+            *filter(None, [file.description]),
             f"Varied: {', '.join(found.varied)} ({mode})." if found.varied else "Nothing is varied but the seed.",
             f"{file.points} points, each played with {file.replicates} seeds.",
             *(f"The columns within {budget.name!r} allow {budget}." for budget in budgets_of(file.budget)),
@@ -194,13 +210,50 @@ def _table(
 
     The columns in `first` are shown first. Any other column is shown only if its values differ between rows.
     """
-    others = [name for name in names if name not in (*first, "point")]
-    varying = [name for name in others if len(set(map(repr, table.column(name).to_pylist()))) > 1]
-    varying.sort(key=lambda name: MAIN_COLUMNS.index(name) if name in MAIN_COLUMNS else len(MAIN_COLUMNS))
-    shown = [*(name for name in first if name in names), *varying]
+    shown = _ordered(table, names, first)
     heads = [escape(title_of(name)).replace(".", Markup(".<wbr>")) for name in shown]  # keys are long
     cells = [[_cell(row, name) for name in shown] for row in table.slice(0, MOST_ROWS).to_pylist()]
     return PageTable(caption, heads, cells, len(table) - len(cells))
+
+
+def _ordered(table: pa.Table, names: Sequence[str], first: Sequence[str]) -> list[str]:
+    others = [name for name in names if name not in (*first, "point")]
+    varying = [name for name in others if len(set(map(repr, table.column(name).to_pylist()))) > 1]
+    varying.sort(key=lambda name: MAIN_COLUMNS.index(name) if name in MAIN_COLUMNS else len(MAIN_COLUMNS))
+    return [*(name for name in first if name in names), *varying]
+
+
+def _choices(study: Study, title_of: Callable[[str], str]) -> dict[str, Any] | None:
+    """Returns the data of `report_difference.js`, or None if there are no two settings to compare.
+
+    The two best settings are chosen at first.
+    """
+    objective, points = objective_of(study), study.points.to_pylist()[:MOST_ROWS]
+    if len(points) < 2:
+        return None
+    unlike, known = incomparable_columns(clocks_of(successful_trials(study))), study.points.column_names
+    names = _ordered(study.points, figure_columns(known), leading_columns(study))
+    names = [name for name in names if f"{name}_count" in known and name not in unlike]
+    if not names:
+        return None
+    by_point = rows_by(sorted(study.table.to_pylist(), key=lambda row: row["seed"]), "point")
+    trials = [by_point[(point["point"],)] for point in points]
+    return {
+        "settings": [
+            {"title": setting_text(study.varied, rows[0]), "seeds": [row["seed"] for row in rows]} for rows in trials
+        ],
+        "columns": [
+            {
+                "title": title_of(name),
+                "bytes": counts_bytes(name),
+                "values": finite([[row[name] for row in rows] for rows in trials]),
+            }
+            for name in names[: max(1, _MOST_VALUES // sum(map(len, trials)))]
+        ],
+        "chosen": [points.index(point) for point in (objective.ranked(points) if objective else points)[:2]],
+        "critical": [round(critical_value(200 / max(k, 1e-6)), 6) for k in range(201)],
+        "units": [size_unit(1000**k) for k in range(6)],
+    }
 
 
 def _cell(row: dict[str, Any], name: str) -> dict[str, str]:

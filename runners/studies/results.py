@@ -12,11 +12,14 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 
+from ..plain_values import finite
 from ..reports.numbers import MISSING, size_text, with_error
 from ..storage.paths import RunPath
 from .budgets import WITHIN, Budget, budget_columns, budgeted, budgets_of
-from .columns.column_checks import measure_columns
+from .columns.clock_columns import clocks_of, incomparable_columns
+from .columns.column_checks import measure_columns, require_columns
 from .columns.measures import built_in_measures
+from .differences import Difference, difference_of, on_common_seeds
 from .objective import Objective, headline, setting_text
 from .study import ClaimFinding, FigureSection, StudyError, StudyFile, check_claim
 from .tuned import Tuning
@@ -228,6 +231,46 @@ class Study:
         """
         return _table([self._mean(rows) for rows in rows_by(successful_trials(self), "point").values()])
 
+    def difference(self, one: Mapping[str, Any], other: Mapping[str, Any], column: str | None = None) -> Difference:
+        """Returns the mean of a column at one setting minus that at another, with its 95 % confidence interval.
+
+        The difference is paired over the seeds at which both settings have a value. If there are fewer than two such
+        seeds, as in a study that is not `paired`, the interval is Welch's.
+
+        Arguments:
+            one: values of varied keys that select one setting.
+            other: the values in which the second setting differs from the first.
+            column: a numeric column of `table`, by default that of the objective.
+
+        Returns:
+            An object with the `mean`, its standard `error`, the limits `low` and `high`, `p`, and the `test` in words.
+
+        Raises:
+            StudyError: the values select no setting or several, or a setting has no comparable value in the column.
+        """
+        if column is None:
+            if (objective := objective_of(self)) is None:
+                raise StudyError("the study has no objective; name the column to compare")
+            column = objective.column
+        require_columns(self._averaged, [column], "the numeric results", "the difference")
+        settings = [self._trials_at(one), self._trials_at({**one, **other})]
+        if column in incomparable_columns(clocks_of([*settings[0], *settings[1]])):
+            raise StudyError(f"the two settings count {column} in different units; compare another column")
+        samples = [[(row["seed"], row[column]) for row in rows if row[column] is not None] for rows in settings]
+        if not all(samples):
+            raise StudyError(f"{setting_text(self.varied, settings[samples.index([])][0])} has no value of {column}")
+        return difference_of(*on_common_seeds(*samples))
+
+    def _trials_at(self, values: Mapping[str, Any]) -> Rows:
+        require_columns(self.varied, list(values), "the varied keys", "the difference")
+        rows = [row for row in successful_trials(self) if has_values(row, values)]
+        if (count := len(rows_by(rows, "point"))) != 1:
+            raise StudyError(
+                f"{count} settings with successful trials have {dict(values)}, expected one; give a played value of "
+                f"each varied key: {', '.join(self.varied)}"
+            )
+        return rows
+
     def differences(self, key: str, value: Any) -> pa.Table:
         """Compares each setting (point) of the study with a reference setting, and returns the mean differences.
 
@@ -246,7 +289,7 @@ class Study:
         Raises:
             StudyError: the study is not paired, or has no such key or value.
         """
-        if not self.file.paired and isinstance(self.file.seeds, int):
+        if not self.file.shares_seeds:
             raise StudyError(f"study {self.file.name} has different seeds at every point; play it with paired: true")
         points = rows_by(successful_trials(self), "point").values()
         if not any(trials[0].get(key) == value for trials in points) or key not in self.varied:
@@ -362,6 +405,11 @@ def _with_gaps(study: Study, conclusion: str) -> str:
 def successful_trials(study: Study) -> Rows:
     """Returns the rows of the trials that did not fail."""
     return [row for row in study.table.to_pylist() if row["outcome"] != FAILED]
+
+
+def has_values(row: Mapping[str, Any], values: Mapping[str, Any]) -> bool:
+    """Returns whether a row has these values of varied keys. A table holds mappings and mixed values as JSON."""
+    return all(row[key] in (value, json.dumps(value, default=str)) for key, value in finite(dict(values)).items())
 
 
 def rows_by(rows: Rows, *columns: str) -> dict[tuple[Any, ...], Rows]:

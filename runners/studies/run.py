@@ -1,56 +1,37 @@
 """Plays the trials of a study in parallel."""
 
 import contextlib
-import gc
 import logging
-import os
 import time
-import warnings
-from collections import deque
-from collections.abc import Callable, Generator, Hashable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
-from functools import partial
+from collections.abc import Callable, Generator, Mapping, Sequence
+from dataclasses import dataclass, replace
 from typing import Any, TypeAlias
 
-import numpy as np
-from numpy.typing import NDArray
-from threadpoolctl import threadpool_limits
-
-from ...agents.personal.building import personal_model_of
-from ...games import Game
-from ...games.model_traits import building_on_cpu
-from ...topology._support.ignored import IgnoredSettingWarning, warn_ignored
+from ...topology._support.ignored import warn_ignored
 from ...topology._support.plugins import Reference
-from ..engines.published import PublishedBatches
-from ..evaluation.columns import examined_players
-from ..evaluation.trace import aggregates_of
-from ..experiments.conditions import Review, review_for_game, review_settings, warnings_of
-from ..experiments.engine_settings import engine_uses
-from ..experiments.experiment import Experiment, inputs_of
+from ..experiments.conditions import warnings_of
 from ..experiments.files.input_record import record_inputs
-from ..experiments.files.inputs import SEARCH, Input
-from ..experiments.files.loading import experiment_of
-from ..experiments.prepare import prepare
-from ..experiments.sections.model.devices import devices_of
-from ..plain_values import finite
+from ..experiments.files.inputs import SEARCH
 from ..storage.credentials import without_credentials
 from ..storage.paths import RunPath, run_path
 from .budgets import budget_notes, budgets_of
-from .columns.column_checks import measure_columns, require_figures, require_objective
-from .columns.measures import KEPT_MESSAGES, Played, built_in_measures, measured, user_metrics
+from .checks.empty_columns import empty_column_warnings, unforeseen_warning
+from .checks.extras import extras_warnings
+from .columns.column_checks import require_figures, require_objective
+from .columns.measures import user_metrics
 from .columns.metric_references import metric_entries, stored_entries
-from .columns.metrics import StudyMetric, StudyMetricError, load_metric, metric_code, metric_columns
-from .curves import PREDICTED_CURVES, RECORDED_CURVES, TRAINING_TIME, curve_of
+from .columns.metrics import StudyMetric, load_metric, metric_code
 from .directory import (
     METRIC_CODE,
     REORDERED,
-    as_begun,
+    REVIEW,
+    TUNING_FOLDER,
     edited_metrics,
-    is_mislabelled,
-    open_study,
+    finished_trials,
+    lock_study,
     read_metric_code,
-    read_trials,
     read_tuning,
+    write_definition,
     write_metric_code,
     write_tables,
     write_trial,
@@ -59,40 +40,27 @@ from .directory import (
 )
 from .inputs import study_search
 from .overwrites import applying_order, overwrite_warnings
-from .results import FAILED, UNSCORED, Result, Study, failure_note
-from .scheduling import play_all
+from .plans import Plans
+from .results import FAILED, Result, Study, failure_note
+from .reuse.matching import EarlierTrials
+from .reuse.revisions import changed_sources, continued, retire, revised_keys
+from .reuse.sources import SOURCES, Sources
+from .scheduling import joins_cluster, play_all
+from .single_trial import STOP, play_trial
 from .study import StudyError, StudyFile, load_study, parse_study
-from .training_time import training_times
-from .trials import Trial, plan_trials
+from .trials import Trial
 from .tuned import Tuning
-from .tuning import choose, plan_tuning, tuned_settings, tuning_file
+from .tuning import choose
 
 _SECONDS = 5.0
 """The interval, in seconds, at which the tables are rewritten during play."""
 
-_LARGE = 1.0
-"""After a trial of more seconds than this, its memory is freed at once.
-
-Reference cycles keep the rows of its players, and the garbage collector counts objects, not bytes. Short trials hold
-little memory, and a collection after each would slow them down.
-"""
-
-_TUNING = "tuning"
-"""The folder of a study that holds the trials on validation rows."""
-
 _NO_CANDIDATE = "not played, because none of its candidates has a value on the validation rows"
 
-_REVIEW = "review"
-"""The optional key under which a trial's result holds a `Review` of the trial's settings.
-
-This review covers the settings whose effect is known only after the trial has been played.
-"""
-
-_STOP = "stop"
-"""The key under which a trial returns the exception of a failed study metric.
-
-The exception is returned instead of raised, because Ray would log a raised exception.
-"""
+_OTHER_SEEDS = (
+    "settings that have moved keep their seeds, so a new directory would give other seeds; study.yaml records these "
+    "as seed_streams, and with paired: true no seed depends on the position"
+)
 
 _Metric: TypeAlias = StudyMetric | Reference
 
@@ -116,6 +84,9 @@ def study(
     effect in any trial, or if another setting overwrites it. The warning is also kept in `Study.notes`.
 
     A failed trial raises no exception. It is logged and counted in `Study.failed`, and its setting is not ranked.
+
+    A changed study can be played into the same directory. It reuses each trial whose experiment, seed, input files,
+    measures and user code are unchanged, and the previous results move to the folder `earlier`.
 
     If the code of a metric has changed since an unfinished study was last played, the trials that the old code measured
     are played again. A finished study keeps its values, with a note.
@@ -159,79 +130,74 @@ def study(
             raise StudyError(f"seed is {seed}, expected a whole number of at least 0")
         file = file.model_copy(update={"seed": seed})
     experiment = file.experiment
-    file = file.whole() if out is None else as_begun(file.whole(), out)
-    if out is None and not isinstance(source, Mapping) and (run_path(source) / "study.yaml").is_file():
-        out = source  # the study is resumed
+    resumed = not isinstance(source, Mapping) and (run_path(source) / "study.yaml").is_file()
+    if out is None and resumed and not isinstance(source, Mapping):
+        out = source
+    file = continued(file.whole(), out)
+    revised = revised_keys(out, file)
     search, changed_input = study_search(source, experiment, out)
-    base = file.base() | {SEARCH: vars(search)}
-    plans, tuning_plans = _Plans(), _Plans()
-    candidates = [] if file.tune is None else plan_tuning(file, base, tuning_plans.add)
-    trials = plan_trials(file, base, plans.add, tuned=tuned_settings(file, None))
-    player_metrics = plans.player_metrics
+    base, sources = file.base() | {SEARCH: vars(search)}, Sources()
+    candidates, plans = Plans.of_candidates(file, base, sources), Plans.of(file, base, sources)
+    player_metrics, planned = plans.player_metrics, len(plans.trials)
 
-    def play(definition: StudyFile, pending: Sequence[Trial], of: _Plans) -> Generator[Result]:
-        return play_all(
-            play_trial, definition, base, measures, pending, of.with_actors, of.devices, jobs=jobs, address=address
-        )
-
+    # These checks come before anything is written to the directory.
     require_figures(file, player_metrics)
-    # Check the objective and load the user's metrics before anything is written to the directory.
-    rows = _stored_rows(out, file) if user_metrics(measures) else []
-    objective_checked = require_objective(file, player_metrics, rows)
-    if len(rows) < len(trials):
+    rows = [] if revised else _stored_rows(out, file)
+    objective_checked = require_objective(file, player_metrics, rows if user_metrics(measures) else [])
+    if len(rows) < planned:
         for name, entry in user_metrics(measures).items():
             load_metric(name, entry)
+        if not joins_cluster(address, jobs, plans.trials):  # The packages of another machine are unknown.
+            _warn(*extras_warnings(base, plans.trials, plans.missing_extras))
     order = applying_order(file, base["variants"])
-    points = [{key: trial.values[key] for key in order} for trial in trials if trial.replicate == 0]
+    points = [{key: trial.values[key] for key in order} for trial in plans.trials if trial.replicate == 0]
     ignored = warnings_of(*plans.reviews)
     messages = [*overwrite_warnings(file, base, points), *ignored.values()]
     for message in messages:
         warn_ignored(message)
-    with open_study(out, file) as where:
-        write_warnings(where, messages)
-        stored, _ = read_trials(where, file)
-        finished = [one for one in stored if one["row"]["outcome"] != FAILED and not is_mislabelled(one, file)]
+    _warn(*empty_column_warnings(file, plans.trials, plans.obstacles))
+
+    with lock_study(out, file.name) as where:
         code = metric_code(user_metrics(measures), plans.player_references)
-        finished, code, notes = _measured_alike(finished, len(trials), read_metric_code(where), code)
-        numbers = {result["row"]["trial"] for result in finished}
-        pending = [trial for trial in trials if trial.number not in numbers]
-        if pending and changed_input is not None:
+        revised, notes = revised_keys(where, file), list[str]()  # Another process may have held the lock.
+        changes = revised or changed_sources(where, plans, candidates)
+        if changed_input is not None and len(rows) < planned and not revised and (resumed or not changes):
             raise StudyError(changed_input)
-        for note in notes:
-            logging.getLogger(__name__).warning(note)
-        if pending:
+        if changes and resumed and not revised and len(rows) == planned:
+            notes.append(
+                f"{' and '.join(changes)} changed after the study ended, and the table holds the old values; to update "
+                f"them, run: nashgossip study {where / 'study.yaml'} --out {where}"
+            )
+        elif changes and (kept := retire(where)) is not None:
+            _warn(f"the study has changed ({', '.join(changes)}); its previous results are kept in {kept}")
+        earlier = EarlierTrials(where, plans, code)
+        if revised and file.seed_streams is None and (streams := earlier.seed_streams()) is not None:
+            file = file.model_copy(update={"seed_streams": streams})
+            plans = Plans.of(file, base, sources)
+            _warn(_OTHER_SEEDS)
+        write_definition(where, file)
+        write_warnings(where, messages)
+        finished, code, edits = _measured_alike(finished_trials(where, file), planned, read_metric_code(where), code)
+        _warn(*(notes := [*notes, *edits]))
+        if len(finished) < planned:
             write_metric_code(where, code)
-        written = time.monotonic()
+        session = _Session(where, measures, code, earlier, jobs, address, on_start, on_trial)
+        written, is_first = time.monotonic(), True
         try:
             tuning = read_tuning(where)
-            if candidates and (tuning is None or not tuning.complete or not finished):
-                results_of = partial(play, tuning_file(file), of=tuning_plans)
-                scored = _validate(where, file, candidates, tuning_plans, results_of, code, on_start, on_trial)
-                write_tuning(where, tuning := choose(file, scored, tuning if finished else None))
+            if candidates.trials and (tuning is None or not tuning.complete or not finished):
+                write_tuning(where, tuning := choose(file, session.validate(candidates), tuning if finished else None))
             if tuning is not None:
-                plans = _Plans()
-                trials = plan_trials(file, base, plans.add, tuned=tuned_settings(file, tuning))
-                pending = [trial for trial in trials if trial.number not in numbers]
-            if on_start is not None:
-                on_start(where, len(finished), len(pending))
-            results = _with_choices(partial(play, file, of=plans), pending, tuning)
-            with contextlib.closing(results):
+                plans = Plans.of(file, base, sources, tuning)
+            with contextlib.closing(session.complete(where, plans, finished, tuning)) as results:
                 for result in results:
-                    if _STOP in result:
-                        raise result[_STOP]
-                    if order != list(file.vary):
-                        result[REORDERED] = True
-                    # The inputs of a failed trial are not recorded, so that the user can still correct them.
-                    if result["row"]["outcome"] != FAILED:
-                        record_inputs(where, plans.inputs.pop(result["row"]["point"], ()))
-                        result |= {METRIC_CODE: code} if code else {}
-                    finished.append(result)
-                    write_trial(where, result)
-                    if on_trial is not None:
-                        on_trial(result["row"])
-                    if not objective_checked and result["row"]["outcome"] != FAILED:
-                        rows.append(result["row"])
-                        objective_checked = require_objective(file, player_metrics, rows)
+                    if (row := result["row"])["outcome"] != FAILED:
+                        if not objective_checked:
+                            rows.append(row)
+                            objective_checked = require_objective(file, player_metrics, rows)
+                        if is_first and len(finished) < planned:
+                            _warn(unforeseen_warning(file, result, plans.obstacles[row["point"]]))
+                        is_first = False
                     if time.monotonic() - written > _SECONDS:
                         write_tables(where, file, finished)
                         written = time.monotonic()
@@ -242,78 +208,84 @@ def study(
             write_tables(where, file, finished)
             error.args = (f"{error} (finished trials are kept; correct this and resume the study in {where})",)
             raise
-        late = warnings_of(*(result.get(_REVIEW, {}) for result in finished))
+        late = warnings_of(*(result.get(REVIEW, {}) for result in finished))
         for key in sorted(late.keys() - ignored.keys()):
             messages.append(late[key])
             warn_ignored(late[key])
         write_warnings(where, messages)
         found = write_tables(where, file, finished)
-    for note in budget_notes(budgets_of(file.budget), finished, found.varied):
-        logging.getLogger(__name__).warning(note)
+    _warn(*budget_notes(budgets_of(file.budget), finished, found.varied))
     if found.failed:
-        logging.getLogger(__name__).warning("%s The column `error` gives the reasons.", failure_note(found))
+        _warn(f"{failure_note(found)} The column `error` gives the reasons.")
     return replace(found, notes=(*found.notes, *notes))
 
 
 @dataclass(frozen=True)
-class _Plans:
-    """What a study needs to know about the experiments of its points. The mappings of numbers are keyed by point."""
+class _Session:
+    """What the trials on validation rows and on test rows share during one call of `study`."""
 
-    inputs: dict[int, tuple[Input, ...]] = field(default_factory=dict)  # until they are recorded
-    reviews: list[Review] = field(default_factory=list)
-    player_metrics: dict[str, Any] = field(default_factory=dict)
-    player_references: list[Any] = field(default_factory=list)
-    with_actors: dict[int, Experiment] = field(default_factory=dict)
-    devices: dict[int, set[str]] = field(default_factory=dict)
+    where: RunPath
+    measures: Mapping[str, Any]
+    code: dict[str, str]
+    earlier: EarlierTrials
+    jobs: int | None
+    address: str | None
+    on_start: Callable[[RunPath, int, int], None] | None
+    on_trial: Callable[[dict[str, Any]], None] | None
 
-    def add(self, plan: Experiment) -> None:
-        """Adds the experiment of the next point."""
-        point = len(self.reviews)
-        self.inputs[point] = inputs_of(plan).entries
-        if engine_uses(plan, "cluster"):
-            self.with_actors[point] = plan
-        else:
-            self.devices[point] = devices_of(plan)
-        self.reviews.append(review_settings(plan))
-        self.player_metrics.update(plan.play.metrics)
-        self.player_references.extend(plan.play.metrics.values())
+    def validate(self, plans: Plans) -> list[Result]:
+        """Plays the unfinished trials of the candidates of `tune`, and returns the results of all of them."""
+        folder = self.where / TUNING_FOLDER
+        finished = [one for one in finished_trials(folder, plans.file) if not edited_metrics([one], self.code)]
+        list(self.complete(folder, plans, finished))
+        ignored = warnings_of(*plans.reviews, *(result.get(REVIEW, {}) for result in finished))
+        _warn(*(f"tuning: {note}" for note in (*ignored.values(), *write_tables(folder, plans.file, finished).notes)))
+        return finished
 
+    def complete(
+        self, folder: RunPath, plans: Plans, finished: list[Result], tuning: Tuning | None = None
+    ) -> Generator[Result]:
+        """Reuses or plays the trials that `finished` lacks, and adds them to it and to `folder`. Yields new ones."""
+        unrecorded = dict(plans.inputs)
+        reordered = folder == self.where and applying_order(plans.file, plans.base["variants"]) != list(plans.file.vary)
 
-def _validate(
-    where: RunPath,
-    file: StudyFile,
-    trials: Sequence[Trial],
-    plans: _Plans,
-    play: Callable[[Sequence[Trial]], Generator[Result]],
-    code: dict[str, str],
-    on_start: Callable[[RunPath, int, int], None] | None,
-    on_trial: Callable[[dict[str, Any]], None] | None,
-) -> list[Result]:
-    """Plays the unfinished trials of the candidates of `tune`, and returns the results of all of them."""
-    folder, described = where / _TUNING, tuning_file(file)
-    stored = read_trials(folder, described)[0]
-    finished = [one for one in stored if one["row"]["outcome"] != FAILED and not edited_metrics([one], code)]
-    numbers = {result["row"]["trial"] for result in finished}
-    pending = [trial for trial in trials if trial.number not in numbers]
-    if on_start is not None:
-        on_start(folder, len(finished), len(pending))
-    with contextlib.closing(play(pending)) as results:
-        for result in results:
-            if _STOP in result:
-                raise result[_STOP]
+        def pending() -> list[Trial]:
+            numbers = {result["row"]["trial"] for result in finished}
+            return [trial for trial in plans.trials if trial.number not in numbers]
+
+        def keep(result: Result) -> None:
+            # The inputs of a failed trial are not recorded, so that the user can still correct them.
             if result["row"]["outcome"] != FAILED:
-                record_inputs(where, plans.inputs.pop(result["row"]["point"], ()))
-                result |= {METRIC_CODE: code} if code else {}
+                record_inputs(self.where, unrecorded.pop(result["row"]["point"], ()))
             finished.append(result)
-            write_trial(folder, result)
-            if on_trial is not None:
-                on_trial(result["row"])
-    for note in (
-        *warnings_of(*plans.reviews, *(result.get(_REVIEW, {}) for result in finished)).values(),
-        *write_tables(folder, described, finished).notes,
-    ):
-        logging.getLogger(__name__).warning("tuning: %s", note)
-    return finished
+            write_trial(folder, result | ({REORDERED: True} if reordered else {}))
+
+        def play(trials: Sequence[Trial]) -> Generator[Result]:
+            arguments = plans.file, plans.base, self.measures, trials, plans.with_actors, plans.devices
+            return play_all(play_trial, *arguments, jobs=self.jobs, address=self.address)
+
+        if reused := self.earlier.reusable(plans, pending()):
+            _warn(f"{len(reused)} of the {len(plans.trials)} trials in {folder} are unchanged and are reused")
+        for result in reused:
+            keep(result)
+        if self.on_start is not None:
+            self.on_start(folder, len(finished), len(pending()))
+        with contextlib.closing(_with_choices(play, pending(), tuning)) as results:
+            for result in results:
+                if STOP in result:
+                    raise result[STOP]
+                if result["row"]["outcome"] != FAILED:
+                    digests = {METRIC_CODE: self.code, SOURCES: plans.digests[result["row"]["point"]]}
+                    result |= {key: value for key, value in digests.items() if value}
+                keep(result)
+                if self.on_trial is not None:
+                    self.on_trial(result["row"])
+                yield result
+
+
+def _warn(*messages: str | None) -> None:
+    for message in filter(None, messages):
+        logging.getLogger(__name__).warning(message)
 
 
 def _with_choices(
@@ -385,121 +357,5 @@ def _stored_rows(out: RunPath | str | None, file: StudyFile) -> list[dict[str, A
     """Returns the rows of the successful trials that a directory already holds, except those with outdated metrics."""
     if out is None:
         return []
-    results, code = read_trials(run_path(out), file)[0], read_metric_code(run_path(out))
-    return [one["row"] for one in results if one["row"]["outcome"] != FAILED and not edited_metrics([one], code)]
-
-
-_LATE = 0.75
-"""Once this fraction of a run has passed, mean parameters are kept for the built-in measures."""
-
-_MOST_LATE, _MOST_NUMBERS = 50, 5_000_000
-"""The limits on the mean parameters that a trial keeps from the last quarter of its run.
-
-`_MOST_LATE` is the maximum number of records. `_MOST_NUMBERS` is the maximum number of values in all of these records
-together.
-"""
-
-
-def play_trial(
-    base: Mapping[str, Any],
-    trial: Trial,
-    measures: Mapping[str, Any],
-    *,
-    curves: bool = True,
-    folder: str = ".",
-) -> Result:
-    """Plays a trial and computes its metrics.
-
-    An exception during play is not raised, but is recorded in the column `error` of the trial's row.
-
-    Arguments:
-        base: the experiment of the study.
-        trial: the settings and the seed.
-        measures: the entries of `StudyFile.measure`, or Python objects in their place.
-        curves: whether to return a curve.
-        folder: the folder against which relative paths are resolved, if it exists on this machine. It is needed because
-            a worker process may have another working directory.
-    """
-    begun, row, curve = time.perf_counter(), trial.row(), None
-    review: Review = {}
-    unscored: dict[str, str] = {}
-    try:
-        here = contextlib.chdir(folder) if os.path.isdir(folder) else contextlib.nullcontext()
-        quiet = warnings.catch_warnings(action="ignore", category=IgnoredSettingWarning)  # the study warns, once
-        with here, quiet, threadpool_limits(1):  # one thread keeps the results bitwise reproducible
-            played = _play(base, trial, keep_messages="membership" in dict(built_in_measures(measures)))
-            metrics = measured(played, measures)
-            for name, entry in user_metrics(measures).items():
-                taken = [*row, "seconds", *measure_columns(measures), *metrics]
-                metrics |= metric_columns(name, entry, played.outcome, taken, str(trial))
-        row |= metrics | dict(trial.values)
-        review = review_for_game(played.plan, played.game) | {
-            f"vary.{key}": f"vary.{key} hides the metric {key!r} in the table; use the full key, or rename the variant"
-            for key, value in trial.values.items()
-            if metrics.get(key, value) != value
-        }
-        curve = _curve(played) if curves else None
-        unscored = _unscored(played)
-        del played
-    except StudyMetricError as error:
-        return {_STOP: error}
-    except Exception as error:
-        row |= {"outcome": FAILED, "error": f"{type(error).__name__}: {error}"}
-    row["seconds"] = round(time.perf_counter() - begun, 4)
-    if row["seconds"] > _LARGE:
-        gc.collect()
-    result: Result = without_credentials(finite({"row": row, "curve": curve, **unscored}))
-    return result | ({_REVIEW: review} if review else {})
-
-
-def _play(base: Mapping[str, Any], trial: Trial, *, keep_messages: bool = False) -> Played:
-    """Plays a trial, and returns its game and outcome as a `Played`.
-
-    The result also holds the players' mean parameters over the last quarter of the run, if these have the same shape
-    for all players.
-    """
-    plan = experiment_of(dict(base), settings=trial.settings)
-    ready, published = prepare(plan), None
-    if keep_messages and isinstance(ready.game, Game):
-        published = PublishedBatches.of(ready.game, KEPT_MESSAGES, keep_first=True)
-        ready = replace(ready, engine=ready.engine.with_outputs(published))
-    steps, late = ready.playthrough(), deque[NDArray[np.float64]](maxlen=_MOST_LATE)
-    used = {}  # A long trace is thinned, and may lack the records of measurements.
-    for step in steps:
-        if step.measurement is not None:
-            used[step.measurement.time] = {"bytes": step.record.bytes, "simulated_time": step.record.simulated_time}
-        if step.record.time >= _LATE * plan.play.moves and isinstance(ready.game, Game):
-            means = [view.mean for view in step.record.players if view.mean is not None]
-            if len(means) == len(step.record.players) and len({mean.shape for mean in means}) == 1:
-                late.append(np.stack(means))
-                while len(late) > 1 and len(late) * late[0].size > _MOST_NUMBERS:
-                    late.popleft()
-    messages = () if published is None else published.batches
-    return Played(plan, ready.game, steps.outcome(), np.stack(late) if late else None, messages, used)
-
-
-def _unscored(played: Played) -> dict[str, str]:
-    """Returns the entry `UNSCORED` of a trial's result, or nothing if all its personal models were scored."""
-    for one in examined_players(played.outcome):
-        if one.personal and one.scores is None and one.gains and one.gains.note and not one.gains.measured:
-            return {UNSCORED: f"player {one.player}: {one.gains.note}"}
-    return {}
-
-
-def _curve(played: Played) -> dict[str, list[Any]]:
-    """Returns the curve of a trial, from evenly spaced records and all measurements."""
-    outcome = played.outcome
-    records, replay = aggregates_of(outcome.trace), outcome.prediction.replay
-    columns = {name: [getattr(record, name) for record in records] for name in RECORDED_CURVES}
-    if replay is not None:
-        columns |= {name: values.tolist() for name, values in zip(PREDICTED_CURVES, replay.band(), strict=True)}
-    known = {at: dict(used) for at, used in played.used.items()}
-    for at, duration in training_times(played.plan, outcome.measurements, partial(_personal_model, played)).items():
-        known[at][TRAINING_TIME] = duration
-    return curve_of(columns, outcome.measurements, known)
-
-
-def _personal_model(played: Played, player: Hashable) -> Any:
-    spec = played.require_players().specs[player]
-    with building_on_cpu():
-        return personal_model_of(spec, 0)
+    results, code = finished_trials(run_path(out), file), read_metric_code(run_path(out))
+    return [one["row"] for one in results if not edited_metrics([one], code)]

@@ -88,7 +88,7 @@ def play_all(
     points = {trial.point for trial in trials}
     with_actors = {point: plan for point, plan in with_actors.items() if point in points}
     here = min(jobs or usable_cpus(), len(trials))
-    serial = here <= 1 and not _joins(address, jobs, trials)
+    serial = here <= 1 and not joins_cluster(address, jobs, trials)
     with contextlib.ExitStack() as stack:
         if not serial:
             _require_portable(measures)
@@ -113,7 +113,7 @@ def play_all(
         yield from _as_tasks(play, file, base, measures, trials, needs, there, limit)
 
 
-def _joins(address: str | None, jobs: int | None, trials: Sequence[Trial]) -> bool:
+def joins_cluster(address: str | None, jobs: int | None, trials: Sequence[Trial]) -> bool:
     """Returns whether the trials are sent to an existing Ray cluster.
 
     The answer does not depend on the number of CPUs of this machine.

@@ -197,7 +197,7 @@ class StudyFile(Section):
     `grid` plays all combinations of the listed values. The mode `sample` draws `trials` settings at random. `measure`
     adds metrics, and `objective` (`max:COLUMN` or `min:COLUMN`) ranks the settings. `claim` is a published result to
     check. `budget` compares the trials at equal bytes or simulated seconds, and `tune` chooses settings on validation
-    rows.
+    rows. `seed_streams` is written when points of a changed study keep their seeds; see `seed_stream`.
     """
 
     name: str = Field("study", pattern=r"^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$")
@@ -211,6 +211,7 @@ class StudyFile(Section):
     seeds: int | list[int] = 3
     seed: int = Field(0, ge=0)
     paired: bool = False
+    seed_streams: list[Annotated[int, Field(ge=0)]] | None = None
     measure: Annotated[dict[str, dict[str, Any]], BeforeValidator(_stored_measures)] = Field(default_factory=dict)
     objective: Annotated[str, AfterValidator(_objective)] | None = None
     curves: bool = True
@@ -252,6 +253,15 @@ class StudyFile(Section):
     def planned(self) -> int:
         """The total number of trials."""
         return self.points * self.replicates
+
+    @property
+    def shares_seeds(self) -> bool:
+        """Whether all points have the same seeds."""
+        return self.paired or not isinstance(self.seeds, int)
+
+    def seed_stream(self, point: int) -> int:
+        """Returns the number from which the seeds of an unpaired point derive, by default the point's position."""
+        return point if self.seed_streams is None else self.seed_streams[point]
 
     def base(self) -> dict[str, Any]:
         """Returns the experiment as a mapping, including the variants of the study.
@@ -368,7 +378,8 @@ def parse_study(content: str | Mapping[str, Any], source: str = "the study", set
 
 def dump_study(study: StudyFile) -> str:
     """Returns the study as YAML, with the defaults written out and without the credentials in its URLs."""
-    unused = {key for key in ("budget", "tune") if getattr(study, key) is None}  # Earlier versions refuse these keys.
+    # Earlier versions refuse these keys.
+    unused = {key for key in ("budget", "tune", "seed_streams") if getattr(study, key) is None}
     return dump_yaml(without_credentials(study.model_dump(mode="json", by_alias=True, exclude=unused)))
 
 

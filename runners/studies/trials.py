@@ -84,7 +84,7 @@ def plan_trials(
 ) -> list[Trial]:
     """Returns all trials of a study, ordered by point. A point is one combination of values of the varied keys.
 
-    The seed of replicate r at point p is the first 32-bit integer from NumPy's
+    The seed of replicate r at a point with the `seed_stream` p is the first 32-bit integer from NumPy's
     `SeedSequence(study.seed, spawn_key=(…, p, r))`. A `paired` study uses the spawn key (…, r), so all points have the
     same seeds and can be compared seed by seed. If the study lists its seeds, they are used unchanged at all
     points.
@@ -111,6 +111,10 @@ def plan_trials(
             f"{_MOST_TRIALS} trials; use fewer values, or mode: sample"
         )
     if points is None:
+        if (streams := study.seed_streams) is not None and not len(set(streams)) == len(streams) == study.points:
+            raise StudyError(
+                f"seed_streams is {streams!r:.60}, expected {study.points} different numbers; leave it out"
+            )
         points = [Point(values, tuned(values)) for values in (_grid if study.mode == "grid" else _sample)(study)]
     timed_budget = any(budget.seconds < math.inf for budget in budgets_of(study.budget))
     variants = base.get("variants") or {}
@@ -136,7 +140,7 @@ def plan_trials(
             settings.append("play.workers=1")  # trials share the machine among each other
         for r in range(study.replicates):
             if isinstance(study.seeds, int):
-                stream = (_REPLICATE, r) if study.paired else (_REPLICATE, p, r)
+                stream = (_REPLICATE, r) if study.paired else (_REPLICATE, study.seed_stream(p), r)
                 seed = int(np.random.SeedSequence(study.seed, spawn_key=stream).generate_state(1)[0])
             else:
                 seed = study.seeds[r]

@@ -39,7 +39,7 @@ def plan_tuning(
         for number, settings in enumerate(_candidates(tune, group), 1):
             points.append(Point(first | group, settings))
             shown.append(group | {CANDIDATE: number})
-    tested = plan_trials(study.model_copy(update={"seeds": 1}), base, points=points)
+    tested = plan_trials(study.model_copy(update={"seeds": [0]}), base, points=points)
     points = [Point(point.values, {**point.settings, **tune.settings}) for point in points]
     trials = plan_trials(study.model_copy(update={"seeds": tune.seeds}), base, on_point, points=points)
     for test, trial in zip(tested, trials[:: len(tune.seeds)], strict=True):

@@ -229,6 +229,14 @@ def test_a_study_goes_on(stored, tmp_path):
     assert (code, "<svg" in (tmp_path / "page.html").read_text("utf-8")) == (0, True)
 
 
+@pytest.mark.slow
+def test_a_study_with_another_seed_reuses_its_trials(stored, tmp_path):
+    study = copy(stored / "study", tmp_path)
+    code, said = invoke("study", study, "--set", "seeds=3", "--set", "figures={}", "--jobs", 1)
+    assert (code, "4 are finished already" in said) == (0, True), said
+    assert read_study(study / "earlier" / "1").table.equals(read_study(stored / "study").table)
+
+
 @pytest.mark.slow_after(1)
 def test_an_old_run_is_audited_anew(stored, tmp_path):
     before = json.loads((stored / "audited" / "audit.json").read_text("utf-8"))

@@ -53,20 +53,30 @@ def study(
     as_json: AsJson = False,
     modules: Trusted = None,
     address: Address = None,
+    versus: Annotated[
+        list[str] | None,
+        typer.Option(
+            metavar="KEY=VALUE",
+            help="Show each setting's difference from the one with this value, with a 95 % interval. Repeatable.",
+        ),
+    ] = None,
 ) -> None:
     """Run a parameter sweep with several seeds, and rank the settings.
 
-    To resume a study, give its directory. Finished trials (one setting with one seed) are not repeated.
+    To resume a study, give its directory. Finished trials (one setting with one seed) are not repeated. After
+    changing a study, give the same --out to reuse its unchanged trials.
     """
     from ...experiments.files.plain_yaml import read_yaml
     from ...runs.progress import ProgressDisplay
     from ...studies import figures, results
     from ...studies.columns.metrics import StudyMetricError
     from ...studies.run import study as play_study
-    from ...studies.study import StudyError
-    from ..output.study import claim_table, study_table, tuning_table
+    from ...studies.study import StudyError, load_study
+    from ...studies.versus import differences_from, parse_reference
+    from ..output.study import claim_table, differences_table, study_table, tuning_table
 
     total = done = failed = 0
+    errors = set[str]()
 
     def on_start(path: Any, finished: int, pending: int) -> None:
         nonlocal total, done, failed
@@ -81,7 +91,9 @@ def study(
         done += 1
         if row["outcome"] == results.FAILED:
             failed += 1
-            progress.say(f"trial {row['trial']} failed: {row['error']}", warning=True)
+            if row["error"] not in errors:
+                progress.say(f"trial {row['trial']} failed: {row['error']}", warning=True)
+            errors.add(row["error"])
         progress(done, total, f"{done} of {total} trials" + (f", {failed} failed" if failed else ""))
 
     with terminal(as_json=as_json) as term:
@@ -91,6 +103,7 @@ def study(
                 names = [name for name in measure or [] if not name.startswith("{")]
                 changes += [f"measure.{name}" if "=" in name else f"measure.{name}={{}}" for name in names]
                 mappings = [read_yaml(text) for text in measure or [] if text not in names]
+                reference = parse_reference(versus, load_study(source, changes)) if versus else {}
                 try:
                     with ProgressDisplay(term.console) as progress:
                         result = play_study(
@@ -116,7 +129,9 @@ def study(
             parts.append(result.answer)
         if len(result.points):
             parts.append(study_table(result, term.width))
-        term.answer(result.summary(), parts)
+        if differences := differences_from(result, reference):
+            parts.append(differences_table(differences, reference))
+        term.answer(result.summary() | ({"differences": differences} if versus else {}), parts)
         curves = "" if result.curves is None else ", curves.parquet"
         term.say(f"written to {result.path}: table.parquet, points.parquet{curves}")
         for name in result.figures:

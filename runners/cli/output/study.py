@@ -1,5 +1,8 @@
 """The terminal tables of a study."""
 
+from collections.abc import Mapping, Sequence
+from typing import Any
+
 from rich.console import Group
 from rich.table import Table
 from rich.text import Text
@@ -8,6 +11,7 @@ from ...engines.clocks import mixed_clocks_note
 from ...studies.budgets import WITHIN, budgets_of
 from ...studies.columns.clock_columns import clocks_of, incomparable_columns
 from ...studies.columns.titles import column_title, reference_of
+from ...studies.objective import setting_text
 from ...studies.results import (
     MAIN_COLUMNS,
     Study,
@@ -80,6 +84,18 @@ def study_table(study: Study, width: int) -> Group:
     if note := mixed_clocks_note(clocks):
         lines.append(Text(note, "yellow"))
     return Group(*lines)
+
+
+def differences_table(rows: Sequence[Mapping[str, Any]], reference: Mapping[str, Any]) -> Group:
+    """Returns a table of the result of `differences_from`, which must not be empty."""
+    table, column = bare_table(), rows[0]["column"] or "the objective"
+    for head in (*rows[0]["setting"], "difference", "95 % interval", "test"):
+        table.add_column(Text(head.replace(".", ".\n")), overflow="fold")
+    for row in rows:
+        mean, low, high = (mean_words({column: row[name]}, column) for name in ("mean", "low", "high"))
+        interval = low if row["low"] is None else f"{low} to {high}"
+        table.add_row(*(Text(str(cell)) for cell in (*row["setting"].values(), mean, interval, row["test"])))
+    return Group(Text(), Text(f"{column} minus that with {setting_text(list(reference), reference)}", "italic"), table)
 
 
 def tuning_table(tuning: Tuning) -> Group:

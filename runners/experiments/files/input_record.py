@@ -50,6 +50,12 @@ def record_inputs(directory: RunPath, inputs: Iterable[Input]) -> None:
             write_whole(cache_folder("inputs") / str(record["cache"]), text)
 
 
+def forget_checksums(directory: RunPath) -> None:
+    """Removes the files from a directory's `inputs.json`, but keeps the folders in which inputs are looked up."""
+    if (record := _read(directory))["files"]:
+        write_whole(directory / _FILE, (json.dumps(record | {"files": {}}, indent=2) + "\n").encode())
+
+
 def search_beside(file: RunPath) -> Search:
     """Returns the folders in which the inputs of an experiment file or a study file are looked up.
 

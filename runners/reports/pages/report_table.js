@@ -18,6 +18,20 @@ document.addEventListener("click", (event) => {
   head.setAttribute("aria-sort", up ? "ascending" : "descending");
   sort(head.closest("table"));
 });
+/* The table of a section with `data-leading` shows that many columns, and the others on demand. */
+for (const section of document.querySelectorAll("[data-leading]")) {
+  const table = section.querySelector("table"), leading = Number(section.dataset.leading), count = table.rows[0].cells.length;
+  if (count <= leading) continue;
+  const button = Object.assign(document.createElement("button"), { type: "button", className: "columns screen" });
+  const show = (all) => {
+    for (const cell of table.querySelectorAll(`tr>:nth-child(n+${leading + 1})`)) cell.hidden = !all;
+    button.textContent = all ? "Show the main columns" : `Show all ${count} columns`;
+    button.setAttribute("aria-expanded", all);
+  };
+  button.addEventListener("click", () => show(button.getAttribute("aria-expanded") !== "true"));
+  table.parentNode.before(button);
+  show(false);
+}
 /* Content that overflows its box gets a scroll hint, and a shadow on the side where it continues. */
 for (const box of document.querySelectorAll(".scroll,.drawn")) {
   const hint = Object.assign(document.createElement("p"), { className: "hint", hidden: true }), table = box.querySelector("table");
@@ -25,14 +39,14 @@ for (const box of document.querySelectorAll(".scroll,.drawn")) {
   box.before(hint);
   const look = () => {
     const wide = box.scrollWidth > box.clientWidth + 1, tall = box.scrollHeight > box.clientHeight + 1;
-    const sideways = table && table.tHead ? `${table.tHead.rows[0].cells.length} columns: scroll sideways →` : "Scroll sideways →", down = table ? `${table.tBodies[0].rows.length} rows: scroll down ↓` : "Scroll down ↓";
+    const sideways = table && table.tHead ? `${[...table.tHead.rows[0].cells].filter((cell) => !cell.hidden).length} columns: scroll sideways →` : "Scroll sideways →", down = table ? `${table.tBodies[0].rows.length} rows: scroll down ↓` : "Scroll down ↓";
     hint.textContent = [wide && sideways, tall && down].filter(Boolean).join("; ");
     hint.hidden = !hint.textContent;
     box.classList.toggle("right", wide && box.scrollLeft + box.clientWidth < box.scrollWidth - 1);
     box.classList.toggle("below", tall && box.scrollTop + box.clientHeight < box.scrollHeight - 1);
   };
   box.addEventListener("scroll", look, { passive: true });
-  new ResizeObserver(look).observe(box);
+  for (const part of table ? [box, table] : [box]) new ResizeObserver(look).observe(part);
   look();
 }
 /* Figures and tables can be saved as files. */

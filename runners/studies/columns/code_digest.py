@@ -1,5 +1,6 @@
 """A hash of the code of a user's function, by which a study notices that a metric was edited."""
 
+import dis
 import hashlib
 import sys
 import sysconfig
@@ -7,7 +8,7 @@ from collections.abc import Iterator, Mapping
 from functools import partial
 from pathlib import PurePath
 from types import CodeType, FunctionType, MethodType, ModuleType
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -16,20 +17,30 @@ from ....topology._support.plugins import plugin_name
 _INSTALLED = tuple(sysconfig.get_path(name) for name in ("stdlib", "purelib", "platlib"))
 
 
-def code_digest(function: Any) -> str:
+def code_digest(function: Any, *, loaded_only: bool = False) -> str:
     """Returns a hash of a callable's bytecode, and of the functions, classes and values that it refers to.
 
     Comments, line numbers and unrelated code do not affect the hash. Neither do the files that
     the callable reads, nor installed packages other than its own. Bytecode differs between minor versions of Python.
+
+    With `loaded_only`, an attribute such as `self.net` does not refer to a global variable `net`, which a notebook may
+    well have. The digests that released versions stored for metrics include such variables.
     """
     package = plugin_name(function).partition(":")[0].partition(".")[0]
-    return hashlib.sha256(repr(_describe(function, package, {})).encode()).hexdigest()[:16]
+    return hashlib.sha256(repr(_describe(function, _Scope(package, loaded_only), {})).encode()).hexdigest()[:16]
 
 
-def _describe(value: Any, package: str, seen: dict[int, tuple[int, Any]]) -> Any:
+class _Scope(NamedTuple):
+    """The package of the hashed callable, and the option of `code_digest`."""
+
+    package: str
+    loaded_only: bool
+
+
+def _describe(value: Any, scope: _Scope, seen: dict[int, tuple[int, Any]]) -> Any:
     """Converts a value to nested lists whose `repr` is the same in every process.
 
-    `package` is the package of the hashed callable. `seen` numbers the mutable objects that were already described,
+    `seen` numbers the mutable objects that were already described,
     by their `id`. It also holds the objects, so that no `id` is reused.
     """
     if value is None or isinstance(value, int | float | complex | str | bytes | range | PurePath | np.generic):
@@ -40,11 +51,11 @@ def _describe(value: Any, package: str, seen: dict[int, tuple[int, Any]]) -> Any
         seen[id(value)] = len(seen), value
     if isinstance(value, np.ndarray) and not value.dtype.hasobject:
         return [value.shape, hashlib.sha256(value.tobytes()).hexdigest()]
-    parts = [_describe(part, package, seen) for part in _parts(value, package)]
+    parts = [_describe(part, scope, seen) for part in _parts(value, scope)]
     return sorted(parts, key=repr) if isinstance(value, set | frozenset) else parts
 
 
-def _parts(value: Any, package: str) -> list[Any]:
+def _parts(value: Any, scope: _Scope) -> list[Any]:
     """Returns the values that determine what a value computes."""
     if isinstance(value, list | tuple | set | frozenset):
         return [*value]
@@ -63,27 +74,28 @@ def _parts(value: Any, package: str) -> list[Any]:
     if isinstance(value, ModuleType):
         return [value.__name__]
     owner = value if isinstance(value, FunctionType | type) else type(value)
-    if not _is_followed(owner.__module__, package):
+    if not _is_followed(owner.__module__, scope.package):
         return [owner.__qualname__, getattr(value, "__dict__", {}).get("__wrapped__")]
     if isinstance(value, FunctionType):
         code = value.__code__
         constants = [None if one is value.__doc__ else one for one in code.co_consts]
         closure = [cell.cell_contents for cell in value.__closure__ or ()]
         defaults = [value.__defaults__, value.__kwdefaults__]
-        return [code.co_code, code.co_names, constants, defaults, closure, [*_globals(value, package)]]
+        return [code.co_code, code.co_names, constants, defaults, closure, [*_globals(value, scope)]]
     attributes = getattr(value, "__dict__", {})
     kept = {name: one for name, one in attributes.items() if not name.startswith("__") or isinstance(one, FunctionType)}
     return [value.__bases__ if isinstance(value, type) else owner, kept]
 
 
-def _globals(function: FunctionType, package: str) -> Iterator[Any]:
+def _globals(function: FunctionType, scope: _Scope) -> Iterator[Any]:
     """Yields the global values that a function names, including attributes of the user's modules."""
     names = dict.fromkeys(_names(function.__code__))
+    visible = _loaded_names(function.__code__) if scope.loaded_only else names
     spaces = [function.__globals__]
     for space in spaces:  # The list grows while it is read.
-        for value in (space[name] for name in names if name in space):
+        for value in (space[name] for name in (visible if space is spaces[0] else names) if name in space):
             yield value
-            is_own = isinstance(value, ModuleType) and _is_followed(value.__name__, package)
+            is_own = isinstance(value, ModuleType) and _is_followed(value.__name__, scope.package)
             if is_own and not any(vars(value) is seen for seen in spaces):
                 spaces.append(vars(value))
 
@@ -93,6 +105,13 @@ def _names(code: CodeType) -> Iterator[str]:
     for constant in code.co_consts:
         if isinstance(constant, CodeType):
             yield from _names(constant)
+
+
+def _loaded_names(code: CodeType) -> Iterator[str]:
+    yield from (one.argval for one in dis.get_instructions(code) if one.opname in ("LOAD_GLOBAL", "LOAD_NAME"))
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from _loaded_names(constant)
 
 
 def _is_followed(module: str | None, package: str) -> bool:

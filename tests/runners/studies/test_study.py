@@ -426,6 +426,6 @@ def test_a_study_that_is_interrupted_before_its_first_trial_says_so(monkeypatch:
     def interrupt(*_: Any, **__: Any) -> None:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("nashgossip.runners.studies.run.plan_trials", interrupt)
+    monkeypatch.setattr("nashgossip.runners.studies.plans.plan_trials", interrupt)
     done = CliRunner().invoke(command.app, ["study", "ring"])
     assert (done.exit_code, done.stderr.strip()) == (130, "error: interrupted; nothing was played")

@@ -84,8 +84,7 @@ def test_an_importable_metric_is_stored_by_name_and_resumed(measure, tmp_path):
 def test_each_trial_has_its_own_copy_of_an_object(tmp_path):
     table = study(TINY, measure=Counting(5), out=tmp_path, jobs=1).table
     assert (table["calls"].to_pylist(), table["odd"].to_pylist()) == ([6, 6], [1, 0])
-    with pytest.raises(StudyError, match="holds another study: measure differs"):
-        study(TINY, measure=Counting(6), out=tmp_path, jobs=1)
+    assert study(TINY, measure=Counting(6), out=tmp_path, jobs=1).table["calls"].to_pylist() == [7, 7]
 
 
 @pytest.mark.slow

@@ -270,7 +270,7 @@ class DataSection(_WithSchema):
     )
     test_share: float = key(
         0.0,
-        "For black boxes: the fraction of each class to set aside as a test set.",
+        "The fraction of each class to set aside as test rows, for any model. An accuracy curve needs test rows.",
         _NEEDS_DRIVER,
         _NOT_WITH_SYNTHETIC,
         Conflict(lambda s, e: s.test is not None, means_nothing("data.test")),

@@ -1,0 +1,85 @@
+"""Finds the optional packages that the trials of a study need, but that are not installed."""
+
+import warnings
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from importlib.util import find_spec
+from typing import Any
+
+from ....topology._support.extras import EXTRAS, install_command, missing_extra
+from ...experiments.experiment import Experiment, inputs_of
+from ...experiments.files.loading import experiment_of
+from ...experiments.prepare import prepare
+from ..study import StudyError
+from ..trials import Trial
+from .models import generators_of, personal_models_of
+
+_OF_MODELS = {
+    **dict.fromkeys(("cnn", "mlp", "hvae", "dependency-network"), ("neural", "torch")),
+    "flow": ("neural", "torch zuko"),
+    "diffusion": ("diffusion", "torch diffusers"),
+    "causal-lm": ("language-models", "torch transformers"),
+}
+"""The extra and the modules that a kind of model needs."""
+
+_OF_DATA = {
+    **dict.fromkeys(("audio", "fsdd", "spoken-mnist"), ("audio", "soundfile")),
+    "polymnist-built": ("photographs", "skimage"),
+    "words": ("languages", "wordfreq"),
+}
+
+_IMAGES = ("digits", "mnist", "fashion-mnist", "medmnist", "images")
+
+
+def extras_warnings(base: Mapping[str, Any], trials: Sequence[Trial], missing: Mapping[int, list[str]]) -> list[str]:
+    """Returns one warning for each missing extra, given the `missing_extras` of each point.
+
+    Raises:
+        StudyError: all trials lack an extra, and preparing the first one confirms it. Cached data may need no package.
+    """
+    counts = Counter(message for trial in trials for message in missing[trial.point])
+    if len(trials) in counts.values():
+        try:
+            with warnings.catch_warnings(action="ignore"):
+                prepare(experiment_of(dict(base), settings=trials[0].settings))
+        except Exception as error:  # Any other error is left to the trials.
+            if any(install_command(extra) in str(error) for extra in EXTRAS):
+                raise StudyError(f"no trial can be played: {'; '.join(counts)}") from None
+    return [f"in {count} of {len(trials)} trials, {message}" for message, count in counts.items()]
+
+
+def missing_extras(plan: Experiment) -> list[str]:
+    """Returns a message for each extra that an experiment's settings call for, and that is not installed here."""
+    messages: dict[str, str] = {}
+    for what, extra, modules in _needs(plan):
+        for module in modules.split():
+            if find_spec(module) is None:
+                messages.setdefault(extra, missing_extra(what, extra, module))
+    return list(messages.values())
+
+
+def _needs(plan: Experiment) -> Iterator[tuple[str, str, str]]:
+    """Yields each feature that needs an extra, with that extra and its modules."""
+    generators = generators_of(plan)
+    kinds = [kind for kind, _ in generators] + [_kind(options.get("generator")) for _, options in generators]
+    for kind in (*kinds, *(section["kind"] for section in personal_models_of(plan))):
+        if kind in _OF_MODELS:
+            yield f"the model {kind}", *_OF_MODELS[kind]
+    if plan.privacy.has_budget:
+        yield "privacy", "privacy", "dp_accounting opacus" if _OF_MODELS.keys() & kinds else "dp_accounting"
+    if plan.data.judge and plan.data.source in _IMAGES:
+        yield "data.judge", "neural", "torch"
+    for section in (dict(plan.data), *plan.data.players.values()):
+        if (source := str(section.get("source"))) in _OF_DATA:
+            yield f"the data source {source}", *_OF_DATA[source]
+        encoders = section.get("encoders")
+        if isinstance(encoders, dict) and {"image", "sentence"} & set(map(_kind, encoders.values())):
+            yield "a pretrained encoder without cached features", "language-models", "torch transformers"
+    if plan.data.source == "text" and plan.data.options.get("hub"):
+        yield "a data set of Hugging Face", "language-models", "datasets"
+    if any(one.name.endswith((".sav", ".zsav", ".sas7bdat", ".xpt")) for one in inputs_of(plan).entries):
+        yield "a file of SAS or SPSS", "sas-spss", "pyreadstat"
+
+
+def _kind(reference: Any) -> str:
+    return str(reference.get("kind") if isinstance(reference, Mapping) else reference)

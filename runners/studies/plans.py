@@ -1,0 +1,73 @@
+"""The trials of one stage of a study, with what is known about their experiments before they are played."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from ..experiments.conditions import Review, review_settings
+from ..experiments.engine_settings import engine_uses
+from ..experiments.experiment import Experiment, inputs_of
+from ..experiments.files.inputs import Input
+from ..experiments.sections.model.devices import devices_of
+from .checks.extras import missing_extras
+from .checks.obstacles import Obstacles, obstacles_of
+from .reuse.sources import Sources
+from .study import StudyFile
+from .trials import Trial, plan_trials
+from .tuned import Tuning
+from .tuning import plan_tuning, tuned_settings, tuning_file
+
+
+@dataclass(frozen=True)
+class Plans:
+    """The trials on the test rows, or those of `tune`. The mappings of numbers are keyed by point.
+
+    Arguments:
+        file: the definition that describes the tables of these trials.
+        base: the experiment to which their settings are applied.
+    """
+
+    file: StudyFile
+    base: Mapping[str, Any]
+    sources: Sources
+    trials: list[Trial] = field(default_factory=list)
+    inputs: dict[int, tuple[Input, ...]] = field(default_factory=dict)
+    digests: dict[int, dict[str, str]] = field(default_factory=dict)
+    obstacles: dict[int, Obstacles] = field(default_factory=dict)
+    missing_extras: dict[int, list[str]] = field(default_factory=dict)
+    reviews: list[Review] = field(default_factory=list)
+    player_metrics: dict[str, Any] = field(default_factory=dict)
+    player_references: list[Any] = field(default_factory=list)
+    with_actors: dict[int, Experiment] = field(default_factory=dict)
+    devices: dict[int, set[str]] = field(default_factory=dict)
+
+    @staticmethod
+    def of(file: StudyFile, base: Mapping[str, Any], sources: Sources, tuning: Tuning | None = None) -> "Plans":
+        """Plans the trials on the test rows; see `plan_trials` and `tuned_settings`."""
+        plans = Plans(file, base, sources)
+        plans.trials.extend(plan_trials(file, base, plans._add, tuned=tuned_settings(file, tuning)))
+        return plans
+
+    @staticmethod
+    def of_candidates(file: StudyFile, base: Mapping[str, Any], sources: Sources) -> "Plans":
+        """Plans the trials on the validation rows. There are none without `tune`."""
+        plans = Plans(file, base, sources)
+        if file.tune is None:
+            return plans
+        plans.trials.extend(plan_tuning(file, base, plans._add))
+        return replace(plans, file=tuning_file(file))
+
+    def _add(self, plan: Experiment) -> None:
+        """Adds the experiment of the next point."""
+        point = len(self.reviews)
+        self.inputs[point] = inputs_of(plan).entries
+        self.digests[point] = self.sources.digests(plan)
+        self.obstacles[point] = obstacles_of(plan)
+        self.missing_extras[point] = missing_extras(plan)
+        if engine_uses(plan, "cluster"):
+            self.with_actors[point] = plan
+        else:
+            self.devices[point] = devices_of(plan)
+        self.reviews.append(review_settings(plan))
+        self.player_metrics.update(plan.play.metrics)
+        self.player_references.extend(plan.play.metrics.values())

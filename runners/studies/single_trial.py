@@ -1,0 +1,167 @@
+"""Plays one trial of a study, and computes its row and its curve."""
+
+import contextlib
+import gc
+import os
+import time
+import warnings
+from collections import deque
+from collections.abc import Hashable, Mapping
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+from threadpoolctl import threadpool_limits
+
+from ...agents.personal.building import personal_model_of
+from ...games import Game
+from ...games.model_traits import building_on_cpu
+from ...topology._support.ignored import IgnoredSettingWarning
+from ..engines.published import PublishedBatches
+from ..evaluation.columns import examined_players
+from ..evaluation.trace import aggregates_of
+from ..experiments.conditions import Review, review_for_game
+from ..experiments.files.loading import experiment_of
+from ..experiments.prepare import prepare
+from ..plain_values import finite
+from ..storage.credentials import without_credentials
+from .columns.column_checks import measure_columns
+from .columns.measures import KEPT_MESSAGES, Played, built_in_measures, measured, user_metrics
+from .columns.metrics import StudyMetricError, metric_columns
+from .curves import PREDICTED_CURVES, RECORDED_CURVES, TRAINING_TIME, curve_of
+from .directory import (
+    REVIEW,
+)
+from .results import FAILED, UNSCORED, Result
+from .training_time import training_times
+from .trials import Trial
+
+_LARGE = 1.0
+"""After a trial of more seconds than this, its memory is freed at once.
+
+Reference cycles keep the rows of its players, and the garbage collector counts objects, not bytes. Short trials hold
+little memory, and a collection after each would slow them down.
+"""
+
+STOP = "stop"
+"""The key under which a trial returns the exception of a failed study metric.
+
+The exception is returned instead of raised, because Ray would log a raised exception.
+"""
+
+_LATE = 0.75
+"""Once this fraction of a run has passed, mean parameters are kept for the built-in measures."""
+
+_MOST_LATE, _MOST_NUMBERS = 50, 5_000_000
+"""The limits on the mean parameters that a trial keeps from the last quarter of its run.
+
+`_MOST_LATE` is the maximum number of records. `_MOST_NUMBERS` is the maximum number of values in all of these records
+together.
+"""
+
+
+def play_trial(
+    base: Mapping[str, Any],
+    trial: Trial,
+    measures: Mapping[str, Any],
+    *,
+    curves: bool = True,
+    folder: str = ".",
+) -> Result:
+    """Plays a trial and computes its metrics.
+
+    An exception during play is not raised, but is recorded in the column `error` of the trial's row.
+
+    Arguments:
+        base: the experiment of the study.
+        trial: the settings and the seed.
+        measures: the entries of `StudyFile.measure`, or Python objects in their place.
+        curves: whether to return a curve.
+        folder: the folder against which relative paths are resolved, if it exists on this machine. It is needed because
+            a worker process may have another working directory.
+    """
+    begun, row, curve = time.perf_counter(), trial.row(), None
+    review: Review = {}
+    unscored: dict[str, str] = {}
+    try:
+        here = contextlib.chdir(folder) if os.path.isdir(folder) else contextlib.nullcontext()
+        quiet = warnings.catch_warnings(action="ignore", category=IgnoredSettingWarning)  # the study warns, once
+        with here, quiet, threadpool_limits(1):  # one thread keeps the results bitwise reproducible
+            played = _play(base, trial, keep_messages="membership" in dict(built_in_measures(measures)))
+            metrics = measured(played, measures)
+            for name, entry in user_metrics(measures).items():
+                taken = [*row, "seconds", *measure_columns(measures), *metrics]
+                metrics |= metric_columns(name, entry, played.outcome, taken, str(trial))
+        row |= metrics | dict(trial.values)
+        review = review_for_game(played.plan, played.game) | {
+            f"vary.{key}": f"vary.{key} hides the metric {key!r} in the table; use the full key, or rename the variant"
+            for key, value in trial.values.items()
+            if metrics.get(key, value) != value
+        }
+        curve = _curve(played) if curves else None
+        unscored = _unscored(played)
+        del played
+    except StudyMetricError as error:
+        return {STOP: error}
+    except Exception as error:
+        row |= {"outcome": FAILED, "error": f"{type(error).__name__}: {error}"}
+    row["seconds"] = round(time.perf_counter() - begun, 4)
+    if row["seconds"] > _LARGE:
+        gc.collect()
+    result: Result = without_credentials(finite({"row": row, "curve": curve, **unscored}))
+    return result | ({REVIEW: review} if review else {})
+
+
+def _play(base: Mapping[str, Any], trial: Trial, *, keep_messages: bool = False) -> Played:
+    """Plays a trial, and returns its game and outcome as a `Played`.
+
+    The result also holds the players' mean parameters over the last quarter of the run, if these have the same shape
+    for all players.
+    """
+    plan = experiment_of(dict(base), settings=trial.settings)
+    ready, published = prepare(plan), None
+    if keep_messages and isinstance(ready.game, Game):
+        published = PublishedBatches.of(ready.game, KEPT_MESSAGES, keep_first=True)
+        ready = replace(ready, engine=ready.engine.with_outputs(published))
+    steps, late = ready.playthrough(), deque[NDArray[np.float64]](maxlen=_MOST_LATE)
+    used = {}  # A long trace is thinned, and may lack the records of measurements.
+    for step in steps:
+        if step.measurement is not None:
+            used[step.measurement.time] = {"bytes": step.record.bytes, "simulated_time": step.record.simulated_time}
+        if step.record.time >= _LATE * plan.play.moves and isinstance(ready.game, Game):
+            means = [view.mean for view in step.record.players if view.mean is not None]
+            if len(means) == len(step.record.players) and len({mean.shape for mean in means}) == 1:
+                late.append(np.stack(means))
+                while len(late) > 1 and len(late) * late[0].size > _MOST_NUMBERS:
+                    late.popleft()
+    messages = () if published is None else published.batches
+    return Played(plan, ready.game, steps.outcome(), np.stack(late) if late else None, messages, used)
+
+
+def _unscored(played: Played) -> dict[str, str]:
+    """Returns the entry `UNSCORED` of a trial's result, or nothing if all its personal models were scored."""
+    for one in examined_players(played.outcome):
+        if one.personal and one.scores is None and one.gains and one.gains.note and not one.gains.measured:
+            return {UNSCORED: f"player {one.player}: {one.gains.note}"}
+    return {}
+
+
+def _curve(played: Played) -> dict[str, list[Any]]:
+    """Returns the curve of a trial, from evenly spaced records and all measurements."""
+    outcome = played.outcome
+    records, replay = aggregates_of(outcome.trace), outcome.prediction.replay
+    columns = {name: [getattr(record, name) for record in records] for name in RECORDED_CURVES}
+    if replay is not None:
+        columns |= {name: values.tolist() for name, values in zip(PREDICTED_CURVES, replay.band(), strict=True)}
+    known = {at: dict(used) for at, used in played.used.items()}
+    for at, duration in training_times(played.plan, outcome.measurements, partial(_personal_model, played)).items():
+        known[at][TRAINING_TIME] = duration
+    return curve_of(columns, outcome.measurements, known)
+
+
+def _personal_model(played: Played, player: Hashable) -> Any:
+    spec = played.require_players().specs[player]
+    with building_on_cpu():
+        return personal_model_of(spec, 0)

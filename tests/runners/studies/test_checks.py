@@ -4,6 +4,7 @@ import sys
 import tomllib
 from pathlib import Path
 
+import numpy as np
 import pytest
 from typer.testing import CliRunner
 
@@ -16,7 +17,6 @@ from nashgossip.topology._support.extras import EXTRAS
 
 CURVE = {"figures": {"f": {"kind": "curves", "y": "accuracy"}}}
 SMALL = ["play.runner=rounds", "play.moves=2", "play.samples=50", "play.measure=0"]
-DIGITS = ["data={source: digits, test_share: 0.2}", "model={kind: conditional-gaussian}", "topology.arguments={n: 3}"]
 UNTESTED = ["data.test_share=0", "data.holdout=0.2"]
 
 
@@ -56,9 +56,11 @@ def test_an_empty_column_is_reported_before_the_first_trial(keys, settings, mess
     ids=" ".join,
 )
 def test_the_obstacles_agree_with_a_played_trial(settings, rows, tmp_path):
-    settings = [*SMALL, *DIGITS, "play.measurements=3", *rows, *settings]
+    np.savez(file := tmp_path / "rows.npz", x=np.random.default_rng(0).normal(size=(300, 2)), label=np.arange(300) % 2)
+    data = [f"data={{source: npz, file: {file}, label: label, test_share: 0.2}}", "model={kind: conditional-gaussian}"]
+    settings = [*SMALL, *data, "topology.arguments={n: 3}", "play.measurements=3", *rows, *settings]
     expected = obstacles_of(load_experiment("ring", settings))
-    found = study({"experiment": "ring", "seeds": 1}, settings=settings, measure="players", out=tmp_path, jobs=1)
+    found = study({"experiment": "ring", "seeds": 1}, settings=settings, measure="players", out=tmp_path / "s", jobs=1)
     (row,) = found.table.to_pylist()
     assert row["error"] is None
     for name in (*expected.table, "accuracy_mean", "gain_mean"):

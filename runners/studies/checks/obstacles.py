@@ -5,6 +5,7 @@ Only certain obstacles are reported. What depends on the data or on the user's c
 
 from dataclasses import dataclass
 
+from ....games.families.registry import FAMILIES
 from ....games.personal import NETWORKS, SAME
 from ...experiments.experiment import Experiment
 from ...experiments.sections.model.black_boxes import BLACK_BOXES
@@ -12,7 +13,6 @@ from ..training_time import plays_game
 from .models import generators_of, personal_models_of
 
 _WITHOUT_CLASSES = {
-    "family",
     "causal-lm",
     "diffusion",
     "empirical",
@@ -60,10 +60,9 @@ def obstacles_of(plan: Experiment) -> Obstacles:
 
     no_classifier = no_baseline = no_theory = ""
     if scored <= _WITHOUT_CLASSES:
-        no_classifier = (
-            f"the model {plan.model.family or min(scored)} does not classify; add a classifier with "
-            f"model.personal.kind, such as mlp{no_tests and f'. Also, {no_tests}'}"
-        )
+        no_classifier = f"the model {min(scored)} does not classify; set model.personal.kind, for example to mlp"
+    elif scored == {"family"} and (labelled := f"class-conditional-{plan.model.family}") in FAMILIES:
+        no_classifier = f"the family {plan.model.family} does not classify; set model.family={labelled}"
     if data.pool or data.distil:
         no_baseline = "with data.pool or data.distil, no player trains alone; compare the accuracy instead"
     elif play.baseline is False or (play.baseline == "auto" and scored <= _EXPENSIVE):
@@ -85,7 +84,7 @@ def obstacles_of(plan: Experiment) -> Obstacles:
         table=_by_column(
             (
                 "accuracy_mean accuracy_max accuracy_min mean_accuracy auc_mean auc_max mean_auc",
-                no_classifier or (no_tests if no_pool else ""),
+                _both(no_classifier, no_tests if no_pool else ""),
             ),
             ("gain_mean gain_worst mean_gain", no_density or no_baseline or (no_tests and no_holdout)),
             ("gain_accuracy gain_auc", no_classifier or no_baseline or (no_tests and no_holdout)),
@@ -95,7 +94,7 @@ def obstacles_of(plan: Experiment) -> Obstacles:
             ("total_variation_mean total_variation_max", no_rows),
         ),
         curves=_by_column(
-            ("accuracy", no_classifier or no_tests),
+            ("accuracy", _both(no_classifier, no_tests)),
             ("bits_per_byte bits_together", no_tests),
             ("held_out", no_holdout),
             ("error_rms nash_gap", no_theory),
@@ -103,6 +102,10 @@ def obstacles_of(plan: Experiment) -> Obstacles:
         ),
         until_end=_by_column(("accuracy", late), (" ".join(["held_out", *play.metrics]), few)),
     )
+
+
+def _both(one: str, other: str) -> str:
+    return f"{one}. Also, {other}" if one and other else one or other
 
 
 def _by_column(*reasons: tuple[str, str]) -> dict[str, str]:

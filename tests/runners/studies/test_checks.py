@@ -26,7 +26,7 @@ UNTESTED = ["data.test_share=0", "data.holdout=0.2"]
         (CURVE, UNTESTED, "figure 'f' will have no values of accuracy: there are no test rows; set data.test_share"),
         (CURVE, ["vary.data.test_share=[0.2, 0]"], "at 1 of 2 settings (first: data.test_share=0)"),
         (CURVE, ["curves=false"], "curves is false"),
-        (CURVE | {"experiment": "ring"}, [], "does not classify; add a classifier with model.personal.kind"),
+        (CURVE | {"experiment": "ring"}, [], "does not classify; set model.family=class-conditional-gaussian"),
         ({"budget": {"bytes": "1 MB"}}, ["model.personal.kind=same"], "set model.personal.curve=true"),
         ({"objective": "max:gain_mean"}, ["model={kind: ppca}"], "set play.baseline=true"),
         (CURVE, [], None),
@@ -48,9 +48,10 @@ def test_an_empty_column_is_reported_before_the_first_trial(keys, settings, mess
     [
         ["play.baseline=false"],
         ["play.exchange=fedavg"],
+        ["model={kind: ppca}"],
         ["model={kind: low-rank-mixture}", "play.baseline=true"],
         ["model={family: class-conditional-gaussian}"],
-        ["model={family: class-conditional-gaussian, personal: {kind: mlp, options: {steps: 2}}}"],
+        ["model={kind: ppca, personal: {kind: mlp, options: {steps: 2}}}"],
         ["model.personal={kind: mlp, curve: true, options: {steps: 2}}", "play.baseline=true"],
     ],
     ids=" ".join,
@@ -74,7 +75,7 @@ def test_the_obstacles_agree_with_a_played_trial(settings, rows, tmp_path):
 def test_the_list_of_models_that_do_not_classify_is_complete():
     pytest.importorskip("torch")
     found = {name for name, kind in _KINDS.items() if not hasattr(kind.load(), "class_probabilities")}
-    assert found == _WITHOUT_CLASSES - {"family"}
+    assert found == _WITHOUT_CLASSES
 
 
 def test_an_unforeseen_empty_column_is_reported_after_one_trial(tmp_path, caplog):

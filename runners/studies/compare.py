@@ -12,6 +12,7 @@ import yaml
 
 from ...agents.metrics.measures import MEASURES
 from ..engines.clocks import Axis, AxisError, shared_axis
+from ..experiments.experiment import DESCRIPTIVE_KEYS
 from ..experiments.files.loading import dump_experiment
 from ..plain_values import finite
 from ..runs.axes import records_with_axes, timeline_of
@@ -28,7 +29,7 @@ from .study import FigureSection, StudyError, StudyFile
 from .training_time import plays_game, training_times
 from .trials import Trial
 
-_APART = ("name", "description", "cares_about", "seed", "variants", "observe", "cluster", "audit")
+_APART = ("name", *DESCRIPTIVE_KEYS, "seed", "variants", "observe", "cluster", "audit")
 """The top-level experiment keys that are ignored when runs with the same settings are grouped together."""
 
 _CURVES = ("error_rms", "nash_gap", "total_variation", "bits_per_byte", "accuracy", *(m.name for m in MEASURES))

@@ -11,6 +11,7 @@ from typing import Any
 
 from ...topology._support.json_text import load_json
 from .._compat.old_keys import renewed_column
+from ..experiments.experiment import DESCRIPTIVE_KEYS
 from ..runs.run import about, parquet_bytes
 from ..storage.atomic import write_whole
 from ..storage.credentials import without_credentials
@@ -319,7 +320,9 @@ def differing_keys(where: RunPath, study: StudyFile) -> list[str]:
     study = parse_study(dump_study(study))
     stored = parse_study(dump_study(load_study(file))).whole()  # earlier versions wrote credentials, and fewer keys
     if isinstance(stored.experiment, dict) and isinstance(study.experiment, dict):
-        described = {**stored.experiment, "description": study.experiment.get("description", "")}
+        described = stored.experiment | {
+            key: study.experiment[key] for key in study.experiment.keys() & DESCRIPTIVE_KEYS
+        }
         stored = stored.model_copy(update={"experiment": described})
     free = ["description", "figures", "objective", "claim", "budget"]
     reordered = {

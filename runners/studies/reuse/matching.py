@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any, final
 
+from ...experiments.experiment import DESCRIPTIVE_KEYS
 from ...experiments.files.inputs import SEARCH
 from ...experiments.files.loading import experiment_of, written_content
 from ...plain_values import finite
@@ -33,7 +34,7 @@ from ..tuning import plan_tuning, tuned_settings, tuning_file
 from .revisions import earlier_revisions
 from .sources import SOURCES, edited_sources
 
-_LABELS = ("description", "variants", "chosen")
+_LABELS = (*DESCRIPTIVE_KEYS, "variants", "chosen")
 """The keys of an experiment that have no effect once its settings have been applied."""
 
 

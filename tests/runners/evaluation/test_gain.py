@@ -341,3 +341,13 @@ def test_stored_demo_leads_with_the_rows_of_all_players(tmp_path):
     assert (run.summary["gain"]["rows"], run.summary["gain"]["lost"]) == ("held_out", 10)
     html = run._repr_html_()
     assert html.index("mean gain on the held-out rows of all") < html.index("mean gain on their own")
+
+
+def test_study_keeps_its_trials_when_its_experiment_states_cares_about(tmp_path):
+    experiment = {"topology": {"generator": "ring", "arguments": {"n": 3}}, "model": {"family": "gaussian"}}
+    trials = []
+    for stated in ({}, {"cares_about": "all"}):
+        content = {"experiment": {"name": "three", **experiment, **stated}, "set": {"play.moves": 2}, "seeds": 1}
+        study(content, out=tmp_path, jobs=1, on_trial=trials.append)
+    assert len(trials) == 1
+    assert not (tmp_path / "earlier").exists()

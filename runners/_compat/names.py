@@ -162,7 +162,7 @@ MODULES: dict[str, str] = {
     "runners.experiments.files": (
         "runners.experiments.files.built_in runners._compat.old_keys runners.experiments.files.plain_yaml"
     ),
-    "runners.experiments.files.loading": "runners._compat.stored_settings",
+    "runners.experiments.files.loading": "runners._compat.stored_settings runners.experiments.files.python_values",
     "runners.experiments.game": (
         "runners.experiments.sections.verifier.building runners.experiments.sections.privacy.budgets "
         "runners.experiments.building runners.experiments.sections.audit.canaries runners.experiments.players "
@@ -200,8 +200,13 @@ MODULES: dict[str, str] = {
     "runners.pictures": "runners",
     "runners.playing": "runners.engines.functions",
     "runners.released": "runners._compat.released",
-    "runners.reports.animation": "runners.reports.figures",
-    "runners.reports.layout": "runners.reports.figures",
+    "runners.reports.figures": (
+        "runners.reports.animation runners.reports.layout runners.reports.plots.curves runners.reports.plots.graph "
+        "runners.reports.plots.matrices runners.reports.plots.mixtures runners.reports.plots.samples"
+    ),
+    "runners.reports.gain_figure": "runners.reports.plots.gains",
+    "runners.reports.modality_figure": "runners.reports.plots.modalities",
+    "runners.reports.weights_figure": "runners.reports.plots.weights",
     "runners.reports.live": "runners.reports.run_page",
     "runners.reports.run_page": "runners.reports.live",
     "runners.runs.checkpointing": (
@@ -305,7 +310,8 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
             takes_old("runners._compat.released.play", "on_look", "on_change", "on_samples", looks="measurements")
         ],
     },
-    "runners.reports.figures": {"draw_graph": [takes_old(view="run")], "draw_influence": [takes_old(view="run")]},
+    "runners.reports.plots.graph": {"draw_graph": [takes_old(view="run")]},
+    "runners.reports.plots.matrices": {"draw_influence": [takes_old(view="run")]},
     "runners.runs.records": {"RecordWriter": [old_members(write_look="write_measurement")]},
     "runners.runs.run": {
         "Run": [

@@ -31,7 +31,7 @@ from ..experiments.sections.audit.canaries import canaries_of
 from ..experiments.sections.model.devices import on_present_devices
 from ..experiments.sections.privacy.budgets import with_new_noise
 from ..runs.run import Run
-from ..storage.paths import RunPath
+from ..storage.stored import Stored
 from .findings import (
     ATTACKS,
     FEWEST_ROWS,
@@ -86,7 +86,7 @@ _STRATIFIED = (
 
 
 def audit_run(
-    run: RunPath | str,
+    run: Stored,
     *,
     shadows: int = 32,
     seed: int = 0,
@@ -99,7 +99,7 @@ def audit_run(
     therefore have more rows than any single receiver gets.
 
     Arguments:
-        run: a run directory or its URL. The experiment must have `audit.batches` above 0.
+        run: a `Run`, its directory or its URL. The experiment must have `audit.batches` above 0.
         shadows: the number of shadow games for the likelihood-ratio attack, or 0 to skip that attack. Each shadow game
             replays the whole run with a different split into training and held-out rows.
         seed: the seed of all randomness in the audit.

@@ -14,14 +14,15 @@ from ..reports.numbers import number_text, with_interval
 from ..runs.run import RunDirectoryError, versions
 from ..storage.atomic import write_whole
 from ..storage.directory import FORMAT
-from ..storage.paths import RunPath, run_path
+from ..storage.paths import RunPath
+from ..storage.stored import Stored, directory_of
 from .findings import RATES, Audit, Budget, Finding, Strength, strengths
 
 _MOST_REASONS, _MOST_NAMES = 3, 5
 """The maximum numbers of tests and of players that one sentence lists."""
 
 
-def write_audit(directory: RunPath | str, audit: Audit) -> tuple[RunPath, RunPath]:
+def write_audit(directory: Stored, audit: Audit) -> tuple[RunPath, RunPath]:
     """Writes `audit.json` and `audit.html` atomically into the run directory, and returns their paths.
 
     The files contain only aggregate results, and no private row.
@@ -29,7 +30,7 @@ def write_audit(directory: RunPath | str, audit: Audit) -> tuple[RunPath, RunPat
     Raises:
         RunDirectoryError: the files cannot be written.
     """
-    where = run_path(directory)
+    where = directory_of(directory, "a Run")
     text = json.dumps({"format": FORMAT, **finite(audit.figures())}, indent=2, allow_nan=False) + "\n"
     files = where / "audit.json", where / "audit.html"
     try:

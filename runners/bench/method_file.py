@@ -13,8 +13,9 @@ from pathlib import Path
 from typing import Any
 
 from ...topology import trust
-from ..experiments.files.loading import experiment_of, plain_content
+from ..experiments.files.loading import experiment_of
 from ..experiments.files.overrides import put_key
+from ..experiments.files.python_values import plain_content
 from .suite import BenchmarkError, LoadedTask, Settings
 
 _ALLOWED = (

@@ -36,7 +36,7 @@ from .trace import Record, aggregates_of
 if TYPE_CHECKING:
     import networkx as nx
 
-    from .pictures import Picture
+    from .pictures import Panels, Picture
 
 
 CAN_GENERATE = 0.005
@@ -388,19 +388,20 @@ class Outcome:
         records += [] if records and records[-1].time == self.last.time else [self.last]  # thinning may skip the last
         return Timeline.of({name: [getattr(r, name) for r in records] for name in get_args(Axis)}, self.clock, axis)
 
-    def draw_convergence(self, axis: Axis | None = None) -> "Picture | None":
+    def draw_convergence(self, axis: Axis | None = None, *, ax: "Panels | None" = None) -> "Picture | None":
         """Plots error and regret with their predictions, or returns None if the equilibrium has no closed form.
 
         Arguments:
             axis: the quantity on the horizontal axis: `simulated_time`, `moves`, `bytes`, wall-clock `seconds`, or
                 `time`. The default is simulated time if the engine has a simulated clock, and otherwise `time`.
+            ax: the axes to draw on, instead of returning a new figure: one for the error, or two for error and regret.
 
         Raises:
             ValueError: the run does not have this axis.
         """
         from .pictures import Curves, draw_curves  # matplotlib is slow to import
 
-        return draw_curves(Curves.of(self.trace, self.prediction, self.changes), self.timeline(axis))
+        return draw_curves(Curves.of(self.trace, self.prediction, self.changes), self.timeline(axis), ax=ax)
 
     def __str__(self) -> str:
         """Returns the headline and the main metrics, one per line, followed by privacy caveats and warnings."""

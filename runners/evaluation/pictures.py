@@ -7,7 +7,7 @@ import math
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Any, ParamSpec
+from typing import Any, ParamSpec, TypeAlias
 
 import numpy as np
 from matplotlib import rc_context
@@ -43,8 +43,8 @@ BESIDE: dict[str, Any] = {"fontsize": 8, "loc": "center left", "bbox_to_anchor":
 _ACROSS = 3
 """The largest number of panels in a row. With more, their text is too small to read on a page."""
 
-_LONGEST = 200
-"""The largest number of characters of a text in a figure. Matplotlib takes minutes to draw a very long text."""
+_LONGEST, _MOST_LINES = 200, 10
+"""The most characters in a line, and the most lines in a text. Matplotlib takes minutes to draw a very long text."""
 
 _MARKERS_PER_CURVE = 8
 
@@ -57,12 +57,18 @@ _NO_GLYPH = re.compile(rf"{NOT_PRINTED.pattern}|[\t\r]")
 
 Arguments = ParamSpec("Arguments")
 
+Panels: TypeAlias = Axes | Sequence[Axes] | NDArray[Any]
+"""The axes that a caller passes as `ax`: one, or several in a list or an array."""
+
 
 class Picture(Figure):
     """A matplotlib figure that a notebook displays without `%matplotlib inline`."""
 
     shows = ""
     """The meaning of the markers or lines, such as "means over seeds", for use in a caption."""
+
+    panels: Sequence[Axes] = ()
+    """The axes that show the data. If the caller gave `ax`, they are in another figure, and this one is discarded."""
 
     def encoded(self, kind: str = "png", dpi: int = 150) -> bytes:
         """Returns the figure as the bytes of a `png`, `svg` or `pdf` file. Control characters become escapes."""
@@ -76,18 +82,46 @@ class Picture(Figure):
         return self.encoded(dpi=100)
 
 
-def new_picture(width: float, height: float, panels: int = 1) -> tuple[Picture, list[Axes]]:
-    """Returns an empty figure and its panels, at most three in a row. `width` and `height` are inches per panel."""
+def new_picture(
+    width: float, height: float, panels: int = 1, *, ax: Panels | None = None
+) -> tuple[Picture, list[Axes]]:
+    """Returns an empty figure and its panels, at most three in a row. `width` and `height` are inches per panel.
+
+    If `ax` is given, these axes are the panels, and they keep their style.
+    """
     rows, columns = math.ceil(panels / _ACROSS), min(panels, _ACROSS)
-    figure = Picture(figsize=(width * columns, height * rows), layout="constrained")
-    axes = figure.subplots(rows, columns, squeeze=False).ravel()
-    for panel in axes[panels:]:
-        panel.remove()
-    for panel in axes[:panels]:
+    figure, axes = bare_picture((width * columns, height * rows), panels, columns=columns, ax=ax)
+    for panel in figure.axes:
         panel.set_prop_cycle(color=COLOURS)
         panel.grid(linewidth=0.4, alpha=0.6)
         panel.spines[["top", "right"]].set_visible(False)
-    return figure, list(axes[:panels])
+    return figure, axes
+
+
+def bare_picture(
+    size: tuple[float, float], panels: int = 1, *, columns: int | None = None, ax: Panels | None = None
+) -> tuple[Picture, list[Axes]]:
+    """Returns a figure of `size` inches and its unstyled panels, which are `ax` if given, and by default in one row.
+
+    Raises:
+        ValueError: `ax` holds another number of axes.
+    """
+    figure, axes = Picture(figsize=size, layout="constrained"), panels_in(ax)
+    if ax is None:
+        grid = figure.add_gridspec(math.ceil(panels / (columns or panels)), columns or panels)
+        axes = [figure.add_subplot(grid[k]) for k in range(panels)]
+    elif len(axes) != panels:
+        raise ValueError(f"ax holds {len(axes)} axes, expected {panels}, one for each panel of this figure")
+    figure.panels = axes
+    return figure, axes
+
+
+def panels_in(ax: object) -> list[Axes]:
+    """Returns the argument `ax` as a list, which is empty for None. Raises `TypeError` for anything but axes."""
+    panels = [] if ax is None else list(np.asarray(ax, object).flat)
+    if not all(isinstance(panel, Axes) for panel in panels):
+        raise TypeError(f"ax is a {type(ax).__name__}, expected matplotlib Axes, as from `figure, ax = plt.subplots()`")
+    return panels
 
 
 def series_style(number: int) -> dict[str, Any]:
@@ -122,22 +156,36 @@ def plain_texts(draw: Callable[Arguments, Picture | None]) -> Callable[Arguments
     """Decorates a plotting function so that its texts are shown literally, without reading `$x$` as mathematics.
 
     Tick labels that matplotlib generates during rendering, such as powers of ten, are not affected.
+
+    If the function is given `ax`, the caller's own texts are left alone. The result is then None, because a notebook
+    would show a returned pyplot figure twice, and a figure without values raises `ValueError`.
     """
 
     @functools.wraps(draw)
     def drawn(*args: Arguments.args, **kwargs: Arguments.kwargs) -> Picture | None:
+        given = panels_in(kwargs.get("ax"))
+        before = {text: text.get_text() for panel in given for text in panel.figure.findobj(Text)}
         figure = draw(*args, **kwargs)
-        for text in [] if figure is None else figure.findobj(Text):
-            if written := text.get_text():
-                text.set(parse_math=False, text=written[:_LONGEST])
-        if figure is not None:
-            _escape_controls(figure)
-        return figure
+        if figure is None:
+            if given:
+                raise ValueError("nothing can be drawn on ax, because the run or study has no values for this figure")
+            return None
+        for canvas in {panel.figure for panel in given} or {figure}:
+            for text in canvas.findobj(Text):
+                if (written := text.get_text()) and written != before.get(text):
+                    lines = [line[:_LONGEST] for line in written.split("\n")[:_MOST_LINES]]
+                    text.set_text("\n".join(lines))
+                    if "$" in written:  # Any other label can still be replaced by a formula.
+                        text.set_parse_math(False)
+        for panel in given:
+            _escape_controls(panel)
+        _escape_controls(figure)
+        return None if given else figure
 
     return drawn
 
 
-def _escape_controls(figure: Figure) -> None:
+def _escape_controls(figure: Figure | Axes) -> None:
     """Replaces control characters by escapes, with a warning: fonts have no glyphs for them, and SVG forbids them."""
     found = []
     for axis in figure.findobj(Axis):  # an axis writes its tick labels anew whenever it is drawn
@@ -251,18 +299,20 @@ class Curves:
         )
 
 
-def draw_curves(curves: Curves, timeline: Timeline) -> Picture | None:
+@plain_texts
+def draw_curves(curves: Curves, timeline: Timeline, *, ax: Panels | None = None) -> Picture | None:
     """Plots the distance to the equilibrium with its prediction, and the regret. Returns None if both are unknown."""
     times, errors, changes = timeline.at(curves.times), curves.errors, timeline.at(curves.changes).tolist()
     if not len(times):
         return None
-    figure, (left, right) = new_picture(4.5, 3.6, 2)
+    figure, panels = new_picture(4.5, 3.6, 1 if len(panels_in(ax)) == 1 else 2, ax=ax)
+    left, right = panels[0], panels[-1]
     left.plot(times, np.where(errors > 0, errors, np.nan), label="all players")
     if (errors > 0).any():
         left.set_yscale("log")
         round_ticks(left.yaxis)
     for change in changes:
-        for panel in (left, right):
+        for panel in panels:
             panel.axvline(change, color="0.5", linewidth=0.8, linestyle=":")
     if curves.band is not None:
         expected, low, high = curves.band
@@ -284,6 +334,8 @@ def draw_curves(curves: Curves, timeline: Timeline) -> Picture | None:
         left.plot(mode_times[shown], line[shown], color=COLOURS[2], linestyle=":", label=label)
     left.set(xlabel=timeline.label, ylabel=f"distance to the {curves.reference} (RMS)", title="error")
     left.legend(fontsize=8)
+    if right is left:
+        return figure
     regrets = (("largest regret (Nash gap)", curves.largest, "-"), ("mean regret", curves.mean, "--"))
     for label, values, style in regrets:
         if values is not None and (values > 0).any():

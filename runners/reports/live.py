@@ -12,8 +12,9 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any, final
 
 from ..runs.run import Run, RunDirectoryError
-from ..storage.paths import RunPath, is_local, listing, run_path
-from .figures import Drawing, drawing_of
+from ..storage.paths import is_local, listing
+from ..storage.stored import Stored, directory_of
+from .layout import Drawing, drawing_of
 from .run_page import MOST_POINTS, page_of
 
 _EVERY, _EVERY_REMOTE = 0.5, 3.0
@@ -54,7 +55,7 @@ class WatchError(ValueError):
 
 
 def watch_run(
-    run: RunPath | str,
+    run: Stored,
     *,
     host: str = "127.0.0.1",
     port: int = 0,
@@ -66,7 +67,8 @@ def watch_run(
     """Serves the live dashboard of a run until the process is interrupted.
 
     Arguments:
-        run: a run directory or its URL. The run may be finished, in progress or without records. If it does not exist
+        run: a `Run`, its directory or its URL. The run may be finished, in progress or without records. If it does not
+            exist
             yet, the server waits up to 30 s for it.
         host: the name or address to listen on.
         port: the port to listen on; 0 chooses a free one.
@@ -99,11 +101,11 @@ def watch_run(
         return
 
 
-def watch_app(run: RunPath | str, *, hosts: Iterable[str] = ()) -> Callable[..., Awaitable[None]]:
+def watch_app(run: Stored, *, hosts: Iterable[str] = ()) -> Callable[..., Awaitable[None]]:
     """Returns the live dashboard of a run as an ASGI application, for use with your own server.
 
     Arguments:
-        run: a run directory or its URL.
+        run: a `Run`, its directory or its URL.
         hosts: the host names or addresses that browsers may use besides `127.0.0.1` and `localhost`.
 
     Raises:
@@ -124,7 +126,7 @@ def watch_app(run: RunPath | str, *, hosts: Iterable[str] = ()) -> Callable[...,
     return app
 
 
-def _wait_for_run(run: RunPath | str, on_wait: Callable[[str], None]) -> Run:
+def _wait_for_run(run: Stored, on_wait: Callable[[str], None]) -> Run:
     """Opens a run as soon as its directory contains an experiment. Until then the directory may be missing or empty.
 
     Raises:
@@ -132,7 +134,7 @@ def _wait_for_run(run: RunPath | str, on_wait: Callable[[str], None]) -> Run:
             seconds.
         StorageError: the installed packages cannot access the storage of the URL.
     """
-    path, end = run_path(run), float("inf")
+    path, end = directory_of(run, "a Run"), float("inf")
     while time.monotonic() < end:
         try:
             return Run.existing(path, MOST_POINTS)

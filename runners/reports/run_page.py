@@ -32,11 +32,14 @@ from ..runs.records import evenly_spaced
 from ..runs.run import Run, read_run
 from ..runs.samples import Sheet, read_sheets, read_story
 from ..storage.paths import RunPath
-from .figures import Drawing, draw_influence, draw_measurements, draw_mixtures, draw_resemblance, drawing_of
 from .frame import MOST_FAILURES, MOST_ROWS, PageTable, png_url, render_page, write_page
-from .gain_figure import draw_gains
+from .layout import Drawing, drawing_of
 from .numbers import number_text
-from .weights_figure import draw_learned_graph, draw_weights
+from .plots.curves import draw_measurements
+from .plots.gains import draw_gains
+from .plots.matrices import draw_influence, draw_resemblance
+from .plots.mixtures import draw_mixtures
+from .plots.weights import draw_learned_graph, draw_weights
 
 _PERSONAL = (
     "Test metrics, accuracies and gains on this page describe personal models, which send nothing. Samples and all "
@@ -262,8 +265,8 @@ def _privacy_caveats(view: Run, privacy: Mapping[str, Any]) -> Sequence[str]:
 _MOST_MOMENTS = 5
 """The largest number of points in time for which a report shows the generated texts side by side."""
 
-_DENSE = 1_000
-"""The largest number of players for which the influence matrix is shown."""
+_DENSE = 5_000
+"""The largest number of players for which a report computes the influence figure."""
 
 _WIDE = 6.0
 """The width in inches above which a plot takes the full width of the page."""
@@ -396,7 +399,7 @@ def _pictures(view: Run, axis: Axis | None) -> list[tuple[str, str, bool]]:
         "The aggregation weights that the weighting rule chose.": weights,
         "The graph of the final weights, and the weights of one player over time.": weights
         and draw_learned_graph(view),
-        "Influence: the share of each player's data (column) in each player's model (row) at equilibrium.": influence,
+        f"Influence: {influence and influence.shows}.": influence,
     }
     samples = view.folder / "samples.png"
     pictures = [(_SAMPLES, png_url(samples.read_bytes()), True)] if samples.is_file() else []

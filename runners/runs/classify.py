@@ -19,7 +19,7 @@ from ..experiments.sections.data.encoders import encoders_of
 from ..experiments.sections.data.loading import entries_of
 from ..experiments.sections.data.sources import options_of
 from ..experiments.sections.model.personal import personal_sections
-from ..storage.paths import RunPath
+from ..storage.stored import Stored
 from .new_rows import NewRows, Rows
 from .personal import load_personal
 from .run import Run
@@ -27,7 +27,7 @@ from .stored_models import stored_players
 
 
 def classify(
-    run: "RunPath | str",
+    run: Stored,
     files: str | PathLike[str] | Sequence[str | PathLike[str]],
     *,
     player: Hashable,
@@ -38,7 +38,7 @@ def classify(
     The files are decoded, encoded and scaled like the private rows, which are not needed. Labels in them are ignored.
 
     Arguments:
-        run: a run directory or its URL.
+        run: a `Run`, its directory or its URL.
         files: recordings, images, text files, folders of these, tables or `.npz` files. A table or an archive needs
             only some of the model's variables.
         player: the name of the player in the graph or in the table.

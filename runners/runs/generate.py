@@ -15,7 +15,7 @@ from ...topology.graph import first_names
 from ..evaluation.outcome import Outcome
 from ..evaluation.quality.examiner import table_columns
 from ..experiments.sections.data.loading import lexicon_of
-from ..storage.paths import RunPath
+from ..storage.stored import Stored
 from .conditions import condition_of, rows_given
 from .personal import load_personal, personal_owners
 from .records import evenly_spaced
@@ -38,7 +38,7 @@ If the output is streamed, this sample is used to estimate how many generated va
 
 
 def generate(
-    run: "RunPath | str | Outcome",
+    run: Stored | Outcome,
     player: Hashable | None = None,
     *,
     rows: int = 1000,
@@ -56,7 +56,7 @@ def generate(
     `Synthetic.write` needs constant memory. The rows are the same in both cases.
 
     Arguments:
-        run: a run directory, its URL, or the outcome of `play(..., keep_states=True)`.
+        run: a `Run`, its directory, its URL, or the outcome of `play(..., keep_states=True)`.
         player: the player whose model is used, by its name in the graph or in the table, or None for all players.
         rows: the number of rows per player.
         seed: the random seed. The same seed gives a player the same rows, whichever other players are selected.
@@ -135,7 +135,7 @@ def generate(
 
 
 def _with_personal_models(
-    run: "RunPath | str | Outcome", players: Sequence[StoredPlayer], owners: Collection[str], wanted: Hashable | None
+    run: Stored | Outcome, players: Sequence[StoredPlayer], owners: Collection[str], wanted: Hashable | None
 ) -> list[StoredPlayer]:
     """Returns the players that have a personal model, or the wanted one, with that model in place of the generator."""
     if not owners:

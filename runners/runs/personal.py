@@ -16,11 +16,12 @@ from ..experiments.files.loading import load_stored
 from ..experiments.sections.model.personal import personal_of, personal_sections
 from ..storage.checkpoints import CheckpointStore
 from ..storage.paths import RunPath
+from ..storage.stored import Stored
 from .run import PERSONAL_MODELS, Run, RunDirectoryError
 from .stored_models import stored_players
 
 
-def load_personal(run: "RunPath | str | Outcome", player: Hashable) -> Any:
+def load_personal(run: Stored | Outcome, player: Hashable) -> Any:
     """Returns a player's personal model as it was trained at the end of a run, on the CPU.
 
     A generative model is returned as it is. A classifier is returned in a wrapper with `space` and
@@ -28,8 +29,8 @@ def load_personal(run: "RunPath | str | Outcome", player: Hashable) -> Any:
     A scikit-learn classifier is fitted again from its stored training rows and seed, because runs store no pickle.
 
     Arguments:
-        run: a run directory, its URL, or the outcome of `play`. The module of a user's model must be trusted; see
-            `topology.trust`.
+        run: a `Run`, its directory, its URL, or the outcome of `play`. The module of a user's model must be trusted;
+            see `topology.trust`.
         player: the name of the player.
 
     Raises:
@@ -69,7 +70,7 @@ def load_personal(run: "RunPath | str | Outcome", player: Hashable) -> Any:
     return model
 
 
-def personal_owners(run: "RunPath | str | Outcome") -> list[str]:
+def personal_owners(run: Stored | Outcome) -> list[str]:
     """Returns the names of the players whose trained personal models a run or an outcome holds."""
     if isinstance(run, Outcome):
         return [str(name) for name in run.personal_states]

@@ -31,6 +31,7 @@ from ..evaluation.trace import RECORD_METRICS, Record
 from ..storage.directory import format_of, require_readable
 from ..storage.growing_table import GrowingTable, RecordsError, read_table, table_parts
 from ..storage.paths import RunPath, listing, run_path
+from ..storage.stored import Stored, directory_of, holds_run, holds_study
 
 _BAND = ("rms", "low", "high")
 
@@ -360,13 +361,13 @@ def _nan_to_none(value: float | None) -> float | None:
 # --- reading ---------------------------------------------------------------------------------------------------------
 
 
-def read_records(directory: RunPath | str, name: str = "run") -> Any:
+def read_records(directory: Stored, name: str = "run") -> Any:
     """Reads one table from the `records` folder of a run as a `pyarrow.Table`, in the order of writing.
 
     A run in progress can be read too, up to its last complete record.
 
     Arguments:
-        directory: the `records` folder, as a path or a URL.
+        directory: a `Run`, or the path or URL of its directory or of its `records` folder.
         name: the name of the table. `run` and `moves` have one row per record. `players` has one row per record and
             player. `measurements` has one row per measurement and player. `shares` holds the aggregation weight of each
             neighbour at each record, for the players with a weighting rule or a defence.
@@ -379,13 +380,17 @@ def read_records(directory: RunPath | str, name: str = "run") -> Any:
     if name == "looks":
         warn_old("records 'looks'", "it is now 'measurements'")
         name = "measurements"
-    where, schema = run_path(directory), _SCHEMAS.get(name)
+    where, schema = directory_of(directory, "a Run"), _SCHEMAS.get(name)
+    if holds_run(where):
+        where = where / "records"
+    elif holds_study(where):
+        raise FileNotFoundError(f"{where} is a study, expected a run; read its tables with read_study")
     require_readable(where, format_of(where.parent))
     table = None if schema is None else read_table(where, name, schema)[0]
     if table is None and name == "moves":
         table = unrecorded_moves(where)
     if table is None:
-        raise FileNotFoundError(f"no records {name!r} in {directory}; expected {name}.parquet")
+        raise FileNotFoundError(f"no records {name!r} in {where}; expected {name}.parquet")
     return table
 
 

@@ -43,6 +43,7 @@ from ..storage.growing_table import read_table
 from ..storage.journal import append_line, read_journal
 from ..storage.paths import RunPath, StorageError, listing, new_folder, reaching, remove_folder, run_path, set_aside
 from ..storage.releases import RELEASES, write_releases
+from ..storage.stored import Stored, directory_of, holds_run, holds_study
 from .private_copy import PrivateCopy
 from .records import (
     DISTANCE_SCHEMA,
@@ -126,12 +127,17 @@ class Run:
             raise RunDirectoryError(f"{self.path} exists already; choose another --out, or move it away{more}")
 
     @staticmethod
-    def existing(path: RunPath | str, most: int | None = None) -> "Run":
+    def existing(path: Stored, most: int | None = None) -> "Run":
         """Opens a run like `read_run`, but reads each part on first use, so the directory must remain in place."""
         run = Run.__new__(Run)
-        run.path, run._most, run._begun = run_path(path), most, True
+        run.path, run._most, run._begun = directory_of(path, "a Run"), most, True
         with reaching(run.path, "read"):
-            begun = (run.path / "experiment.yaml").is_file()
+            begun = holds_run(run.path)
+        if not begun and holds_study(run.path):
+            raise RunDirectoryError(
+                f"{run.path} is a study, expected a run; a study keeps only the metrics of its trials, so play one "
+                "setting with run_experiment or nashgossip run"
+            )
         if not begun and isinstance(run.path, Path) and not run.path.exists():
             raise RunDirectoryError(f"there is no directory {run.path}")
         if not begun:
@@ -685,7 +691,7 @@ class Run:
 _CACHED = tuple(name for name, member in vars(Run).items() if isinstance(member, cached_property))
 
 
-def read_run(path: RunPath | str, most: int | None = None) -> Run:
+def read_run(path: Stored, most: int | None = None) -> Run:
     """Reads a run directory. A run in progress is read up to its last complete record.
 
     The result remains usable if the directory is removed or the working directory changes. Player records that take
@@ -693,7 +699,7 @@ def read_run(path: RunPath | str, most: int | None = None) -> Run:
     nothing in advance.
 
     Arguments:
-        path: the directory of a run, or its URL.
+        path: the directory of a run, its URL, or a `Run` to read again.
         most: the maximum number of records whose player rows are read. It must be at least 2. These records are evenly
             spaced, and include the first and the last. None reads the player rows of all records, which takes about 90
             bytes per player and record.
@@ -704,6 +710,11 @@ def read_run(path: RunPath | str, most: int | None = None) -> Run:
         StorageError: the storage of the URL cannot be read.
     """
     return Run.existing(path, most)._load()
+
+
+def as_run(source: Stored, most: int | None = None) -> Run:
+    """Returns a `Run` as it is, with the data that it has loaded, and opens anything else with `Run.existing`."""
+    return source if isinstance(source, Run) else Run.existing(source, most)
 
 
 def about(seed: int) -> dict[str, Any]:

@@ -25,7 +25,8 @@ from ..engines.observation import Observation
 from ..evaluation.outcome import CAN_GENERATE, Outcome
 from ..evaluation.quality.examiner import Examiner
 from ..storage.atomic import write_whole
-from ..storage.paths import RunPath, listing, run_path
+from ..storage.paths import RunPath, listing
+from ..storage.stored import Stored, directory_of
 from .records import evenly_spaced
 
 _SHEETS, _STORY = "sheets", "story"
@@ -70,7 +71,7 @@ def write_sheet(sheet: Sheet, run: RunPath, kind: str = _SHEETS) -> RunPath:
     return file
 
 
-def read_sheets(run: RunPath | str, kind: str = _SHEETS) -> list[Sheet]:
+def read_sheets(run: Stored, kind: str = _SHEETS) -> list[Sheet]:
     """Returns the stored image grids (sheets) of a run, in order of time.
 
     If there are more than 60 sheets, 60 evenly spaced sheets are returned, including the first and the last.
@@ -81,7 +82,7 @@ def read_sheets(run: RunPath | str, kind: str = _SHEETS) -> list[Sheet]:
     """
     from PIL import Image
 
-    files = [file for file in listing(run_path(run) / kind) if file.suffix == ".png"]
+    files = [file for file in listing(directory_of(run, "a Run") / kind) if file.suffix == ".png"]
     files.sort(key=lambda file: float(file.stem))
     sheets = []
     for file in (files[k] for k in evenly_spaced(len(files), _MOST_SHEETS).tolist()):
@@ -92,7 +93,7 @@ def read_sheets(run: RunPath | str, kind: str = _SHEETS) -> list[Sheet]:
     return sheets
 
 
-def read_story(run: RunPath | str) -> list[Sheet]:
+def read_story(run: Stored) -> list[Sheet]:
     """Returns the frames of a run's animation in order of time. Each frame has one row of equal height per player."""
     return read_sheets(run, _STORY)
 

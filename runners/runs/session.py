@@ -1,7 +1,7 @@
 """Plays an experiment in its run directory, and writes its records and results."""
 
 import contextlib
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -26,14 +26,11 @@ from ..evaluation.trace import Record
 from ..experiments.data_view import data_lines
 from ..experiments.experiment import Experiment, inputs_of, releases_folder
 from ..experiments.files.input_record import record_inputs
-from ..experiments.files.item_files import with_item_files
 from ..experiments.files.loading import (
     dump_experiment,
-    experiment_of,
     load_experiment,
-    plain_content,
-    reloadable_content,
 )
+from ..experiments.files.python_values import Settings
 from ..experiments.prepare import Prepared, prepare, reading
 from ..experiments.sections.model.devices import device_notes, require_devices
 from ..experiments.sections.topology.graph import graph_notes
@@ -43,6 +40,7 @@ from ..storage.atomic import write_whole
 from ..storage.credentials import without_credentials
 from ..storage.directory import write_consent
 from ..storage.growing_table import RecordsError
+from ..storage.paths import RunPath
 from .checkpointing import checkpointing_of
 from .interruption import interruptible
 from .personal import keep_personal
@@ -64,10 +62,10 @@ _MOST_MEANS = 100_000
 
 
 def run_experiment(
-    source: "str | Mapping[str, Any] | Experiment",
-    settings: Sequence[str] = (),
+    source: "str | RunPath | Mapping[str, Any] | Experiment",
+    settings: Settings = (),
     *,
-    out: str | None = None,
+    out: RunPath | str | None = None,
     progress: bool = True,
 ) -> Run:
     """Plays an experiment and stores it in a run directory, as `nashgossip run` does.
@@ -77,9 +75,9 @@ def run_experiment(
     Arguments:
         source: the name of a built-in experiment, the path of a YAML file, its content as a dictionary, or an
             `Experiment`. In a dictionary, a function, a class or a dataclass instance may stand in place of
-            `my_module:Name`. `data.source` and `data.test` may be instances of torch's `Dataset`, whose rows are then
-            saved in the user's cache.
-        settings: overrides, each of the form `key=value`.
+            `my_module:Name`. `data.source` and `data.test` may be a torch `Dataset`, a pair of arrays `(x, label)` or a
+            dictionary of arrays. Their rows are then saved in the user's cache.
+        settings: overrides, as a dictionary or as strings `key=value`; see `load_experiment`.
         out: the run directory. The default is a new directory in `runs`.
         progress: whether to show progress in a terminal or a notebook.
 
@@ -87,14 +85,7 @@ def run_experiment(
         ValueError: the experiment cannot be played. The message gives a remedy.
         ModelError: a model failed.
     """
-    if isinstance(source, Experiment):
-        plan = experiment_of(reloadable_content(source), source.name, settings)
-    elif isinstance(source, Mapping):
-        plan = experiment_of(
-            plain_content({"name": "experiment", **with_item_files(source)}), "the dictionary", settings
-        )
-    else:
-        plan = load_experiment(source, list(settings))
+    plan = load_experiment(source, settings)
     with reading(plan) as read:
         ready = prepare(plan, read)
         with new_run(ready, out) as run, optional_display(wanted=progress) as display:
@@ -103,7 +94,7 @@ def run_experiment(
 
 
 @contextlib.contextmanager
-def new_run(ready: Prepared, out: str | None) -> Iterator[Run]:
+def new_run(ready: Prepared, out: RunPath | str | None) -> Iterator[Run]:
     """Creates and locks a run directory, and writes the description of the experiment into it.
 
     The directory is `out`. If `out` is None, a new directory is created in `runs`. The directory is removed if the run

@@ -13,18 +13,14 @@ from ...topology._support.json_text import load_json
 from ..engines.clocks import Axis, mixed_clocks_note
 from ..evaluation.columns import PLAYER_COLUMNS
 from ..evaluation.pictures import Picture
-from ..reports.figures import (
-    draw_convergence,
-    draw_influence,
-    draw_measurements,
-    draw_mixtures,
-    draw_resemblance,
-    save_figure,
-)
+from ..reports.figures import save_figure
 from ..reports.frame import MOST_FAILURES, MOST_ROWS, PageTable, render_page, svg_markup, write_page
-from ..reports.gain_figure import draw_gains
 from ..reports.numbers import MISSING
-from ..reports.weights_figure import draw_weights
+from ..reports.plots.curves import draw_convergence, draw_measurements
+from ..reports.plots.gains import draw_gains
+from ..reports.plots.matrices import draw_influence, draw_resemblance
+from ..reports.plots.mixtures import draw_mixtures
+from ..reports.plots.weights import draw_weights
 from ..runs.run import Run, read_run
 from ..storage.export import write_latex, write_table
 from ..storage.latex import fitting_columns

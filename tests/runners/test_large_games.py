@@ -22,7 +22,7 @@ from nashgossip.runners.cli.output import players as player_output
 from nashgossip.runners.engines.cluster.capacity import estimate_start, start_limit
 from nashgossip.runners.engines.cluster.driver.layout import Layout
 from nashgossip.runners.engines.observation import PlayerArrays
-from nashgossip.runners.reports.figures import draw_samples
+from nashgossip.runners.reports.plots.samples import draw_samples
 from nashgossip.runners.runs import run as runs
 from nashgossip.topology import attach_alpha
 

@@ -35,7 +35,7 @@ def report(
 
     The report is one self-contained file that works offline.
     """
-    from ...reports import figures, run_page
+    from ...reports import animation, run_page
     from ...storage.paths import run_path
     from ...studies.page import save_for_paper, write_study_report
     from ...studies.study import StudyError
@@ -46,7 +46,7 @@ def report(
             if is_study and animate:
                 raise StudyError(f"{directory} is a study, but --animate is for a run; leave it out, or play a run")
             write_page = write_study_report if is_study else run_page.write_report
-            file = figures.animate(directory, out) if animate else write_page(directory, out, axis=axis)
+            file = animation.animate(directory, out) if animate else write_page(directory, out, axis=axis)
             saved = [] if save is None else save_for_paper(directory, save, axis=axis)
         term.say(f"{'animation' if animate else 'report'}: {file}")
         if saved:

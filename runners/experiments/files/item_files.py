@@ -1,4 +1,4 @@
-"""Saves the torch `Dataset` objects of an experiment as files, so that it can be stored, resumed and distributed."""
+"""Saves the arrays and torch data sets of an experiment as files, so that it can be stored, resumed and distributed."""
 
 import hashlib
 import os
@@ -18,31 +18,55 @@ def with_item_files(content: Mapping[str, Any]) -> dict[str, Any]:
 
     The files are in the user's cache, where only the user can read them, because a run directory holds no private rows.
     """
-    data = content.get("data")
-    if not isinstance(data, Mapping):
-        return dict(content)
-    data = dict(data)
-    if has_items(data.get("source")):
-        file, names = _saved(data["source"])
-        data = {**({"label": "label"} if "label" in names else {}), **data, "source": "npz", "file": file}
-    if has_items(data.get("test")):
-        if data.get("source") != "npz":
-            raise ExperimentError("data.test is a torch Dataset, so data.source must be one too")
-        data["test"] = {"file": _saved(data["test"])[0]}
-    return {**content, "data": data}
+    content, data = dict(content), content.get("data")
+    if isinstance(data, Mapping):
+        content["data"] = _with_files(data, "", labelled="label" in data or "data.label" in content)
+    return _with_files(content, "data.", labelled=isinstance(data, Mapping) and "label" in data)
 
 
-def _saved(items: Any) -> tuple[str, list[str]]:
-    """Writes the items to a file that is named after its content, and returns the path and the names of the arrays."""
-    arrays: dict[str, Any] = arrays_of_items(items)
+def _with_files(keys: Mapping[str, Any], prefix: str, *, labelled: bool) -> dict[str, Any]:
+    """Replaces the objects under the keys `source` and `test`, whose names begin with `prefix`."""
+    keys, source, test = dict(keys), f"{prefix}source", f"{prefix}test"
+    if arrays := _arrays_in(keys.get(source)):
+        keys |= {source: "npz", f"{prefix}file": _saved(keys[source], arrays)}
+        if "label" in arrays and not labelled:
+            keys.setdefault(f"{prefix}label", "label")
+    if arrays := _arrays_in(keys.get(test)):
+        if keys.get(source) != "npz":
+            raise ExperimentError("data.test is a set of arrays or a torch Dataset, so data.source must be one too")
+        keys[test] = {"file": _saved(keys[test], arrays)}
+    return keys
+
+
+def _arrays_in(value: Any) -> dict[str, Any]:
+    """Returns the arrays of a torch `Dataset`, an array, a pair `(x, label)` or a dictionary, and else none."""
+    if has_items(value):
+        return arrays_of_items(value)
+    if isinstance(value, tuple | list) and len(value) == 2:
+        value = {"x": value[0], "label": value[1]}
+    columns = value if isinstance(value, Mapping) else {"x": value}
+    if not any(getattr(column, "ndim", 0) for column in columns.values()):
+        return {}
+    arrays = {str(k): np.asarray(v.detach().cpu() if hasattr(v, "detach") else v) for k, v in columns.items()}
+    for name, array in arrays.items():
+        if array.dtype == object:  # pandas holds strings in this way
+            if not all(isinstance(one, str) for one in array.flat):
+                raise ExperimentError(f"the array {name!r} of the data holds objects, expected only numbers or strings")
+            arrays[name] = array.astype(str)
+    return arrays
+
+
+def _saved(given: Any, arrays: dict[str, Any]) -> str:
+    """Writes the arrays of the object `given` to a file that is named after their content, and returns its path."""
+    title = type(given).__name__ if has_items(given) else "arrays"
     checksum = hashlib.sha256()
     for name, array in arrays.items():
         checksum.update(repr((name, array.dtype.str, array.shape)).encode())
         checksum.update(np.ascontiguousarray(array).view(np.uint8).data)
-    path = cache_folder("datasets") / f"{type(items).__name__}-{checksum.hexdigest()[:16]}.npz"
+    path = cache_folder("datasets") / f"{title}-{checksum.hexdigest()[:16]}.npz"
     if not path.is_file():
         path.parent.mkdir(parents=True, exist_ok=True)
         with NamedTemporaryFile(dir=path.parent, delete=False) as draft:
             np.savez(draft, **arrays)
         os.replace(draft.name, path)
-    return str(path), list(arrays)
+    return str(path)

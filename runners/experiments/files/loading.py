@@ -4,33 +4,27 @@ import copy
 import re
 import shlex
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
-import numpy as np
 from pydantic import TypeAdapter, ValidationError
 
-from ....games.adversaries import Screen, Trust
 from ....topology import UnknownNameError
 from ....topology._support.ignored import warn_ignored
-from ....topology._support.plugins import reference_to
-from ....topology._support.units import Timed
 from ..._compat.old_keys import is_whole_of_format_1, renewed
 from ..._compat.stored_settings import as_run_was_stored
 from ...engines.capabilities import ENGINE_KEYS, runner_uses
-from ...network.durations import Duration
 from ...storage.directory import format_of, has_consent, require_readable
 from ...storage.paths import RunPath, run_path
 from ..experiment import Experiment, ExperimentError, bound_to_run, inputs_of
 from ..sections.cluster import ClusterSection
 from ..sections.observe import ObserveSection
-from ..sections.section import given
 from .built_in import built_in_list, built_in_names, built_in_text
 from .input_record import search_beside, verified_search
 from .inputs import SEARCH, Inputs, Search, locate, normalised
 from .overrides import override, put_key, unknown_key, with_settings
 from .plain_yaml import YamlError, dump_yaml, read_yaml
+from .python_values import Settings, plain_settings, setting_texts
 
 _SEARCH_TYPE = TypeAdapter(Search)
 
@@ -40,14 +34,18 @@ def experiment_names() -> dict[str, str]:
     return built_in_names("experiments")
 
 
-def load_experiment(source: str | RunPath, settings: list[str] | None = None, *, to_play: bool = True) -> Experiment:
-    """Loads a built-in experiment or a YAML file, and applies settings to it.
+def load_experiment(
+    source: str | RunPath | Mapping[str, Any] | Experiment, settings: Settings | None = None, *, to_play: bool = True
+) -> Experiment:
+    """Loads a built-in experiment, a YAML file or a dictionary, and applies settings to it.
 
     A relative path of an input is looked up in the working directory, and then in the folder of the YAML file.
 
     Arguments:
-        source: a name from `experiment_names()`, or the path or URL of a YAML file.
-        settings: overrides of the form `key=value`; see `override`.
+        source: a name from `experiment_names()`, the path or URL of a YAML file, a dictionary as for
+            `run_experiment`, or an `Experiment`.
+        settings: overrides, such as `{"play.moves": 20}` or `["play.moves=20"]`. Each replaces the whole value of its
+            key, so `{"play": {"moves": 20}}` resets the other keys of `play`.
         to_play: whether the experiment will be played. If so, and if the file names a Ray cluster, `settings` must name
             that cluster too, because the owner of a cluster can run code on the machines that join it. Remote trackers
             in `observe` must be named in `settings` too, except when resuming a run that was already allowed to use
@@ -60,6 +58,16 @@ def load_experiment(source: str | RunPath, settings: list[str] | None = None, *,
             names a Ray cluster or a remote tracker that `settings` does not confirm.
         NewerVersionError: the file belongs to a run of a newer version.
     """
+    settings = setting_texts(settings)
+    if isinstance(source, Experiment):
+        return experiment_of(reloadable_content(source), source.name, settings)
+    if isinstance(source, Mapping):
+        return experiment_of({"name": "experiment", **plain_settings(source)}, "the dictionary", settings)
+    if not isinstance(source, str | RunPath):
+        raise TypeError(
+            f"expected the name, file or dictionary of an experiment, got {type(source).__name__}; to play a run "
+            "again, pass run.experiment, and to continue it, use nashgossip resume"
+        )
     where = run_path(source)
     source = str(source)
     if isinstance(where, Path) and source in built_in_list("experiments"):
@@ -152,35 +160,6 @@ def experiment_of(
         raise ExperimentError(f"{source}: {message}{inputs.places_tried(message)}") from None
     experiment._inputs = inputs
     return experiment
-
-
-def plain_content(value: Any) -> Any:
-    """Returns a copy of a dictionary of settings with the types that a YAML file would give.
-
-    Plug-ins become references by name, so that the experiment can be stored and resumed.
-
-    Raises:
-        ValueError: a plug-in cannot be stored; see `topology._support.plugins.reference_to`.
-    """
-    if isinstance(value, Duration):
-        mean = {"mean": value.mean} if isinstance(value.mean, Timed) else {}
-        value = value.kind if callable(value.kind) else {**given(value), **mean, "kind": value.kind}
-    if isinstance(value, Timed):
-        return f"{value} s"
-    if isinstance(value, Screen | Trust):
-        return {"kind": type(value).__name__.lower(), "options": asdict(value)}
-    if isinstance(value, Mapping) and callable(value.get("kind")):
-        named = reference_to(value["kind"])
-        value = {**value, "kind": named["kind"], "options": {**named["options"], **(value.get("options") or {})}}
-    if isinstance(value, Mapping):
-        return {k.item() if isinstance(k, np.generic) else k: plain_content(inner) for k, inner in value.items()}
-    if isinstance(value, list | tuple | range):
-        return [plain_content(inner) for inner in value]
-    if hasattr(type(value), "tolist"):  # arrays, their scalars, and tensors
-        return value.tolist()
-    if isinstance(value, Path):
-        return str(value)
-    return plain_content(reference_to(value)) if callable(value) else value
 
 
 def dump_experiment(experiment: Experiment) -> str:

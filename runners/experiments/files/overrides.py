@@ -55,7 +55,7 @@ def with_settings(content: dict[str, Any], settings: Sequence[str]) -> dict[str,
     for setting in settings:
         key, _, value = setting.partition("=")
         if isinstance(variants, dict) and key.strip() in variants:
-            chosen[key.strip()] = value.strip()
+            chosen[key.strip()] = value.strip().strip("'")  # YAML quotes a name such as '10'.
         else:
             rest.append(setting)
     if chosen:

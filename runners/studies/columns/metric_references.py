@@ -18,7 +18,7 @@ import numpy as np
 
 from ....agents.plugin_state import encode
 from ....topology._support.plugins import plugin_name, split_reference
-from ...experiments.files.loading import plain_content
+from ...experiments.files.python_values import plain_content
 
 ROLE = "study metric"
 

@@ -16,8 +16,8 @@ from nashgossip.games.adversaries import Mute, Poisoner, Speech
 from nashgossip.games.families.registry import family_for
 from nashgossip.runners import Link, Measurements, Network, play, read_run, rounds, run_experiment, virtual
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.reports.figures import drawing_of
-from nashgossip.runners.reports.weights_figure import draw_learned_graph
+from nashgossip.runners.reports.layout import drawing_of
+from nashgossip.runners.reports.plots.weights import draw_learned_graph
 from nashgossip.runners.storage import CheckpointStore
 from nashgossip.topology import attach_alpha, mixing_matrix
 

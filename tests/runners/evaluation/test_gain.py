@@ -19,7 +19,7 @@ from nashgossip.runners.cli.output.summary import run_summary
 from nashgossip.runners.engines.observation import Observation
 from nashgossip.runners.evaluation.quality.gain_summary import gain_cells
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.reports.gain_figure import draw_gains
+from nashgossip.runners.reports.plots.gains import draw_gains
 from nashgossip.runners.reports.run_page import render_report
 from nashgossip.topology import attach_alpha
 from nashgossip.topology._support.ignored import IgnoredSettingWarning

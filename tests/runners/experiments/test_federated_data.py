@@ -137,7 +137,7 @@ def test_torch_objects_are_stored_with_their_partition():
 
 
 def test_a_module_names_a_class_or_an_instance_of_items(monkeypatch):
-    from nashgossip.runners.experiments.files.loading import plain_content
+    from nashgossip.runners.experiments.files.python_values import plain_content
 
     Path("own_items.py").write_text(
         "class Rows:\n"

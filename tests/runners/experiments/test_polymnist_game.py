@@ -13,7 +13,7 @@ from nashgossip.runners import ExperimentError, build_game, load_experiment, pla
 from nashgossip.runners.experiments.prepare import build_measurements
 from nashgossip.runners.experiments.sections.data.loading import load_data
 from nashgossip.runners.experiments.sections.model.black_boxes import black_box
-from nashgossip.runners.reports.figures import draw_samples
+from nashgossip.runners.reports.plots.samples import draw_samples
 from nashgossip.topology import UnknownNameError, attach_alpha, generate_graph
 
 HELPERS = ["synthetic", "real", "absent", "classifier"]

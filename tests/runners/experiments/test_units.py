@@ -3,7 +3,8 @@
 import pytest
 
 from nashgossip.runners import Churn, Duration, ExperimentError, Link, Network, Partition, load_experiment
-from nashgossip.runners.experiments.files.loading import dump_experiment, parse_experiment, plain_content
+from nashgossip.runners.experiments.files.loading import dump_experiment, parse_experiment
+from nashgossip.runners.experiments.files.python_values import plain_content
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.topology._support.units import quantity
 

@@ -8,7 +8,7 @@ import pytest
 from PIL import Image, PngImagePlugin
 
 from nashgossip.runners import run_experiment, write_report
-from nashgossip.runners.reports.figures import animate
+from nashgossip.runners.reports.animation import animate
 from nashgossip.runners.runs.samples import _class_grid, read_story
 
 

@@ -4,7 +4,7 @@ import networkx as nx
 import numpy as np
 import pytest
 
-from nashgossip.runners.reports.figures import lay_out
+from nashgossip.runners.reports.layout import lay_out
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,9 @@ from sklearn.mixture import GaussianMixture
 from nashgossip.agents import EstimatorModel
 from nashgossip.games import Game, Gaussian, PlayerSpec
 from nashgossip.runners import Measurements, Outcome, build_game, load_experiment, play
-from nashgossip.runners.reports.figures import draw_measurements, draw_run, draw_samples
+from nashgossip.runners.reports.figures import draw_run
+from nashgossip.runners.reports.plots.curves import draw_measurements
+from nashgossip.runners.reports.plots.samples import draw_samples
 from nashgossip.topology import attach_alpha, generate_graph
 
 

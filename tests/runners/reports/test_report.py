@@ -35,7 +35,7 @@ from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import Record
 from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.reports import draw_sheets, render_report
-from nashgossip.runners.reports.figures import drawing_of
+from nashgossip.runners.reports.layout import drawing_of
 from nashgossip.runners.reports.run_page import chosen_records, players_table
 from nashgossip.runners.runs import RecordWriter, RunDirectoryError, read_sheets
 from nashgossip.runners.runs.samples import draw_sheet, write_sheet

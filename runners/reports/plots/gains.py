@@ -5,10 +5,10 @@ from typing import Any
 
 from matplotlib.axes import Axes
 
-from ...agents.metrics.gains import CLEAR
-from ..evaluation.pictures import COLOURS, Picture, plain_texts
-from ..evaluation.quality.gain_summary import METRICS, ROWS
-from ..runs.run import Run
+from ....agents.metrics.gains import CLEAR
+from ...evaluation.pictures import COLOURS, Picture, plain_texts
+from ...evaluation.quality.gain_summary import METRICS, ROWS
+from ...runs.run import Run
 
 _MOST_NAMED = 40
 

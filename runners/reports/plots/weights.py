@@ -5,9 +5,9 @@ from typing import Any
 import networkx as nx
 import numpy as np
 
-from ...games.game import title_of
-from ..evaluation.pictures import COLOURS, Picture, curve_style, new_picture, plain_texts
-from ..runs.run import Run
+from ....games.game import title_of
+from ...evaluation.pictures import COLOURS, Picture, curve_style, new_picture, plain_texts
+from ...runs.run import Run
 
 _MOST_NAMED, _MOST_IN_GRAPH, _MOST_IN_MATRIX = 40, 200, 500
 

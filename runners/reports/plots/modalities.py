@@ -10,13 +10,13 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ...games import Batch, Space, Variable
-from ...games.game import titles_of
-from ...topology.graph import first_names
-from ..evaluation.outcome import Outcome, class_names_of
-from ..evaluation.pictures import Picture, show_image
-from ..evaluation.quality.examiner import Examiner
-from ..runs.samples import MOST_SHOWN, is_image, plan_sheet
+from ....games import Batch, Space, Variable
+from ....games.game import titles_of
+from ....topology.graph import first_names
+from ...evaluation.outcome import Outcome, class_names_of
+from ...evaluation.pictures import Panels, Picture, bare_picture, show_image
+from ...evaluation.quality.examiner import Examiner
+from ...runs.samples import MOST_SHOWN, is_image, plan_sheet
 
 _MOST_BLOCKS, _MOST_CLASSES = 12, 30
 
@@ -54,7 +54,7 @@ def has_modalities(outcome: Outcome) -> bool:
     return any(spec.family is None for spec in specs)
 
 
-def draw_modalities(outcome: Outcome, titles: tuple[str, str]) -> Picture | None:
+def draw_modalities(outcome: Outcome, titles: tuple[str, str], ax: Panels | None = None) -> Picture | None:
     """Draws a block for each variable, with the players that generate it, before and after play.
 
     Images and log-mel spectrograms are drawn as grids of samples. Other numbers are drawn as a heat map of their class
@@ -67,17 +67,22 @@ def draw_modalities(outcome: Outcome, titles: tuple[str, str]) -> Picture | None
     if not (blocks := blocks[:_MOST_BLOCKS]):
         return None
     names, heights = titles_of(outcome.graph), [block.inches + 0.65 for block in blocks]
-    figure = Picture(figsize=(10.5, sum(heights) + 0.3), layout="constrained")
-    for block, part in zip(
-        blocks, figure.subfigures(len(blocks), squeeze=False, height_ratios=heights)[:, 0], strict=True
-    ):
-        part.suptitle(textwrap.fill(block.caption, 130), fontsize=10, fontweight="bold")
+    size = 10.5, sum(heights) + 0.3
+    if ax is None:
+        figure = Picture(figsize=size, layout="constrained")
+        parts = figure.subfigures(len(blocks), squeeze=False, height_ratios=heights)[:, 0]
+        axes = [panel for part in parts for panel in part.subplots(1, 2)]
+        for block, part in zip(blocks, parts, strict=True):
+            part.suptitle(textwrap.fill(block.caption, 130), fontsize=10, fontweight="bold")
+    else:
+        figure, axes = bare_picture(size, 2 * len(blocks), ax=ax)
+    for block, *panels in zip(blocks, axes[::2], axes[1::2], strict=True):
         players = [names.get(str(player), str(player)) for player in block.players]
-        panels = part.subplots(1, 2, squeeze=False)[0]
+        panels[0].set_label(block.caption)
         for panel, title, values in zip(panels, titles, block.values, strict=True):
             show_image(panel, values, players, title, **block.style)
         if "aspect" in block.style:
-            part.colorbar(panels[1].images[0], ax=list(panels), fraction=0.02, pad=0.01)
+            panels[1].figure.colorbar(panels[1].images[0], ax=list(panels), fraction=0.02, pad=0.01)
     if omitted:
         figure.supxlabel(textwrap.fill(f"Not drawn: {first_names(omitted, 12)}.", 150), fontsize=9)
     return figure

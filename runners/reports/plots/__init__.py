@@ -1,0 +1,1 @@
+"""The figures of a run, with one module for each subject."""

@@ -1,0 +1,141 @@
+"""The error, the regret and the players' metrics over time."""
+
+from collections.abc import Callable, Sequence
+from operator import methodcaller
+from typing import Any
+
+import numpy as np
+from matplotlib.axes import Axes
+
+from ....agents.metrics.measures import MEASURES, own_metrics
+from ....agents.metrics.regret import RegretEstimate
+from ....games.game import titles_of
+from ...engines.clocks import Axis
+from ...evaluation.outcome import Outcome
+from ...evaluation.pictures import (
+    Curves,
+    Panels,
+    Picture,
+    curve_style,
+    draw_curves,
+    new_picture,
+    plain_texts,
+)
+from ...evaluation.quality.examiner import Measurement
+from ...evaluation.reference.long_run import reference_name
+from ...runs.axes import timeline_of
+from ...runs.run import Run, as_run
+from ...storage.stored import Stored
+
+_FEWEST_MEASUREMENTS = 2
+"""The number of measurements that every run has: one at the start and one at the end.
+
+Metrics are plotted over time only for runs with more measurements than this.
+"""
+
+_MOST_LINES = 10
+"""The largest number of players for which a plot shows a separate curve for each player."""
+
+
+def draw_convergence(run: Outcome | Stored, axis: Axis | None = None, *, ax: Panels | None = None) -> Picture | None:
+    """Draws the distance to the equilibrium with its prediction, and the regret.
+
+    `run` is an `Outcome`, a `Run` or its directory. For `axis` and `ax` see `Outcome.draw_convergence`. The result is
+    None if the game has no closed-form solution, or if the run has no record yet.
+    """
+    if isinstance(run, Outcome):
+        return run.draw_convergence(axis, ax=ax)
+    run = as_run(run)
+    finite = np.isfinite(run.column("error_rms")) & np.isfinite(run.column("nash_gap"))
+    times, errors, largest = (run.column(name)[finite] for name in ("time", "error_rms", "nash_gap"))
+    band = None
+    # Rows with an empty player name hold the aggregate over all players.
+    if run.expected is not None and (rows := [row for row in run.expected.to_pylist() if row["player"] == ""]):
+        at = [row["time"] for row in rows]
+        rms, low, high = (np.interp(times, at, [row[k] for row in rows], right=np.nan) for k in ("rms", "low", "high"))
+        band = rms, low, high
+    reference = reference_name((run.prediction or {}).get("long_run"))
+    curves = Curves(times, errors, largest, band=band, floor=run.floor, reference=reference)
+    return draw_curves(curves, timeline_of(run, axis), ax=ax)
+
+
+_MEASURED: tuple[tuple[str, str, Callable[[Measurement], Sequence[Any]]], ...] = (
+    ("distance to the predicted class shares", "total variation", lambda m: m.total_variations),
+    ("distance to the shares expected from messages", "total variation", lambda m: m.distance_to_expected),
+    (
+        "diversity of generated rows",
+        "variance ratio (generated ÷ real)",
+        lambda m: [v and v.diversity for v in m.varieties],
+    ),
+    ("distance from real rows", "energy coefficient", lambda m: [v and v.distance for v in m.varieties]),
+    ("real classes lost", "number of classes", lambda m: [v and v.lost for v in m.varieties]),
+    ("estimated regret", "lower bound of the regret (nats)", lambda m: m.regrets),
+    *((m.meaning, m.title, methodcaller("figure", m.name)) for m in MEASURES),
+    ("loss on test texts", "bits per byte", lambda m: [s and s.bits_per_byte for s in m.scores]),
+    ("distinct word bigrams", "fraction of bigrams", lambda m: [v and v.distinct for v in m.varieties]),
+    ("copied from private texts", "fraction of six-word passages", lambda m: [v and v.copied for v in m.varieties]),
+    ("texts of no known class", "fraction of texts", lambda m: [v and v.unknown for v in m.varieties]),
+    ("accuracy on test rows", "accuracy", lambda m: m.accuracies),
+    ("true class of test rows", "log-probability (nats per row)", lambda m: [s and s.log_class for s in m.scores]),
+)
+"""The panels of `draw_measurements`: title, axis label, and the function that reads the value of each player."""
+
+
+@plain_texts
+def draw_measurements(run: Outcome | Run, axis: Axis | None = None) -> Picture | None:
+    """Draws the players' metrics over time, or returns None if they were measured only at the start and the end.
+
+    Each metric that has values gets a panel. Estimated regrets are drawn with their 95 % intervals.
+    """
+    measurements = run.measurements
+    if len(measurements) <= _FEWEST_MEASUREMENTS:
+        return None
+    own: list[tuple[str, str, Callable[[Measurement], Sequence[Any]]]]
+    own = [(name, name, methodcaller("figure", name)) for name in own_metrics(measurements[-1].figures)]
+    timeline = timeline_of(run, axis)
+    placed = list(zip(timeline.at([m.time for m in measurements]).tolist(), measurements, strict=True))
+    series = [(title, unit, [(x, read(m)) for x, m in placed]) for title, unit, read in (*own, *_MEASURED)]
+    # A metric that is always 0 is not informative.
+    series = [one for one in series if any(value not in (None, 0) for _, values in one[2] for value in values)]
+    if not series:
+        return None
+    titles = titles_of(run.graph)
+    names = [f"player {titles.get(str(player), player)}" for player in measurements[0].players]
+    figure, panels = new_picture(4.6, 3.6, len(series))
+    for panel, (title, unit, measured) in zip(panels, series, strict=True):
+        if len(names) > _MOST_LINES:
+            _draw_many(panel, measured)
+        else:
+            _draw_each(panel, measured, names)
+        if panel.dataLim.ymax > 0:  # negative values, such as log-densities, may be far from zero
+            panel.axhline(0, color="black", linewidth=0.6)
+        panel.set(xlabel=timeline.label, ylabel=unit, title=title)
+    legends = [panel.get_legend_handles_labels() for panel in panels]
+    # A player has the same style in every panel, so one legend is enough.
+    marks = {label: mark for entry in legends for mark, label in zip(*entry, strict=True)}
+    figure.legend(marks.values(), marks, loc="outside right upper", fontsize=8, frameon=False)
+    return figure
+
+
+def _draw_each(panel: Axes, measured: Sequence[tuple[float, Sequence[Any]]], names: Sequence[str]) -> None:
+    """Draws a line for each player. Estimated regrets get 95 % intervals."""
+    for k, name in enumerate(names):
+        points = [(time, values[k]) for time, values in measured if values and values[k] is not None]
+        if points and isinstance(points[0][1], RegretEstimate):
+            times, gains, bars = zip(*((time, v.gain, 1.96 * v.error) for time, v in points), strict=True)
+            panel.errorbar(times, gains, yerr=bars, capsize=2, linewidth=1, label=name, **curve_style(k, len(times)))
+        elif points:
+            panel.plot(*zip(*points, strict=True), label=name, **curve_style(k, len(points)))
+
+
+def _draw_many(panel: Axes, measured: Sequence[tuple[float, Sequence[Any]]]) -> None:
+    """Draws the mean over players, and a band from the 5th to the 95th percentile."""
+    by_time = {
+        time: [v.gain if isinstance(v, RegretEstimate) else v for v in values if v is not None]
+        for time, values in measured
+    }
+    times = [time for time, values in by_time.items() if values]
+    low, high = np.transpose([np.quantile(by_time[time], (0.05, 0.95)) for time in times])
+    count = max(len(values) for _, values in measured)
+    panel.plot(times, [np.mean(by_time[time]) for time in times], marker=".", label=f"mean of {count:,} players")
+    panel.fill_between(times, low, high, alpha=0.25, linewidth=0, label="5th to 95th percentile")

@@ -1,0 +1,107 @@
+"""Figures of square matrices: the influence between players, and the resemblance between columns."""
+
+from collections.abc import Sequence
+
+import numpy as np
+from matplotlib.axes import Axes
+from numpy.typing import NDArray
+
+from ....games import Game
+from ....games.game import title_of
+from ....topology import UnanchoredError, influence
+from ...evaluation.outcome import Outcome
+from ...evaluation.pictures import (
+    Picture,
+    bare_picture,
+    new_picture,
+    plain_texts,
+    round_ticks,
+)
+from ...runs.run import Run, as_run
+from ...storage.stored import Stored
+
+_MOST_NAMED = 40
+"""The largest number of players for which a plot shows the players' names."""
+
+
+_MOST_ROWS = 200
+"""The most rows of the influence matrix that are used. In a larger heat map, cells are too small to see."""
+
+
+@plain_texts
+def draw_influence(run: Game | Outcome | Stored, *, ax: Axes | None = None) -> Picture | None:
+    """Draws the influence matrix B as a heat map, or summarises its rows if there are more than 200 players.
+
+    Row i describes player i's model at the equilibrium. The row holds the share of each player's data in that model,
+    and sums to 1. The summary shows the sum of the k largest shares against k, for a fixed random sample of 200 rows.
+    The result is None if there is no graph, or if real data does not reach every player.
+
+    Arguments:
+        run: a `Game`, an `Outcome`, a `Run` or its directory.
+        ax: the axes to draw on, instead of returning a new figure.
+    """
+    graph = (run if isinstance(run, Game | Outcome) else as_run(run)).graph
+    if graph is None:
+        return None
+    players = list(graph)
+    try:
+        if len(players) > _MOST_ROWS:
+            sample = np.random.default_rng(0).choice(len(players), _MOST_ROWS, replace=False)
+            return _cumulative_shares(influence(graph, listeners=[players[k] for k in sample]), ax)
+        shares = influence(graph)
+    except UnanchoredError:
+        return None
+    names = [title_of(graph, player) for player in players] if len(players) <= _MOST_NAMED else []
+    figure = _heat_map(shares, names, "influence (share of the model)", (5.4, 4.6), ax=ax)
+    figure.panels[0].set(xlabel="owner of the data (player)", ylabel="owner of the model (player)")
+    figure.shows = "the share of each player's data (column) in each player's model (row) at equilibrium"
+    return figure
+
+
+def _cumulative_shares(rows: NDArray[np.float64], ax: Axes | None) -> Picture:
+    """Draws the sum of the k largest entries against k, for some rows of the influence matrix, `[n, N]`."""
+    sums, count = np.sort(rows, axis=1)[:, ::-1].cumsum(axis=1), rows.shape[1]
+    low, median, high = np.quantile(sums, (0.05, 0.5, 0.95), axis=0)
+    k = np.arange(1, count + 1)
+    figure, (panel,) = new_picture(5.4, 4.0, ax=ax)
+    panel.plot(k, median, label=f"median of {len(rows)} random players")
+    panel.fill_between(k, low, high, alpha=0.25, linewidth=0, label="5th to 95th percentile")
+    panel.plot(k, k / count, color="black", linestyle="--", linewidth=0.8, label=f"equal shares of all {count:,}")
+    panel.set(xscale="log", xlabel="number of most influential players", ylim=(0, 1.02))
+    panel.set_ylabel("share of their data in a player's model")
+    round_ticks(panel.xaxis, sparse=True)
+    panel.legend(fontsize=8)
+    figure.shows = "the share of a player's model at equilibrium that comes from the players who influence it most"
+    return figure
+
+
+@plain_texts
+def draw_resemblance(run: Run) -> Picture | None:
+    """Draws a heat map of how closely a generated table resembles the real table. Returns None for other data.
+
+    The diagonal holds the scores of single columns. The other cells hold the scores of pairs of columns.
+    """
+    if run.resemblance is None:
+        return None
+    side = 3 + 0.25 * len(run.resemblance.names)
+    label = "resemblance (1 = as in real rows)"
+    return _heat_map(run.resemblance.scores, run.resemblance.names, label, (side + 0.8, side), vmax=1)
+
+
+def _heat_map(
+    values: NDArray[np.float64],
+    names: Sequence[str],
+    label: str,
+    size: tuple[float, float],
+    vmax: float | None = None,
+    ax: Axes | None = None,
+) -> Picture:
+    """Draws a square matrix whose rows and columns have the same names."""
+    figure, (panel,) = bare_picture(size, ax=ax)
+    # With a fixed aspect ratio, the layout can push the axis labels off the figure.
+    image = panel.imshow(values, cmap="cividis", interpolation="nearest", vmin=0, vmax=vmax, aspect="auto")
+    if names:
+        panel.set_xticks(range(len(names)), [name[:20] for name in names], rotation=90, fontsize=8)
+        panel.set_yticks(range(len(names)), [name[:20] for name in names], fontsize=8)
+    panel.figure.colorbar(image, label=label)
+    return figure

@@ -1,0 +1,110 @@
+"""Grids of the images that players generate."""
+
+import io
+
+import numpy as np
+from PIL import Image
+
+from ....games.game import titles_of
+from ...evaluation.outcome import Outcome
+from ...evaluation.pictures import (
+    Panels,
+    Picture,
+    bare_picture,
+    panels_in,
+    plain_texts,
+    show_image,
+)
+from ...runs.records import evenly_spaced
+from ...runs.run import Run, as_run
+from ...runs.samples import plan_sheet, read_sheets
+from ...storage.stored import Stored
+from .modalities import draw_modalities, has_modalities
+
+_MOST_SHEETS = 6
+
+
+@plain_texts
+def draw_samples(outcome: Outcome | Stored, *, ax: Panels | None = None) -> Picture | None:
+    """Draws images that the players generate before the first move and after the last, ordered by class.
+
+    The difference between the two panels reflects all training, both on the players' own data and on messages. To
+    isolate the effect of the messages, set `alpha.self_weight=1` in a second run of the same length, and compare the
+    two runs.
+
+    For a `Run` or its directory, the stored sample sheets are drawn instead; see `draw_sheets`.
+
+    With several modalities, each variable gets a block with the players that generate it. Images and log-mel
+    spectrograms are drawn as samples, and other features as class means. If the rows have a second categorical
+    variable, such as a style, each of its values gets a line of images. The result is None for a plain table, for
+    texts, and for exponential families over vectors.
+
+    With `ax`, the samples are drawn on the given axes, and nothing is returned. One axes shows the end of the run, and
+    two show its start and its end. Several modalities need two axes for each block.
+    """
+    if not isinstance(outcome, Outcome):
+        return _sheets(as_run(outcome), _MOST_SHEETS, ax)
+    if not outcome.after:  # as for a game of arrays, whose millions of players must not be listed
+        return None
+    sides = (
+        "at the start, before the first move",
+        f"at the end, after {_training(outcome.last.moves or outcome.last.time)}",
+    )
+    if has_modalities(outcome):
+        return draw_modalities(outcome, sides, ax)
+    plan = plan_sheet({p.player: outcome.after.get(p.player) for p in outcome.players}, outcome.examiner)
+    if plan is None:
+        return None
+    titles = titles_of(outcome.graph)
+    names = [titles.get(str(player), str(player)) for player in plan.players]
+    count = 1 if len(panels_in(ax)) == 1 else 2
+    figure, panels = bare_picture((10.5, 0.55 + 0.52 * len(names) * plan.lines), count, ax=ax)
+    for panel, title, batches in zip(panels, sides[-count:], (outcome.before, outcome.after)[-count:], strict=True):
+        sheet = plan.pixels(batches, outcome.examiner)
+        shown = np.where(np.isnan(sheet), 1.0, sheet.clip(0, 1)) if sheet.ndim == 3 else sheet
+        show_image(panel, shown, names, title, cmap="gray_r", vmin=0, vmax=1)
+    panels[0].set_ylabel("player", fontsize=9)
+    return figure
+
+
+def _training(time: float) -> str:
+    moves = f"{time:,.1f}".removesuffix(".0")
+    return f"{moves} {'move' if moves == '1' else 'moves'} of training per player"
+
+
+@plain_texts
+def draw_sheets(run: Stored, most: int = _MOST_SHEETS, *, ax: Panels | None = None) -> Picture | None:
+    """Draws a run's stored sample sheets (grids of generated images) side by side, with the players' names.
+
+    The first and the last sheet are always included.
+
+    Arguments:
+        run: a run, its directory or its URL.
+        most: the largest number of sheets to show. They are evenly spaced.
+        ax: axes to draw on instead of a new figure, one for each sheet. A single one shows the last sheet.
+
+    Returns:
+        The figure, or None if the run has no sheets because its players generated no images or were not evaluated.
+
+    Raises:
+        ValueError: `most` is below 2.
+    """
+    if most < 2:
+        raise ValueError(f"most is {most}, expected at least 2 sheets")
+    return _sheets(run, most, ax)
+
+
+def _sheets(run: Stored, most: int, ax: Panels | None) -> Picture | None:
+    sheets = read_sheets(run.folder if isinstance(run, Run) else run)
+    if not sheets:
+        return None
+    most = len(panels_in(ax)) or most
+    kept = [len(sheets) - 1] if most == 1 else list(evenly_spaced(len(sheets), most))
+    images = [np.asarray(Image.open(io.BytesIO(sheets[k].png)).convert("RGB")) for k in kept]
+    height = max(3.4, 0.25 * len(sheets[0].players))
+    width = height * images[0].shape[1] / images[0].shape[0]
+    figure, panels = bare_picture((len(kept) * width + 0.4, height + 0.4), len(kept), ax=ax)
+    for panel, k, image in zip(panels, kept, images, strict=True):
+        title = run.clock.count(sheets[k].time) if isinstance(run, Run) else f"time {sheets[k].time:g}"
+        show_image(panel, image, sheets[k].players if k == kept[0] else (), title)
+    return figure

@@ -1,0 +1,50 @@
+"""Finds the directory of a run or a study that is given as an object or as a path."""
+
+import os
+from typing import Protocol, TypeAlias
+
+from .paths import RunPath, run_path
+
+
+class HasDirectory(Protocol):
+    """A `Run` or a `Study`."""
+
+    @property
+    def path(self) -> RunPath:
+        """The directory, or its URL."""
+
+
+Stored: TypeAlias = HasDirectory | RunPath | str
+"""A `Run` or a `Study`, or the path or URL of its directory."""
+
+
+def directory_of(source: object, expected: str) -> RunPath:
+    """Returns the directory of a `Stored`. Every function that takes a run or a study resolves it here.
+
+    Arguments:
+        source: the argument that the user gave.
+        expected: the classes that the caller takes, such as "a Run", for the error message.
+
+    Raises:
+        TypeError: `source` is not a path and has no directory, like the `Outcome` of `play`.
+    """
+    if isinstance(source, str | RunPath):
+        return run_path(source)
+    if isinstance(source, os.PathLike):
+        return run_path(os.fspath(source))
+    if isinstance(path := getattr(source, "path", None), RunPath):
+        return path
+    raise TypeError(
+        f"expected {expected} or the path of its directory, got {type(source).__name__}; "
+        "run_experiment and read_run return a Run, and study, read_study and compare return a Study"
+    )
+
+
+def holds_run(directory: RunPath) -> bool:
+    """Returns whether a run has been started in a directory."""
+    return (directory / "experiment.yaml").is_file()
+
+
+def holds_study(directory: RunPath) -> bool:
+    """Returns whether a study has been started in a directory."""
+    return (directory / "study.yaml").is_file()

@@ -33,6 +33,8 @@ from .experiments.experiment import Experiment as Experiment
 from .experiments.experiment import ExperimentError as ExperimentError
 from .experiments.files.loading import experiment_names as experiment_names
 from .experiments.files.loading import load_experiment as load_experiment
+from .exports.paper import save_for_paper as save_for_paper
+from .exports.report import write_report as write_report
 from .network.durations import Duration as Duration
 from .network.routes import Routes as Routes
 from .network.settings import Churn as Churn
@@ -48,7 +50,6 @@ from .reports.plots.graph import draw_graph as draw_graph
 from .reports.plots.matrices import draw_influence as draw_influence
 from .reports.plots.mixtures import draw_mixtures as draw_mixtures
 from .reports.plots.samples import draw_samples as draw_samples
-from .reports.run_page import write_report as write_report
 from .runs.classify import classify as classify
 from .runs.generate import generate as generate
 from .runs.personal import load_personal as load_personal
@@ -60,8 +61,8 @@ from .storage.paths import RunPath as RunPath
 from .storage.paths import run_path as run_path
 from .studies.compare import compare as compare
 from .studies.directory import read_study as read_study
+from .studies.figures import draw_figure as draw_figure
 from .studies.figures import draw_study as draw_study
-from .studies.page import save_for_paper as save_for_paper
 from .studies.results import Study as Study
 from .studies.run import study as study
 from .studies.study import StudyFile as StudyFile

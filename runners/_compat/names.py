@@ -32,9 +32,7 @@ MOVED: dict[str, dict[str, str]] = {
             "TensorBoardObserver WandbObserver open_observers"
         ),
         "runners.storage": "CheckpointError CheckpointStore Journal RecordsError StorageError read_journal",
-        "runners.studies": (
-            "FigureSection StudyError draw_curves draw_dots draw_figure draw_lines draw_scatter render_study"
-        ),
+        "runners.studies": ("FigureSection StudyError draw_curves draw_dots draw_lines draw_scatter render_study"),
     },
     "runners.experiments": {
         "runners.experiments": "Ask=SpecReader",
@@ -208,7 +206,7 @@ MODULES: dict[str, str] = {
     "runners.reports.modality_figure": "runners.reports.plots.modalities",
     "runners.reports.weights_figure": "runners.reports.plots.weights",
     "runners.reports.live": "runners.reports.run_page",
-    "runners.reports.run_page": "runners.reports.live",
+    "runners.reports.run_page": "runners.reports.live runners.exports.report",
     "runners.runs.checkpointing": (
         "runners.engines.checkpointing runners.engines.cluster.checkpointing runners._compat.upgrade"
     ),
@@ -227,6 +225,7 @@ MODULES: dict[str, str] = {
     "runners.studies.clock_columns": "runners.studies.columns.clock_columns",
     "runners.studies.column_checks": "runners.studies.columns.column_checks",
     "runners.studies.compare": "runners.studies.run",
+    "runners.studies.figures": "runners.studies.plots.captions",
     "runners.studies.generated_rows": "runners.studies.columns.generated_rows",
     "runners.studies.intervals": "runners.studies.plots.intervals",
     "runners.studies.key_labels": "runners.studies.columns.key_labels",
@@ -237,7 +236,8 @@ MODULES: dict[str, str] = {
     ),
     "runners.studies.metric_references": "runners.studies.columns.metric_references",
     "runners.studies.metrics": "runners.studies.columns.metrics",
-    "runners.studies.papers": "runners.studies.page",
+    "runners.studies.page": "runners.exports.paper",
+    "runners.studies.papers": "runners.exports.paper",
     "runners.studies.results": "runners.studies.directory",
     "runners.studies.run": "runners.studies.compare runners.studies.trials",
     "runners.studies.run_columns": "runners.studies.columns.run_columns",

@@ -68,8 +68,7 @@ def watch_run(
 
     Arguments:
         run: a `Run`, its directory or its URL. The run may be finished, in progress or without records. If it does not
-            exist
-            yet, the server waits up to 30 s for it.
+            exist yet, the server waits up to 30 s for it.
         host: the name or address to listen on.
         port: the port to listen on; 0 chooses a free one.
         hosts: further host names that browsers may use, such as the name of a proxy. The names `host`, `127.0.0.1` and

@@ -29,10 +29,9 @@ from ..experiments.sections.changes.recurring import shown_graph
 from ..experiments.sections.data.keys import OWN_FILES
 from ..runs.axes import timeline_of
 from ..runs.records import evenly_spaced
-from ..runs.run import Run, read_run
+from ..runs.run import Run
 from ..runs.samples import Sheet, read_sheets, read_story
-from ..storage.paths import RunPath
-from .frame import MOST_FAILURES, MOST_ROWS, PageTable, png_url, render_page, write_page
+from .frame import MOST_FAILURES, MOST_ROWS, PageTable, png_url, render_page
 from .layout import Drawing, drawing_of
 from .numbers import number_text
 from .plots.curves import draw_measurements
@@ -48,26 +47,6 @@ _PERSONAL = (
 
 MOST_POINTS = 600
 """The maximum number of points in time that a report shows."""
-
-
-def write_report(run: RunPath | str | Run, out: RunPath | str | None = None, *, axis: Axis | None = None) -> RunPath:
-    """Writes the report of a run atomically.
-
-    Arguments:
-        run: a run directory, its URL, or a `Run`.
-        out: the file to write; by default `report.html` in the run directory.
-        axis: the horizontal axis of the curves; see `Outcome.draw_convergence`.
-
-    Returns:
-        The path of the file.
-
-    Raises:
-        ValueError: the run does not have this axis.
-        RunDirectoryError: `run` is not a run directory, or the file cannot be written.
-        StorageError: the installed packages cannot access the storage of a URL.
-    """
-    view = read_run(run, MOST_POINTS) if isinstance(run, str | RunPath) else run
-    return write_page(render_report(view, axis=axis), view.path, out)
 
 
 def render_report(view: Run, *, axis: Axis | None = None) -> str:

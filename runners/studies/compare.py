@@ -1,7 +1,7 @@
 """Builds a study from runs that have already been played."""
 
 import logging
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict
 from functools import partial
 from pathlib import Path
@@ -16,10 +16,11 @@ from ..experiments.files.loading import dump_experiment
 from ..plain_values import finite
 from ..runs.axes import records_with_axes, timeline_of
 from ..runs.personal import load_personal
-from ..runs.run import Run
+from ..runs.run import Run, as_run
 from ..storage.credentials import without_credentials
 from ..storage.file_names import readable
 from ..storage.paths import RunPath
+from ..storage.stored import Stored
 from .columns.run_columns import summary_columns
 from .curves import CURVE_COLUMNS, PREDICTED_CURVES, TRAINING_TIME, curve_of, mean_or_none
 from .directory import open_study, write_tables, write_trial
@@ -43,9 +44,7 @@ _QUALITIES = {"accuracy_mean": "accuracy", "mean_held_out": "held_out"}
 """The columns by which runs can be ranked, each with its curve."""
 
 
-def compare(
-    runs: Sequence[RunPath | str | Run], *, out: RunPath | str | None = None, axis: Axis | None = None
-) -> Study:
+def compare(runs: Sequence[Stored], *, out: RunPath | str | None = None, axis: Axis | None = None) -> Study:
     """Builds a study whose trials are finished runs.
 
     If runs differ only in their seed, they are treated as replicates of the same setting (point).
@@ -65,7 +64,7 @@ def compare(
             holds something else.
         RunDirectoryError: a path is not a run directory.
     """
-    read = [run if isinstance(run, Run) else Run.existing(run) for run in runs]
+    read = [as_run(run) for run in (runs if isinstance(runs, Iterable) and not isinstance(runs, str) else [runs])]
     if len(read) < 2:
         raise StudyError(f"{len(read)} runs were given, expected two or more to compare")
     for run in read:

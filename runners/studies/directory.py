@@ -17,10 +17,11 @@ from ..storage.credentials import without_credentials
 from ..storage.directory import FORMAT, format_of, is_vacant, only_writer, write_format
 from ..storage.file_names import readable
 from ..storage.paths import RunPath, listing, new_folder, run_path
+from ..storage.stored import Stored, directory_of, holds_study
 from .budgets import budget_notes, budgets_of
 from .overwrites import applying_order
 from .results import Result, Study, tabulate
-from .study import StudyError, StudyFile, dump_study, load_study, parse_study
+from .study import StudyError, StudyFile, dump_study, load_study, parse_study, refuse_run
 from .tuned import Candidate, Tuning
 
 REORDERED = "reordered"
@@ -38,22 +39,28 @@ _METRIC_CODE = "metric_code.json"
 """The file with the digests of the metrics with which the study was last played."""
 
 
-def read_study(path: RunPath | str) -> Study:
+def as_study(source: Stored) -> Study:
+    """Returns a `Study` as it is, and reads anything else with `read_study`."""
+    return source if isinstance(source, Study) else read_study(source)
+
+
+def read_study(path: Stored) -> Study:
     """Reads the finished trials from the directory of a study. The study may be complete, running or killed.
 
     If a trial's file cannot be read, the trial counts as not played. The problem is logged and listed in `Study.notes`.
     The same holds for a trial that was measured before a metric was edited, and has not been played again yet.
 
     Arguments:
-        path: the directory, or its URL.
+        path: the directory, its URL, or a `Study` to read again.
 
     Raises:
         StudyError: the path is not a study directory, or its study.yaml is damaged.
         NewerVersionError: a newer version of the program wrote it.
         StorageError: the storage of the URL cannot be reached.
     """
-    where = run_path(path)
-    if not (where / "study.yaml").is_file():
+    where = directory_of(path, "a Study")
+    if not holds_study(where):
+        refuse_run(where)
         raise StudyError(f"{where} is not a study directory: it holds no study.yaml")
     file = load_study(where / "study.yaml")
     results, notes = read_trials(where, file)

@@ -1,29 +1,36 @@
-"""Draws the figures that a study defines, and writes their captions."""
+"""Draws the figures of a study."""
 
 from collections.abc import Sequence
+from typing import Any
 
-from ..evaluation.pictures import Picture
+from pydantic import ValidationError
+
+from ...topology import require_name
+from ..evaluation.pictures import Panels, Picture
 from ..reports.figures import save_figure
 from ..storage.paths import RunPath
+from ..storage.stored import Stored
 from .columns.clock_columns import clocks_of, comparable_column
+from .directory import as_study
+from .plots.captions import remove_notes
 from .plots.curves import draw_curves
 from .plots.dots import draw_dots, draw_scatter
-from .plots.labels import Labels
-from .plots.layout import add_note
 from .plots.lines import draw_lines
 from .plots.maps import draw_map
 from .plots.trials import shown_trials
-from .results import Study, successful_trials
+from .results import Study
 from .study import FigureSection, StudyError
 
 _KINDS = {"lines": draw_lines, "scatter": draw_scatter, "dots": draw_dots, "curves": draw_curves, "map": draw_map}
 
 
-def draw_study(found: Study, names: Sequence[str] | None = None) -> list[RunPath]:
+def draw_study(found: Stored, names: Sequence[str] | None = None) -> list[RunPath]:
     """Writes the figures of a study (see `Study.figures`) into its directory, each as PNG and as SVG.
 
+    To get a figure as a matplotlib object, use `draw_figure`.
+
     Arguments:
-        found: the study.
+        found: a `Study`, or its directory or URL.
         names: the names of the figures to draw. The default is all of them.
 
     Returns:
@@ -32,48 +39,62 @@ def draw_study(found: Study, names: Sequence[str] | None = None) -> list[RunPath
     Raises:
         StudyError: a figure names a column that does not exist.
     """
-    written = []
+    found, written = as_study(found), []
     for name in found.figures if names is None else names:
         written += save_figure(draw_figure(found, name), found.path, name, ["png", "svg"])
     return written
 
 
-def draw_figure(found: Study, name: str) -> Picture | None:
-    """Draws one figure of a study (see `Study.figures`), or returns None if no trial has values for it.
+def draw_figure(
+    found: Stored, name: str | None = None, *, ax: Panels | None = None, note: bool = True, **keys: Any
+) -> Picture | None:
+    """Draws a figure of a study with matplotlib.
+
+    The label of the axes, `ax.get_label()`, is set to a caption that includes the figure's notes.
+
+    Arguments:
+        found: a `Study`, or its directory or URL.
+        name: one of `Study.figures`. The default is the first, or a new figure if `y` is given.
+        ax: the axes to draw on, instead of returning a new figure. A `map` needs one for each value of `by`.
+        note: whether a new figure shows its notes, such as the meaning of its intervals, in grey below the axes.
+        keys: keys of a figure in a study file, such as `kind`, `x`, `y`, `by` and `where`. They replace those of the
+            named figure.
+
+    Returns:
+        A matplotlib `Figure`, or None if `ax` is given or no trial has values for the figure.
 
     Raises:
-        StudyError: there is no such figure, or it names a column that does not exist.
+        StudyError: there is no such figure, a key has an invalid value, or a column does not exist.
+        UnknownNameError: a key is unknown.
+        ValueError: `ax` is given, but no trial has values for the figure.
     """
-    section = found.figures.get(name)
-    if section is None:
-        names = ", ".join(found.figures) or "none"
-        raise StudyError(f"study {found.file.name} has no figure {name!r}, expected one of: {names}")
+    found = as_study(found)
+    section = _section(found, name, keys)
     if section.kind != "curves":
         clocks = clocks_of(shown_trials(found, section))
         x, *y = (comparable_column(column, clocks) for column in (section.x, *section.y))
         section = section.model_copy(update={"x": x, "y": y})
-    figure = _KINDS[section.kind](found, section)
-    if figure is not None and (failed := len(found.table) - len(successful_trials(found))):
-        add_note(figure, f"{failed} of the study's {len(found.table)} trials failed, and no failed trial is shown")
+    figure = _KINDS[section.kind](found, section, ax=ax)
+    if figure is not None and not note:
+        remove_notes(figure)
     return figure
 
 
-def caption_of(section: FigureSection, figure: Picture | None = None, reference: str = "equilibrium") -> str:
-    """Returns the caption of a figure.
-
-    If the drawn `figure` is given, the caption also explains the markers and the confidence intervals.
-    """
-    labels = Labels(section.labels, reference=reference)
-    shown, over = labels.shared(section.y)[0], labels.axis(section.x or "time")
-    by = labels.axis(section.by) if section.by else ""
-    if figure is not None:  # the drawn labels have the units of the trials' clocks
-        panel = figure.axes[0]
-        shown, over = panel.get_ylabel(), panel.get_xlabel()
-        if section.kind == "map":
-            shown, over = labels.axis(section.y[1]), f"{over} and {shown}"
-        elif legend := panel.get_legend():
-            by = legend.get_title().get_text()
-    title = " ".join((section.title.strip() or f"{shown} against {over}{f', by {by}' if by else ''}").split())
-    details = "; ".join(filter(None, [figure.shows, str(figure.get_label())])) if figure is not None else ""
-    first = title[0].upper() if title[0].isascii() else title[0]  # Greek symbols keep their case
-    return f"{first}{title[1:]}{f': {details}' if details else ''}."
+def _section(found: Study, name: str | None, keys: dict[str, Any]) -> FigureSection:
+    """Returns the definition of the figure that the arguments of `draw_figure` describe."""
+    for key in keys:
+        require_name("key of a figure", key, FigureSection.model_fields)
+    if name is None and "y" not in keys:
+        if not found.figures:
+            raise StudyError(f"study {found.file.name} has no figures; name the columns to draw with x and y")
+        name = next(iter(found.figures))
+    if name is not None and name not in found.figures:
+        names = ", ".join(found.figures) or "none"
+        raise StudyError(f"study {found.file.name} has no figure {name!r}, expected one of: {names}")
+    if name is not None and not keys:
+        return found.figures[name]
+    try:
+        return FigureSection(**(keys if name is None else dict(found.figures[name]) | keys))
+    except ValidationError as error:
+        first = error.errors()[0]
+        raise StudyError(f"{'.'.join(map(str, first['loc'])) or 'the figure'}: {first['msg']}") from None

@@ -1,6 +1,5 @@
-"""The HTML report of a study, and the export of a study's or a run's figures and tables for a paper."""
+"""The HTML report of a study."""
 
-import logging
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
@@ -11,26 +10,16 @@ from markupsafe import Markup, escape
 
 from ...topology._support.json_text import load_json
 from ..engines.clocks import Axis, mixed_clocks_note
-from ..evaluation.columns import PLAYER_COLUMNS
-from ..evaluation.pictures import Picture
-from ..reports.figures import save_figure
 from ..reports.frame import MOST_FAILURES, MOST_ROWS, PageTable, render_page, svg_markup, write_page
 from ..reports.numbers import MISSING
-from ..reports.plots.curves import draw_convergence, draw_measurements
-from ..reports.plots.gains import draw_gains
-from ..reports.plots.matrices import draw_influence, draw_resemblance
-from ..reports.plots.mixtures import draw_mixtures
-from ..reports.plots.weights import draw_weights
-from ..runs.run import Run, read_run
-from ..storage.export import write_latex, write_table
-from ..storage.latex import fitting_columns
-from ..storage.paths import RunPath, run_path
+from ..storage.paths import RunPath
+from ..storage.stored import Stored
 from .budgets import budgets_of
-from .columns.clock_columns import RATES, clocks_of
-from .columns.titles import axis_title, column_title, reference_of
-from .directory import read_study
-from .figures import caption_of, draw_figure
-from .plots.printing import PAGE, fit_for_print
+from .columns.clock_columns import clocks_of
+from .columns.titles import column_title, reference_of
+from .directory import as_study
+from .figures import draw_figure
+from .plots.captions import caption_of
 from .results import (
     FAILED,
     MAIN_COLUMNS,
@@ -44,9 +33,7 @@ from .results import (
 from .study import StudyError, finding_cells
 
 
-def write_study_report(
-    study: RunPath | str | Study, out: RunPath | str | None = None, *, axis: Axis | None = None
-) -> RunPath:
+def write_study_report(study: Stored, out: RunPath | str | None = None, *, axis: Axis | None = None) -> RunPath:
     """Writes the HTML report of a study atomically.
 
     Arguments:
@@ -63,11 +50,11 @@ def write_study_report(
         RunDirectoryError: the file cannot be written.
         StorageError: the storage of a URL cannot be reached with the installed packages.
     """
-    results = read_study(study) if isinstance(study, str | RunPath) else study
-    return write_page(render_study(_along(results, axis)), results.path, out)
+    results = as_study(study)
+    return write_page(render_study(along_axis(results, axis)), results.path, out)
 
 
-def _along(study: Study, axis: Axis | None) -> Study:
+def along_axis(study: Study, axis: Axis | None) -> Study:
     """Returns a copy of the study in which all curve figures use the given horizontal axis.
 
     It raises `StudyError` if the curves cannot be drawn against this axis.
@@ -206,95 +193,3 @@ def _cell(row: dict[str, Any], name: str) -> dict[str, str]:
         return {"text": text, "value": ""}
     is_number = isinstance(value, int | float) and not isinstance(value, bool)
     return {"text": text, "value": repr(float(value)) if is_number else text}
-
-
-# --- files for a paper ------------------------------------------------------------------------------------------------
-
-_MOST_PLAYERS = 50
-"""The maximum number of players in a LaTeX table. More do not fit on a page."""
-
-_LATEX_NOTES = {
-    "points": "Needs booktabs. Each row is a setting, with means +- standard errors over seeds. See also points.csv.",
-    "players": f"Needs booktabs. Up to {_MOST_PLAYERS} players at the end of the run. See also players.csv.",
-}
-
-_Material = tuple[dict[str, Picture | None], dict[str, tuple[Any, Any]]]
-"""The material that is exported for a paper: a mapping of figures by name, and a mapping of tables by name.
-
-Each table is a pair of pandas frames: the full table for CSV, and an excerpt for LaTeX.
-"""
-
-
-def save_for_paper(source: RunPath | str | Run, folder: RunPath | str, *, axis: Axis | None = None) -> list[RunPath]:
-    """Exports every figure as PDF, SVG and PNG, and every table as CSV and LaTeX.
-
-    Each figure has the width of one or two columns of a paper. A CSV file has the whole table, and a LaTeX file has
-    the main columns that fit across a page. Text is escaped so that it cannot become a spreadsheet formula or a LaTeX
-    command. A warning is logged if escaping changes how a text reads.
-
-    Arguments:
-        source: the directory or URL of a run or a study, or a `Run`.
-        folder: the output folder, which is created if necessary.
-        axis: the horizontal axis of curves; see `compare`.
-
-    Returns:
-        The paths of the written files.
-
-    Raises:
-        ValueError: `source` is not the directory of a run or a study.
-    """
-    if isinstance(source, Run):
-        figures, tables = _of_run(source, axis)
-    elif (run_path(source) / "study.yaml").is_file():
-        figures, tables = _of_study(_along(read_study(source), axis))
-    else:
-        figures, tables = _of_run(read_run(source), axis)
-    where, written = run_path(folder), list[RunPath]()
-    where.mkdir(parents=True, exist_ok=True)
-    for name, figure in figures.items():
-        if figure is not None:
-            fit_for_print(figure)
-            written += save_figure(figure, where, name, ["pdf", "svg", "png"], dpi=300)
-    for name, (everything, excerpt) in tables.items():
-        csv, latex = where / f"{name}.csv", where / f"{name}.tex"
-        write_table(csv, [everything.dropna(axis="columns", how="all")])
-        write_latex(latex, excerpt, _LATEX_NOTES[name])
-        written += [csv, latex]
-    return written
-
-
-def _of_study(study: Study) -> _Material:
-    import pandas as pd  # slow to import, and pages need none of it
-
-    figures = {name: draw_figure(study, name) for name in study.figures}
-    for name in (name for name, figure in figures.items() if figure is None and name in study.file.figures):
-        logging.getLogger(__name__).warning("figure %r is left out: no trial has values for it", name)
-    points = study.points.to_pylist()
-    names = dict.fromkeys([*study.varied, *(leading_columns(study) or MAIN_COLUMNS)])
-    shown = [name for name in names if any(row.get(name) is not None for row in points)]
-    words = pd.DataFrame([[mean_words(row, name) for name in shown] for row in points], columns=shown)
-    clocks, reference = clocks_of(trials := successful_trials(study)), reference_of(trials)
-    # The measured and the predicted slope share the label of their axis, but need different headings.
-    heads = {name: (column_title if name in RATES else axis_title)(name, clocks, reference) for name in shown}
-    excerpt = fitting_columns(words.rename(columns=heads), PAGE, at_least=len(study.varied) + 1)
-    return figures, {"points": (study.frame("points"), excerpt)}
-
-
-def _of_run(run: Run, axis: Axis | None) -> _Material:
-    weights = draw_weights(run)
-    figures = {
-        "convergence": draw_convergence(run, axis),
-        "gains": draw_gains(run),
-        "measurements": draw_measurements(run, axis),
-        "mixtures": draw_mixtures(run),
-        "influence": draw_influence(run) if weights is None else None,
-        "weights": weights,
-        "resemblance": draw_resemblance(run),
-    }
-    if not run.ended:
-        return figures, {}
-    frame = run.frame("outcome").dropna(axis="columns", how="all")
-    meanings = {column.name: column.heading for column in PLAYER_COLUMNS}
-    numbers = [name for name in frame if name == "player" or frame[name].dtype.kind in "if"]
-    excerpt = fitting_columns(frame[numbers].head(_MOST_PLAYERS).rename(columns=meanings), PAGE, at_least=2)
-    return figures, {"players": (frame, excerpt)}

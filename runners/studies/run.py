@@ -30,11 +30,13 @@ from ..experiments.experiment import Experiment, inputs_of
 from ..experiments.files.input_record import record_inputs
 from ..experiments.files.inputs import SEARCH, Input
 from ..experiments.files.loading import experiment_of
+from ..experiments.files.python_values import Settings
 from ..experiments.prepare import prepare
 from ..experiments.sections.model.devices import devices_of
 from ..plain_values import finite
 from ..storage.credentials import without_credentials
 from ..storage.paths import RunPath, run_path
+from ..storage.stored import Stored, directory_of
 from .budgets import budget_notes, budgets_of
 from .columns.column_checks import measure_columns, require_figures, require_objective
 from .columns.measures import KEPT_MESSAGES, Played, built_in_measures, measured, user_metrics
@@ -98,10 +100,10 @@ _Metric: TypeAlias = StudyMetric | Reference
 
 
 def study(
-    source: str | RunPath | Mapping[str, Any] | StudyFile,
+    source: Stored | Mapping[str, Any] | StudyFile,
     *,
     out: RunPath | str | None = None,
-    settings: Sequence[str] = (),
+    settings: Settings = (),
     measure: _Metric | Sequence[_Metric] = (),
     objective: str | None = None,
     seed: int | None = None,
@@ -122,10 +124,10 @@ def study(
 
     Arguments:
         source: the name of a built-in study, a YAML file, a mapping with the same keys, or the directory of a study
-            to resume.
+            to resume, or that `Study`. A mapping may hold data sets and classes, as in `run_experiment`.
         out: the directory of the study. If it already holds this study, only the unfinished trials are played. The
             default is `source` if that is a directory, and else a new directory in `runs`.
-        settings: strings `key=value`; see `load_study`.
+        settings: a dictionary, or strings `key=value`; see `load_study`.
         measure: additional study metrics, given as a single metric, a list, or a dictionary by column name. Each metric
             is a callable that takes the `Outcome` of a trial, or a name as in a study file. Some metrics cannot be
             imported, such as a lambda or a function of the main script. To resume the study, pass such a metric again.
@@ -153,6 +155,8 @@ def study(
         raise StudyError(f"jobs is {jobs}, expected at least 1")
     if isinstance(source, StudyFile):
         source = source.model_dump(mode="json", by_alias=True)
+    elif not isinstance(source, str | RunPath | Mapping):
+        source = directory_of(source, "a Study").absolute()  # A relative path could be the name of a built-in study.
     file, measures = _read(source, settings, measure, objective)
     if seed is not None:
         if seed < 0:
@@ -357,7 +361,7 @@ def _measured_alike(
 
 
 def _read(
-    source: str | RunPath | Mapping[str, Any], settings: Sequence[str], measure: Any, objective: str | None
+    source: str | RunPath | Mapping[str, Any], settings: Settings, measure: Any, objective: str | None
 ) -> tuple[StudyFile, dict[str, Any]]:
     """Loads a study, and applies the caller's settings, metrics and objective to it.
 

@@ -10,6 +10,7 @@ from typing import Any, TypeAlias
 from ...topology import trusting
 from ...topology._support.ignored import warn_ignored
 from ...topology._support.machine_limits import usable_cpus
+from ...topology._support.names import script_definitions, using_definitions
 from ..engines.cluster.cluster_state import survey
 from ..engines.cluster.deployment import Deployment
 from ..engines.cluster.errors import ShortageError
@@ -91,7 +92,8 @@ def play_all(
     serial = here <= 1 and not _joins(address, jobs, trials)
     with contextlib.ExitStack() as stack:
         if not serial:
-            _require_portable(measures)
+            definitions = script_definitions(repr([base, {one for trial in trials for one in trial.settings}]))
+            _require_portable({f"the study metric {name!r}": entry for name, entry in measures.items()} | definitions)
         if with_actors or not serial:
             stack.enter_context(ray_session(Deployment(address, workers=None if with_actors else here)))
         needs, there = _needs_of(with_actors, jobs, file.planned)
@@ -110,7 +112,7 @@ def play_all(
             return
         # Without `needs`, Ray schedules the tasks by their resources, and pending tasks make an autoscaler add nodes.
         limit = jobs or max(here, int(sum(node.cpus for node in there or nodes())))
-        yield from _as_tasks(play, file, base, measures, trials, needs, there, limit)
+        yield from _as_tasks(play, file, base, measures, definitions, trials, needs, there, limit)
 
 
 def _joins(address: str | None, jobs: int | None, trials: Sequence[Trial]) -> bool:
@@ -123,16 +125,14 @@ def _joins(address: str | None, jobs: int | None, trials: Sequence[Trial]) -> bo
     return address not in (None, "local") or (len(trials) > 1 and not nodes_to_start(Deployment(address)))
 
 
-def _require_portable(measures: Mapping[str, Any]) -> None:
+def _require_portable(objects: Mapping[str, Any]) -> None:
     import ray.cloudpickle
 
-    for name, entry in measures.items():
+    for name, entry in objects.items():
         try:
             ray.cloudpickle.dumps(entry)  # type: ignore[no-untyped-call]
         except Exception as error:
-            raise StudyError(
-                f"the study metric {name!r} cannot be sent to other processes ({error}); use jobs=1"
-            ) from error
+            raise StudyError(f"{name} cannot be sent to other processes ({error}); use jobs=1") from error
 
 
 def _provide_gpus(count: int) -> Sequence[Node]:
@@ -189,6 +189,7 @@ def _as_tasks(
     file: StudyFile,
     base: Mapping[str, Any],
     measures: Mapping[str, Any],
+    definitions: Mapping[str, Any],
     trials: Sequence[Trial],
     needs: Mapping[int, Needs],
     there: Sequence[Node],
@@ -201,7 +202,12 @@ def _as_tasks(
     """
     import ray
 
-    task: Any = ray.remote(max_retries=0)(trusting(play))
+    def play_trial(received: Mapping[str, Any], *arguments: Any, **options: Any) -> Result:
+        with using_definitions(received):
+            return play(*arguments, **options)
+
+    task: Any = ray.remote(max_retries=0)(trusting(play_trial))
+    sent = ray.put(definitions)
     experiment, metrics, folder = ray.put(dict(base)), ray.put(dict(measures)), os.getcwd()
     waiting, running, taken = deque(trials), dict[Any, Trial](), Counter[Request]()
 
@@ -216,7 +222,7 @@ def _as_tasks(
             trial = waiting.popleft()
             taken.update(own.demand)
             sized = task.options(num_cpus=own.cpus, num_gpus=own.gpus)
-            running[sized.remote(experiment, trial, metrics, curves=file.curves, folder=folder)] = trial
+            running[sized.remote(sent, experiment, trial, metrics, curves=file.curves, folder=folder)] = trial
 
     try:
         start_those_that_fit()

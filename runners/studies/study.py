@@ -2,7 +2,7 @@
 
 import difflib
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated, Any, Literal, get_args
@@ -25,16 +25,19 @@ from ..experiments.files.loading import (
     used_by,
 )
 from ..experiments.files.plain_yaml import YamlError, dump_yaml, read_yaml
+from ..experiments.files.python_values import Settings, setting_texts
 from ..experiments.sections.section import Section
 from ..reports.numbers import number_text
 from ..storage.credentials import without_credentials
 from ..storage.directory import format_of, require_readable
 from ..storage.file_names import require_file_name
-from ..storage.paths import RunPath, run_path
+from ..storage.paths import RunPath
+from ..storage.stored import Stored, directory_of, holds_run
 from .budgets import budgets_of
 from .columns.metric_references import metric_entries, stored_entries
 from .inputs import experiment_beside
 from .objective import Objective
+from .python_values import plain_study
 
 _MOST_SEEDS = 10_000
 
@@ -304,16 +307,23 @@ def claim_names() -> dict[str, str]:
     return {name: claim for name, claim in study_names().items() if "\nclaim:\n" in built_in_text("studies", name)}
 
 
-def load_study(source: str | RunPath, settings: Sequence[str] = ()) -> StudyFile:
+def refuse_run(where: RunPath) -> None:
+    """Raises `StudyError` if the directory that was given as a study holds a run."""
+    if holds_run(where):
+        raise StudyError(f"{where} is a run, expected a study; compare makes a study of several runs")
+
+
+def load_study(source: Stored, settings: Settings = ()) -> StudyFile:
     """Loads a built-in study, a YAML file or the directory of a study, and applies settings.
 
     An experiment is accepted too, as a study in which only the seed varies.
 
     Arguments:
         source: a name from `study_names()` or `experiment_names()`, or the path or URL of a file or of a directory that
-            holds a `study.yaml`.
+            holds a `study.yaml`, or a `Study`.
         settings: strings `key=value`. A key that only studies have (`seeds=5`, `vary.KEY=[…]`, `measure.NAME={}`)
-            changes the study, and any other key changes the experiment, as in `nashgossip run --set`.
+            changes the study, and any other key changes the experiment, as in `nashgossip run --set`. A dictionary
+            of keys and values works too.
 
     Raises:
         UnknownNameError: there is no built-in study and no file of this name.
@@ -321,8 +331,8 @@ def load_study(source: str | RunPath, settings: Sequence[str] = ()) -> StudyFile
         StudyError: the file cannot be read, or a key or value is invalid. The message suggests the nearest key.
         NewerVersionError: a newer version wrote the directory.
     """
-    names, where = study_names(), run_path(source)
-    source = str(source)
+    names, where = study_names(), directory_of(source, "a Study")
+    source = str(source) if isinstance(source, str | RunPath) else str(where.absolute())
     if isinstance(where, Path) and source in names:
         return parse_study(built_in_text("studies", source), source, settings)
     if isinstance(where, Path) and source in experiment_names():
@@ -330,6 +340,7 @@ def load_study(source: str | RunPath, settings: Sequence[str] = ()) -> StudyFile
     if where.is_dir():
         where = where / "study.yaml"
         if not where.is_file():
+            refuse_run(where.parent)
             raise StudyError(f"{source} is a directory without study.yaml, expected a study directory or a YAML file")
     if where.is_file():
         require_readable(where.parent, format_of(where.parent))
@@ -343,7 +354,7 @@ def load_study(source: str | RunPath, settings: Sequence[str] = ()) -> StudyFile
     raise UnknownNameError("study", source, [*names, *experiment_names()])
 
 
-def parse_study(content: str | Mapping[str, Any], source: str = "the study", settings: Sequence[str] = ()) -> StudyFile:
+def parse_study(content: str | Mapping[str, Any], source: str = "the study", settings: Settings = ()) -> StudyFile:
     """Parses a study from YAML text or from a mapping.
 
     `source` names the origin in error messages. `settings` are applied as in `load_study`. Invalid content raises
@@ -357,8 +368,8 @@ def parse_study(content: str | Mapping[str, Any], source: str = "the study", set
     if not isinstance(content, Mapping):
         what = "nothing" if content is None else type(content).__name__
         raise StudyError(f"{source} holds {what}, expected keys such as experiment and vary")
-    tree = dict(content)
-    for setting in settings:
+    tree = plain_study(content)
+    for setting in setting_texts(settings):
         _apply_setting(tree, setting)
     try:
         return StudyFile.model_validate(_renewed(tree))

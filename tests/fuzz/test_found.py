@@ -17,7 +17,7 @@ from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.files.loading import parse_experiment
 from nashgossip.runners.experiments.files.plain_yaml import YamlError, read_yaml
 from nashgossip.runners.experiments.sections.data.loading import naming_options
-from nashgossip.runners.reports.run_page import write_report
+from nashgossip.runners.exports.report import write_report
 from nashgossip.runners.storage.paths import StorageError
 from nashgossip.topology import GeneratorError, GraphFileError, generate_graph, read_graph
 

@@ -75,6 +75,7 @@ ORDER = {
         "reports",
         "audits",
         "studies",
+        "exports",
         "bench",
         "slurm",
         "cli",

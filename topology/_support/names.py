@@ -1,16 +1,22 @@
 """Resolves names in experiment files to built-in objects, entry points, or objects in trusted modules."""
 
 import difflib
-from collections.abc import Callable, Iterable, Mapping
+import re
+import sys
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from functools import wraps
 from importlib import import_module
 from importlib.metadata import entry_points
-from typing import ParamSpec, TypeVar
+from typing import Any, ParamSpec, TypeVar
 
 T = TypeVar("T")
 P = ParamSpec("P")
 
 _TRUSTED: list[str] = []
+
+_RECEIVED: dict[str, Any] = {}
+"""The `script_definitions` of the process for which this one works."""
 
 
 class UnknownNameError(ValueError):
@@ -66,6 +72,9 @@ def named(kind: str, name: str, known: Mapping[str, T]) -> T:
         return loaded
     if module not in _TRUSTED:
         raise UntrustedModuleError(kind, name, module)
+    if name in _RECEIVED:
+        loaded = _RECEIVED[name]
+        return loaded
     public: dict[str, T] = {n: value for n, value in vars(import_module(module)).items() if not n.startswith("_")}
     return public[require_name(f"{kind} in {module}", attribute, public)]
 
@@ -123,3 +132,28 @@ def trusting(function: Callable[P, T]) -> Callable[P, T]:
         return function(*arguments, **options)
 
     return call
+
+
+def script_definitions(text: str) -> dict[str, Any]:
+    """Returns the objects of a trusted main script or notebook that a text names as `__main__:Name`.
+
+    Another process cannot import them, so they must be sent to it; see `using_definitions`. The same holds for any
+    module that was not imported, but created.
+    """
+    found = {}
+    for module in _TRUSTED:
+        space = vars(sys.modules[module]) if module in sys.modules else {}
+        if module == "__main__" or space.get("__spec__") is None:
+            names = re.findall(rf"\b{re.escape(module)}:(?!_)(\w+)", text)
+            found |= {f"{module}:{name}": space[name] for name in names if name in space}
+    return found
+
+
+@contextmanager
+def using_definitions(definitions: Mapping[str, Any]) -> Iterator[None]:
+    """Lets `named` find the `script_definitions` of another process, until the block ends."""
+    _RECEIVED.update(definitions)
+    try:
+        yield
+    finally:
+        _RECEIVED.clear()

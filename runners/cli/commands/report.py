@@ -35,18 +35,18 @@ def report(
 
     The report is one self-contained file that works offline.
     """
-    from ...reports import animation, run_page
+    from ...exports.paper import save_for_paper
+    from ...exports.report import write_report
+    from ...reports import animation
     from ...storage.paths import run_path
-    from ...studies.page import save_for_paper, write_study_report
+    from ...storage.stored import holds_study
     from ...studies.study import StudyError
 
     with terminal() as term:
         with term.request():
-            is_study = (run_path(directory) / "study.yaml").is_file()
-            if is_study and animate:
+            if animate and holds_study(run_path(directory)):
                 raise StudyError(f"{directory} is a study, but --animate is for a run; leave it out, or play a run")
-            write_page = write_study_report if is_study else run_page.write_report
-            file = animation.animate(directory, out) if animate else write_page(directory, out, axis=axis)
+            file = animation.animate(directory, out) if animate else write_report(directory, out, axis=axis)
             saved = [] if save is None else save_for_paper(directory, save, axis=axis)
         term.say(f"{'animation' if animate else 'report'}: {file}")
         if saved:

@@ -7,15 +7,18 @@ import pyarrow as pa
 from matplotlib.lines import Line2D
 
 from ...engines.clocks import Axis, mixed_clocks_note
-from ...evaluation.pictures import LINE_STYLES, Picture, curve_style, plain_texts
+from ...evaluation.pictures import LINE_STYLES, Panels, Picture, curve_style, plain_texts
+from ...storage.stored import Stored
 from ..columns.clock_columns import clocks_of, require_axis
 from ..columns.column_checks import require_columns
 from ..curves import PREDICTED_CURVES, SCORE_CURVES, TRAINING_TIME
-from ..results import Rows, Study
+from ..directory import as_study
+from ..results import Rows
 from ..study import FigureSection, StudyError
+from .captions import describe
 from .intervals import Sample, intervals_of
 from .labels import Labels
-from .layout import LONGEST, add_legend, describe, new_panel
+from .layout import LONGEST, add_legend, new_panel
 from .mean_curves import common_grid, mean_band, on_grid, trial_curves
 from .trials import (
     MOST_SERIES,
@@ -37,7 +40,7 @@ _PREDICTED: dict[str, Any] = {"linewidth": 0.9, "color": "black", "linestyle": (
 
 
 @plain_texts
-def draw_curves(found: Study, section: FigureSection) -> Picture | None:
+def draw_curves(found: Stored, section: FigureSection, *, ax: Panels | None = None) -> Picture | None:
     """Draws the mean over seeds of the curve `y` against `x`, with a colour and a marker for each value of `by`.
 
     If `x` is not given, the horizontal axis is a clock that all trials share; see `shared_axis`. Trials with different
@@ -48,9 +51,12 @@ def draw_curves(found: Study, section: FigureSection) -> Picture | None:
 
     A series with one measurement is a marker. The simulated time of a personal network's score includes its training.
 
+    For `found` and `ax` see `draw_figure`.
+
     Raises:
         StudyError: a column does not exist, or the axis does not mean the same in all trials.
     """
+    found = as_study(found)
     if found.curves is None:
         return None
     rows, y = shown_trials(found, section), section.y[0]
@@ -89,7 +95,7 @@ def draw_curves(found: Study, section: FigureSection) -> Picture | None:
         return None
     same_times = all(np.array_equal(places, drawn[0][2]) for _, _, places, _ in drawn)
     intervals = intervals_of([sample for *_, sample in drawn], comparable=same_times)
-    figure, panel = new_panel(section)
+    figure, panel = new_panel(section, ax=ax)
     entries = []
     for (k, label, places, sample), half in zip(drawn, intervals.halves, strict=True):
         middle, low, high = mean_and_interval(sample, half, log, y)
@@ -121,10 +127,11 @@ def draw_curves(found: Study, section: FigureSection) -> Picture | None:
     between = _INTERPOLATED if interpolated else ""
     training = _TRAINED if trained & {row["trial"] for row in rows} else ""
     absent = f"no value fits these axes: {', '.join(hidden[:5])}{', …' if hidden[5:] else ''}" if hidden else ""
-    describe(figure, shows, [note, between, training, absent, unpredicted, warning, omitted_series(rows, section.by)])
     labels, is_clock = Labels.of(found, section, rows), over in get_args(Axis) and over not in section.labels
     panel.set(xlabel=next(iter(clocks)).label(over) if is_clock else labels.axis(over), ylabel=labels.axis(y))
     add_legend(panel, entries, labels.setting(section.by, rows))
+    notes = [note, between, training, absent, unpredicted, warning, omitted_series(rows, section.by)]
+    describe(figure, found, section, shows, notes)
     return figure
 
 

@@ -7,13 +7,16 @@ from matplotlib.axes import Axes
 from matplotlib.lines import Line2D
 from numpy.typing import NDArray
 
-from ...evaluation.pictures import Picture, plain_texts, series_style
+from ...evaluation.pictures import Panels, Picture, plain_texts, series_style
+from ...storage.stored import Stored
 from ..columns.clock_columns import RATES
 from ..columns.declarations import is_prediction
+from ..directory import as_study
 from ..results import Rows, Study, rows_by
 from ..study import FigureSection
+from .captions import describe
 from .labels import Labels, split_unit
-from .layout import add_legend, describe, label_categories, new_panel, offset_of
+from .layout import add_legend, label_categories, new_panel, offset_of
 from .trials import categories_of, omitted_series, require_numbers, series_of, shown_trials
 from .unit_axis import with_numbers
 
@@ -25,16 +28,19 @@ _X = " x"
 
 
 @plain_texts
-def draw_scatter(found: Study, section: FigureSection) -> Picture | None:
+def draw_scatter(found: Stored, section: FigureSection, *, ax: Panels | None = None) -> Picture | None:
     """Draws the measured `y` of every trial against the predicted `x`, with the diagonal and a band of ±5 %.
 
     If all values are negative, as slopes are, logarithmic axes show their magnitude. The result is None if no trial has
     values.
 
+    For `found` and `ax` see `draw_figure`.
+
     Raises:
         StudyError: the table has no such column, or `x` holds text.
     """
-    figure, panel = new_panel(section, (6.8, 5.0))
+    found = as_study(found)
+    figure, panel = new_panel(section, (6.8, 5.0), ax=ax)
     plot = _prepare(found, section, panel, diagonal=True)
     if not plot.series:
         return None
@@ -55,12 +61,12 @@ def draw_scatter(found: Study, section: FigureSection) -> Picture | None:
         panel.set_ylabel(f"measured {panel.get_ylabel()}")
     entries = [*_entries(plot, fillstyle="none"), (diagonal, "as predicted"), (band, "±5 %")]
     add_legend(panel, entries, plot.legend_title)
-    describe(figure, "every trial, beside the diagonal and a band of ±5 %", [plot.note])
+    describe(figure, found, section, "every trial, beside the diagonal and a band of ±5 %", [plot.note])
     return figure
 
 
 @plain_texts
-def draw_dots(found: Study, section: FigureSection) -> Picture | None:
+def draw_dots(found: Stored, section: FigureSection, *, ax: Panels | None = None) -> Picture | None:
     """Draws the column `y` of every trial against the column `x`, and the means as larger markers.
 
     If `x` is a varied key, a mean is taken over the trials of a series that have the same value of `x`. If `x` is a
@@ -68,10 +74,13 @@ def draw_dots(found: Study, section: FigureSection) -> Picture | None:
     averaged. No mean is drawn where a trial lacks a value, because it would be biased. The result is None if no trial
     has values.
 
+    For `found` and `ax` see `draw_figure`.
+
     Raises:
         StudyError: the table has no such column.
     """
-    figure, panel = new_panel(section)
+    found = as_study(found)
+    figure, panel = new_panel(section, ax=ax)
     plot = _prepare(found, section, panel, diagonal=False)
     if not plot.series:
         return None
@@ -89,7 +98,7 @@ def draw_dots(found: Study, section: FigureSection) -> Picture | None:
     if missing := sum(int(np.isnan(group).any(axis=1).sum()) for group in groups):
         count = f"{missing} of {sum(map(len, groups))} values {'is' if missing == 1 else 'are'} missing"
         notes.append(f"{count}; no mean is drawn there" if averaged else count)
-    describe(figure, "every trial", [*notes, plot.note])
+    describe(figure, found, section, "every trial", [*notes, plot.note])
     return figure
 
 

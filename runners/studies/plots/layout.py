@@ -1,13 +1,14 @@
-"""The axes, legend and notes that all kinds of figure share."""
+"""The axes and the legend that all kinds of figure share."""
 
 import textwrap
 from collections.abc import Mapping, Sequence
 from typing import Any
 
 from matplotlib.axes import Axes
+from matplotlib.lines import Line2D
 from matplotlib.ticker import MaxNLocator, ScalarFormatter
 
-from ...evaluation.pictures import BESIDE, Picture, new_picture, round_ticks
+from ...evaluation.pictures import BESIDE, Panels, Picture, new_picture, round_ticks
 from ..study import FigureSection
 from .labels import value_text
 
@@ -21,11 +22,14 @@ _LEGEND_TITLE = 24
 """The number of characters after which the title of a legend is wrapped."""
 
 
-def new_panel(section: FigureSection, size: tuple[float, float] = (6.4, 4.4)) -> tuple[Picture, Axes]:
+def new_panel(
+    section: FigureSection, size: tuple[float, float] = (6.4, 4.4), *, ax: Panels | None = None
+) -> tuple[Picture, Axes]:
     """Returns an empty figure and its single panel, with the title and the axis scales that `section` defines."""
-    figure, (panel,) = new_picture(*size)
+    figure, (panel,) = new_picture(*size, ax=ax)
     panel.set(xscale=section.x_scale, yscale=section.y_scale)
-    panel.set_title(section.title, pad=14, wrap=_can_wrap(section.title))  # The pad is for the y-axis's power of ten.
+    if section.title:  # The pad is for the y-axis's power of ten.
+        panel.set_title(section.title, pad=14, wrap=can_wrap(section.title))
     for axis, scale in ((panel.xaxis, section.x_scale), (panel.yaxis, section.y_scale)):
         if scale == "log":
             round_ticks(axis)
@@ -60,30 +64,23 @@ def offset_of(number: int, count: int) -> float:
 
 
 def add_legend(panel: Axes, entries: Sequence[tuple[Any, str]], title: str = "") -> None:
-    """Adds a legend of (handle, text) entries beside the axes, where it hides no data."""
+    """Adds a legend of (handle, text) entries beside the axes, where it hides no data.
+
+    On the caller's own axes, the legend has the caller's style, and `ax.legend()` finds its entries again.
+    """
     if entries:
         handles, texts = zip(*entries, strict=True)
         title = textwrap.fill(title[: 2 * LONGEST], _LEGEND_TITLE)
-        panel.legend(handles, texts, title=title, title_fontsize=8, alignment="left", **BESIDE)
+        if isinstance(panel.figure, Picture):
+            panel.legend(handles, texts, title=title, title_fontsize=8, alignment="left", **BESIDE)
+            return
+        for handle, text in entries:
+            handle.set_label(text)
+            if isinstance(handle, Line2D) and handle.axes is None:
+                panel.add_line(handle)
+        panel.legend(handles, texts, title=title)
 
 
-def describe(figure: Picture, shows: str, notes: Sequence[str] = ()) -> None:
-    """Writes notes below the axes of a figure, and stores texts on the figure for its caption.
-
-    The stored texts are the notes and `shows`, which describes what the markers represent.
-    """
-    figure.shows = shows
-    for note in filter(None, notes):
-        add_note(figure, note)
-
-
-def add_note(figure: Picture, note: str) -> None:
-    """Adds a line to the notes below a figure's axes. The caption of the figure repeats these notes."""
-    notes = [*figure.get_supxlabel().splitlines(), note]
-    figure.supxlabel("\n".join(notes), fontsize=8, color="0.35", wrap=all(map(_can_wrap, notes)))
-    figure.set_label("; ".join(notes))
-
-
-def _can_wrap(text: str) -> bool:
+def can_wrap(text: str) -> bool:
     """Returns whether Matplotlib can wrap a text. To measure it, Matplotlib parses `$…$` even in literal text."""
     return "$" not in text

@@ -7,20 +7,23 @@ import numpy as np
 from matplotlib.axes import Axes
 from matplotlib.lines import Line2D
 
-from ...evaluation.pictures import LINE_STYLES, Picture, plain_texts, series_style
+from ...evaluation.pictures import LINE_STYLES, Panels, Picture, plain_texts, series_style
+from ...storage.stored import Stored
 from ..columns.declarations import is_prediction
+from ..directory import as_study
 from ..objective import Objective
-from ..results import Rows, Study, objective_of, rows_by
+from ..results import Rows, objective_of, rows_by
 from ..study import FigureSection
+from .captions import describe
 from .intervals import Sample, intervals_of
 from .labels import Labels, value_text
-from .layout import add_legend, describe, label_categories, new_panel, offset_of
+from .layout import add_legend, label_categories, new_panel, offset_of
 from .trials import categories_of, describe_means, mean_and_interval, omitted_series, series_of, shown_trials
 from .unit_axis import with_numbers
 
 
 @plain_texts
-def draw_lines(found: Study, section: FigureSection) -> Picture | None:
+def draw_lines(found: Stored, section: FigureSection, *, ax: Panels | None = None) -> Picture | None:
     """Draws the means over seeds of the columns `y` against the column `x`, with 95 % intervals.
 
     If all settings have the same seeds, each interval is computed from the seed-by-seed differences to a reference
@@ -32,9 +35,12 @@ def draw_lines(found: Study, section: FigureSection) -> Picture | None:
     Non-numeric values of `x` are placed side by side as categories. If `x` has both numeric and non-numeric values,
     each non-numeric value is drawn as a horizontal line. The result is None if no trial has values.
 
+    For `found` and `ax` see `draw_figure`.
+
     Raises:
         StudyError: the table has no such column.
     """
+    found = as_study(found)
     trials = shown_trials(found, section, section.x, *section.y)
     rows, unit = with_numbers(trials, section.x)
     rows, baselines = _split_numbers(rows, section.x)
@@ -42,7 +48,9 @@ def draw_lines(found: Study, section: FigureSection) -> Picture | None:
     y_title, y_labels = labels.shared(section.y)
     series = series_of(rows, section.by)
     means = [_means([one for _, one in series], section, y, places, objective_of(found)) for y in section.y]
-    figure, panel = new_panel(section)
+    if not any(line for column in means for line in column.lines):
+        return None
+    figure, panel = new_panel(section, ax=ax)
     levels: list[Line2D] = []
     for k, (label, _) in enumerate(series):
         for m, (y, column) in enumerate(zip(section.y, means, strict=True)):
@@ -63,8 +71,6 @@ def draw_lines(found: Study, section: FigureSection) -> Picture | None:
             own = [row for row in baselines if section.by is None or value_text(row[section.by]) == label]
             suffix = [*([label] if section.by else []), *([y_labels[m]] if len(means) > 1 else [])]
             _draw_levels(panel, own, section, y, style["color"], suffix, levels)
-    if not panel.lines:
-        return None
     label_categories(panel, places)
     panel.set(xlabel=labels.setting(section.x, rows) if places else labels.axis(section.x, unit), ylabel=y_title)
 
@@ -81,7 +87,9 @@ def draw_lines(found: Study, section: FigureSection) -> Picture | None:
     notes = {label: column.note for label, column in zip(y_labels, means, strict=True) if column.note}
     texts = [*notes.values()][:1] if len(set(notes.values())) == 1 else [f"{y}: {note}" for y, note in notes.items()]
     shows = describe_means([sample for column in means for sample in column.samples], section.y_scale == "log")
-    describe(figure, shows, [*texts, _omitted_points(series, section), omitted_series(rows, section.by)])
+    describe(
+        figure, found, section, shows, [*texts, _omitted_points(series, section), omitted_series(rows, section.by)]
+    )
     return figure
 
 

@@ -6,11 +6,13 @@ import numpy as np
 from matplotlib.axes import Axes
 from scipy.interpolate import RegularGridInterpolator
 
-from ...evaluation.pictures import Picture, new_picture, plain_texts, round_ticks
-from ..results import Study, rows_by
+from ...evaluation.pictures import Panels, Picture, new_picture, plain_texts, round_ticks
+from ...storage.stored import Stored
+from ..directory import as_study
+from ..results import rows_by
 from ..study import FigureSection
+from .captions import describe
 from .labels import Labels
-from .layout import describe
 from .trials import omitted_series, require_numbers, series_of, shown_trials
 
 _GRID = 300
@@ -21,15 +23,18 @@ The prediction is interpolated on this grid to draw the contour line.
 
 
 @plain_texts
-def draw_map(found: Study, section: FigureSection) -> Picture | None:
+def draw_map(found: Stored, section: FigureSection, *, ax: Panels | None = None) -> Picture | None:
     """Draws a dot for each pair of values of two settings, with a panel for each value of `by`.
 
     The colour of a dot is the mean of a measured column. A contour line shows where the predicted column has the value
     `level`. The result is None if no trial has values.
 
+    For `found` and `ax` see `draw_figure`.
+
     Raises:
         StudyError: the table has no such column.
     """
+    found = as_study(found)
     height, measured, predicted = section.y
     rows = shown_trials(found, section, section.x, *section.y)
     require_numbers(found.table, (section.x, height))
@@ -40,7 +45,7 @@ def draw_map(found: Study, section: FigureSection) -> Picture | None:
     ]
     if not parts:
         return None
-    figure, panels = new_picture(3.6, 3.2, len(parts))
+    figure, panels = new_picture(3.6, 3.2, len(parts), ax=ax)
     labels, contours, averaged = Labels.of(found, section, rows), False, False
     dots: dict[str, Any] = {"s": 60, "edgecolor": "black", "linewidth": 0.4, "zorder": 3, "clip_on": False}
     shown: list[Any] = []
@@ -62,14 +67,14 @@ def draw_map(found: Study, section: FigureSection) -> Picture | None:
         panel.set_title(label if section.by else section.title, fontsize=10, pad=8)
         panel.set(xlabel=labels.axis(section.x), ylabel=labels.axis(height))
     extend = ("neither", "min", "max", "both")[(min(shown) < 0) + 2 * (max(shown) > 2 * section.level)]
-    figure.colorbar(shades, ax=panels, label=labels.axis(measured), shrink=0.8, extend=extend)
+    panels[0].figure.colorbar(shades, ax=panels, label=labels.axis(measured), shrink=0.8, extend=extend)
     if section.by:
         figure.suptitle(section.title)
     note = f"line: {labels.axis(predicted)} = {section.level:g}" if contours else ""
     shows = "each setting coloured by its mean over seeds" if averaged else "one trial per setting"
     lacking = sum(row[measured] is None for row in rows)
     without = f"trials without a value, which are left out: {lacking}" if lacking else ""
-    describe(figure, shows, [note, without, omitted_series(rows, section.by)])
+    describe(figure, found, section, shows, [note, without, omitted_series(rows, section.by)])
     return figure
 
 

@@ -1,0 +1,1 @@
+"""The outputs that are written for both runs and studies."""

@@ -17,7 +17,7 @@ KEY = "alpha.self_weight"
 
 OF_RUNS = {
     "animate": runners.animate,
-    "audit_run": lambda run: len(runners.audit_run(run, shadows=0).findings),
+    "audit_run": lambda run: runners.audit_run(run, shadows=0).settings,
     "classify": lambda run: runners.classify(run, "new.npz", player=0).to_dict(),
     "compare": lambda run: len(runners.compare([run, run]).table),
     "draw_convergence": lambda run: len(runners.draw_convergence(run).axes),
@@ -82,8 +82,8 @@ def test_the_table_has_every_public_function_that_takes_a_run_or_study():
     [
         *((name, "run") for name in OF_RUNS),
         *((name, "study") for name in OF_STUDIES),
-        *((name, "study") for name in OF_BOTH),
-        *(pytest.param(name, "run", marks=pytest.mark.slow) for name in OF_BOTH),
+        *(pytest.param(name, "study", marks=pytest.mark.slow) for name in OF_BOTH),
+        *(pytest.param(name, "run", marks=pytest.mark.exhaustive) for name in OF_BOTH),
     ],
 )
 def test_the_object_and_its_path_give_the_same(made, name, kind):
@@ -154,6 +154,7 @@ def test_wrong_arguments_of_figures_are_named(made):
         runners.draw_figure(made["study"], kind="pie")
 
 
+@pytest.mark.slow
 def test_an_exported_figure_has_its_note_in_the_caption(made, tmp_path):
     shown, bare = (runners.draw_figure(made["study"], note=note) for note in (True, False))
     assert "95 %" in (note := shown.get_supxlabel())

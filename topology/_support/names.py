@@ -73,8 +73,8 @@ def named(kind: str, name: str, known: Mapping[str, T]) -> T:
     if module not in _TRUSTED:
         raise UntrustedModuleError(kind, name, module)
     if name in _RECEIVED:
-        loaded = _RECEIVED[name]
-        return loaded
+        received: T = _RECEIVED[name]
+        return received
     public: dict[str, T] = {n: value for n, value in vars(import_module(module)).items() if not n.startswith("_")}
     return public[require_name(f"{kind} in {module}", attribute, public)]
 

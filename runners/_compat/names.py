@@ -32,9 +32,7 @@ MOVED: dict[str, dict[str, str]] = {
             "TensorBoardObserver WandbObserver open_observers"
         ),
         "runners.storage": "CheckpointError CheckpointStore Journal RecordsError StorageError read_journal",
-        "runners.studies": (
-            "FigureSection StudyError draw_curves draw_dots draw_figure draw_lines draw_scatter render_study"
-        ),
+        "runners.studies": ("FigureSection StudyError draw_curves draw_dots draw_lines draw_scatter render_study"),
     },
     "runners.experiments": {
         "runners.experiments": "Ask=SpecReader",
@@ -162,7 +160,7 @@ MODULES: dict[str, str] = {
     "runners.experiments.files": (
         "runners.experiments.files.built_in runners._compat.old_keys runners.experiments.files.plain_yaml"
     ),
-    "runners.experiments.files.loading": "runners._compat.stored_settings",
+    "runners.experiments.files.loading": "runners._compat.stored_settings runners.experiments.files.python_values",
     "runners.experiments.game": (
         "runners.experiments.sections.verifier.building runners.experiments.sections.privacy.budgets "
         "runners.experiments.building runners.experiments.sections.audit.canaries runners.experiments.players "
@@ -200,10 +198,15 @@ MODULES: dict[str, str] = {
     "runners.pictures": "runners",
     "runners.playing": "runners.engines.functions",
     "runners.released": "runners._compat.released",
-    "runners.reports.animation": "runners.reports.figures",
-    "runners.reports.layout": "runners.reports.figures",
+    "runners.reports.figures": (
+        "runners.reports.animation runners.reports.layout runners.reports.plots.curves runners.reports.plots.graph "
+        "runners.reports.plots.matrices runners.reports.plots.mixtures runners.reports.plots.samples"
+    ),
+    "runners.reports.gain_figure": "runners.reports.plots.gains",
+    "runners.reports.modality_figure": "runners.reports.plots.modalities",
+    "runners.reports.weights_figure": "runners.reports.plots.weights",
     "runners.reports.live": "runners.reports.run_page",
-    "runners.reports.run_page": "runners.reports.live",
+    "runners.reports.run_page": "runners.reports.live runners.exports.report",
     "runners.runs.checkpointing": (
         "runners.engines.checkpointing runners.engines.cluster.checkpointing runners._compat.upgrade"
     ),
@@ -222,6 +225,7 @@ MODULES: dict[str, str] = {
     "runners.studies.clock_columns": "runners.studies.columns.clock_columns",
     "runners.studies.column_checks": "runners.studies.columns.column_checks",
     "runners.studies.compare": "runners.studies.run",
+    "runners.studies.figures": "runners.studies.plots.captions",
     "runners.studies.generated_rows": "runners.studies.columns.generated_rows",
     "runners.studies.intervals": "runners.studies.plots.intervals",
     "runners.studies.key_labels": "runners.studies.columns.key_labels",
@@ -232,7 +236,8 @@ MODULES: dict[str, str] = {
     ),
     "runners.studies.metric_references": "runners.studies.columns.metric_references",
     "runners.studies.metrics": "runners.studies.columns.metrics",
-    "runners.studies.papers": "runners.studies.page",
+    "runners.studies.page": "runners.exports.paper",
+    "runners.studies.papers": "runners.exports.paper",
     "runners.studies.results": "runners.studies.directory",
     "runners.studies.run": "runners.studies.compare runners.studies.trials runners.studies.single_trial",
     "runners.studies.run_columns": "runners.studies.columns.run_columns",
@@ -305,7 +310,8 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
             takes_old("runners._compat.released.play", "on_look", "on_change", "on_samples", looks="measurements")
         ],
     },
-    "runners.reports.figures": {"draw_graph": [takes_old(view="run")], "draw_influence": [takes_old(view="run")]},
+    "runners.reports.plots.graph": {"draw_graph": [takes_old(view="run")]},
+    "runners.reports.plots.matrices": {"draw_influence": [takes_old(view="run")]},
     "runners.runs.records": {"RecordWriter": [old_members(write_look="write_measurement")]},
     "runners.runs.run": {
         "Run": [

@@ -125,6 +125,11 @@ def optional_display(*, wanted: bool) -> contextlib.AbstractContextManager[Progr
     return contextlib.nullcontext(_Silent())
 
 
+def in_notebook() -> bool:
+    """Returns whether the output goes to a Jupyter notebook."""
+    return SafeConsole().is_jupyter
+
+
 class _Silent:
     """A `Progress` that only logs warnings."""
 

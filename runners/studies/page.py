@@ -1,6 +1,5 @@
-"""The HTML report of a study, and the export of a study's or a run's figures and tables for a paper."""
+"""The HTML report of a study."""
 
-import logging
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
@@ -11,46 +10,42 @@ from markupsafe import Markup, escape
 
 from ...topology._support.json_text import load_json
 from ..engines.clocks import Axis, mixed_clocks_note
-from ..evaluation.columns import PLAYER_COLUMNS
-from ..evaluation.pictures import Picture
-from ..reports.figures import (
-    draw_convergence,
-    draw_influence,
-    draw_measurements,
-    draw_mixtures,
-    draw_resemblance,
-    save_figure,
-)
+from ..plain_values import finite
 from ..reports.frame import MOST_FAILURES, MOST_ROWS, PageTable, render_page, svg_markup, write_page
-from ..reports.gain_figure import draw_gains
-from ..reports.numbers import MISSING
-from ..reports.weights_figure import draw_weights
-from ..runs.run import Run, read_run
-from ..storage.export import write_latex, write_table
-from ..storage.latex import fitting_columns
-from ..storage.paths import RunPath, run_path
+from ..reports.numbers import MISSING, size_unit
+from ..storage.paths import RunPath
+from ..storage.stored import Stored
 from .budgets import budgets_of
-from .columns.clock_columns import RATES, clocks_of
-from .columns.titles import axis_title, column_title, reference_of
-from .directory import read_study
-from .figures import caption_of, draw_figure
-from .plots.printing import PAGE, fit_for_print
+from .columns.clock_columns import clocks_of, incomparable_columns
+from .columns.titles import column_title, reference_of
+from .differences import critical_value
+from .directory import as_study
+from .figures import draw_figure
+from .objective import setting_text
+from .plots.captions import caption_of
 from .results import (
     FAILED,
     MAIN_COLUMNS,
     Study,
+    counts_bytes,
     figure_columns,
     leading_columns,
     mean_words,
+    objective_of,
+    rows_by,
     successful_trials,
     trial_count,
 )
 from .study import StudyError, finding_cells
 
+_LEADING = 5
+"""The number of columns after the varied keys that a table shows until the reader asks for all."""
 
-def write_study_report(
-    study: RunPath | str | Study, out: RunPath | str | None = None, *, axis: Axis | None = None
-) -> RunPath:
+_MOST_VALUES = 200_000
+"""The largest number of trial results that a report embeds for computing differences."""
+
+
+def write_study_report(study: Stored, out: RunPath | str | None = None, *, axis: Axis | None = None) -> RunPath:
     """Writes the HTML report of a study atomically.
 
     Arguments:
@@ -67,11 +62,11 @@ def write_study_report(
         RunDirectoryError: the file cannot be written.
         StorageError: the storage of a URL cannot be reached with the installed packages.
     """
-    results = read_study(study) if isinstance(study, str | RunPath) else study
-    return write_page(render_study(_along(results, axis)), results.path, out)
+    results = as_study(study)
+    return write_page(render_study(along_axis(results, axis)), results.path, out)
 
 
-def _along(study: Study, axis: Axis | None) -> Study:
+def along_axis(study: Study, axis: Axis | None) -> Study:
     """Returns a copy of the study in which all curve figures use the given horizontal axis.
 
     It raises `StudyError` if the curves cannot be drawn against this axis.
@@ -106,8 +101,12 @@ def render_study(found: Study) -> str:
         origin = load_json(about, dict) if about.is_file() else {}
     except ValueError as error:
         raise ValueError(f"{about} is damaged ({error}); remove it") from None
+    choices = _choices(found, title_of)
     return render_page(
         "report_study.html",
+        scripts=["report_table.js", *(["report_difference.js"] if choices else [])],
+        data=choices,
+        leading=len(found.varied) + _LEADING,
         settings=file.model_dump(mode="json", by_alias=True),
         name=file.name,
         outcome=trial_count(found),
@@ -122,7 +121,7 @@ def render_study(found: Study) -> str:
             [finding_cells(finding) for finding in found.findings],
         ),
         studied=[
-            file.description or f"The study {file.name}.",
+            *filter(None, [file.description]),
             f"Varied: {', '.join(found.varied)} ({mode})." if found.varied else "Nothing is varied but the seed.",
             f"{file.points} points, each played with {file.replicates} seeds.",
             *(f"The columns within {budget.name!r} allow {budget}." for budget in budgets_of(file.budget)),
@@ -194,13 +193,50 @@ def _table(
 
     The columns in `first` are shown first. Any other column is shown only if its values differ between rows.
     """
-    others = [name for name in names if name not in (*first, "point")]
-    varying = [name for name in others if len(set(map(repr, table.column(name).to_pylist()))) > 1]
-    varying.sort(key=lambda name: MAIN_COLUMNS.index(name) if name in MAIN_COLUMNS else len(MAIN_COLUMNS))
-    shown = [*(name for name in first if name in names), *varying]
+    shown = _ordered(table, names, first)
     heads = [escape(title_of(name)).replace(".", Markup(".<wbr>")) for name in shown]  # keys are long
     cells = [[_cell(row, name) for name in shown] for row in table.slice(0, MOST_ROWS).to_pylist()]
     return PageTable(caption, heads, cells, len(table) - len(cells))
+
+
+def _ordered(table: pa.Table, names: Sequence[str], first: Sequence[str]) -> list[str]:
+    others = [name for name in names if name not in (*first, "point")]
+    varying = [name for name in others if len(set(map(repr, table.column(name).to_pylist()))) > 1]
+    varying.sort(key=lambda name: MAIN_COLUMNS.index(name) if name in MAIN_COLUMNS else len(MAIN_COLUMNS))
+    return [*(name for name in first if name in names), *varying]
+
+
+def _choices(study: Study, title_of: Callable[[str], str]) -> dict[str, Any] | None:
+    """Returns the data of `report_difference.js`, or None if there are no two settings to compare.
+
+    The two best settings are chosen at first.
+    """
+    objective, points = objective_of(study), study.points.to_pylist()[:MOST_ROWS]
+    if len(points) < 2:
+        return None
+    unlike, known = incomparable_columns(clocks_of(successful_trials(study))), study.points.column_names
+    names = _ordered(study.points, figure_columns(known), leading_columns(study))
+    names = [name for name in names if f"{name}_count" in known and name not in unlike]
+    if not names:
+        return None
+    by_point = rows_by(sorted(study.table.to_pylist(), key=lambda row: row["seed"]), "point")
+    trials = [by_point[(point["point"],)] for point in points]
+    return {
+        "settings": [
+            {"title": setting_text(study.varied, rows[0]), "seeds": [row["seed"] for row in rows]} for rows in trials
+        ],
+        "columns": [
+            {
+                "title": title_of(name),
+                "bytes": counts_bytes(name),
+                "values": finite([[row[name] for row in rows] for rows in trials]),
+            }
+            for name in names[: max(1, _MOST_VALUES // sum(map(len, trials)))]
+        ],
+        "chosen": [points.index(point) for point in (objective.ranked(points) if objective else points)[:2]],
+        "critical": [round(critical_value(200 / max(k, 1e-6)), 6) for k in range(201)],
+        "units": [size_unit(1000**k) for k in range(6)],
+    }
 
 
 def _cell(row: dict[str, Any], name: str) -> dict[str, str]:
@@ -210,95 +246,3 @@ def _cell(row: dict[str, Any], name: str) -> dict[str, str]:
         return {"text": text, "value": ""}
     is_number = isinstance(value, int | float) and not isinstance(value, bool)
     return {"text": text, "value": repr(float(value)) if is_number else text}
-
-
-# --- files for a paper ------------------------------------------------------------------------------------------------
-
-_MOST_PLAYERS = 50
-"""The maximum number of players in a LaTeX table. More do not fit on a page."""
-
-_LATEX_NOTES = {
-    "points": "Needs booktabs. Each row is a setting, with means +- standard errors over seeds. See also points.csv.",
-    "players": f"Needs booktabs. Up to {_MOST_PLAYERS} players at the end of the run. See also players.csv.",
-}
-
-_Material = tuple[dict[str, Picture | None], dict[str, tuple[Any, Any]]]
-"""The material that is exported for a paper: a mapping of figures by name, and a mapping of tables by name.
-
-Each table is a pair of pandas frames: the full table for CSV, and an excerpt for LaTeX.
-"""
-
-
-def save_for_paper(source: RunPath | str | Run, folder: RunPath | str, *, axis: Axis | None = None) -> list[RunPath]:
-    """Exports every figure as PDF, SVG and PNG, and every table as CSV and LaTeX.
-
-    Each figure has the width of one or two columns of a paper. A CSV file has the whole table, and a LaTeX file has
-    the main columns that fit across a page. Text is escaped so that it cannot become a spreadsheet formula or a LaTeX
-    command. A warning is logged if escaping changes how a text reads.
-
-    Arguments:
-        source: the directory or URL of a run or a study, or a `Run`.
-        folder: the output folder, which is created if necessary.
-        axis: the horizontal axis of curves; see `compare`.
-
-    Returns:
-        The paths of the written files.
-
-    Raises:
-        ValueError: `source` is not the directory of a run or a study.
-    """
-    if isinstance(source, Run):
-        figures, tables = _of_run(source, axis)
-    elif (run_path(source) / "study.yaml").is_file():
-        figures, tables = _of_study(_along(read_study(source), axis))
-    else:
-        figures, tables = _of_run(read_run(source), axis)
-    where, written = run_path(folder), list[RunPath]()
-    where.mkdir(parents=True, exist_ok=True)
-    for name, figure in figures.items():
-        if figure is not None:
-            fit_for_print(figure)
-            written += save_figure(figure, where, name, ["pdf", "svg", "png"], dpi=300)
-    for name, (everything, excerpt) in tables.items():
-        csv, latex = where / f"{name}.csv", where / f"{name}.tex"
-        write_table(csv, [everything.dropna(axis="columns", how="all")])
-        write_latex(latex, excerpt, _LATEX_NOTES[name])
-        written += [csv, latex]
-    return written
-
-
-def _of_study(study: Study) -> _Material:
-    import pandas as pd  # slow to import, and pages need none of it
-
-    figures = {name: draw_figure(study, name) for name in study.figures}
-    for name in (name for name, figure in figures.items() if figure is None and name in study.file.figures):
-        logging.getLogger(__name__).warning("figure %r is left out: no trial has values for it", name)
-    points = study.points.to_pylist()
-    names = dict.fromkeys([*study.varied, *(leading_columns(study) or MAIN_COLUMNS)])
-    shown = [name for name in names if any(row.get(name) is not None for row in points)]
-    words = pd.DataFrame([[mean_words(row, name) for name in shown] for row in points], columns=shown)
-    clocks, reference = clocks_of(trials := successful_trials(study)), reference_of(trials)
-    # The measured and the predicted slope share the label of their axis, but need different headings.
-    heads = {name: (column_title if name in RATES else axis_title)(name, clocks, reference) for name in shown}
-    excerpt = fitting_columns(words.rename(columns=heads), PAGE, at_least=len(study.varied) + 1)
-    return figures, {"points": (study.frame("points"), excerpt)}
-
-
-def _of_run(run: Run, axis: Axis | None) -> _Material:
-    weights = draw_weights(run)
-    figures = {
-        "convergence": draw_convergence(run, axis),
-        "gains": draw_gains(run),
-        "measurements": draw_measurements(run, axis),
-        "mixtures": draw_mixtures(run),
-        "influence": draw_influence(run) if weights is None else None,
-        "weights": weights,
-        "resemblance": draw_resemblance(run),
-    }
-    if not run.ended:
-        return figures, {}
-    frame = run.frame("outcome").dropna(axis="columns", how="all")
-    meanings = {column.name: column.heading for column in PLAYER_COLUMNS}
-    numbers = [name for name in frame if name == "player" or frame[name].dtype.kind in "if"]
-    excerpt = fitting_columns(frame[numbers].head(_MOST_PLAYERS).rename(columns=meanings), PAGE, at_least=2)
-    return figures, {"players": (frame, excerpt)}

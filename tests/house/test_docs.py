@@ -26,6 +26,7 @@ FEWER = {"digits-hvae": 2, "digits": 40, "hospitals": 20, "delay": 40}
 SLOW_PAGES = ["images.md", "models.md", "neural.md", "report.md", "studies.md", "tutorial.md"]
 WALKED = ["own-graph.md", "report.md", "tutorial.md"]
 """Pages whose commands run too, in the order of the page and in one folder."""
+MARKS = dict.fromkeys(SLOW_PAGES, pytest.mark.slow) | {"notebooks.md": pytest.mark.exhaustive}
 
 
 def blocks(page: Path, *languages: str) -> list[tuple[str, str]]:
@@ -46,7 +47,7 @@ def run_command(line: str) -> None:
 
 @pytest.mark.parametrize(
     "page",
-    [pytest.param(page, marks=pytest.mark.slow) if page.name in SLOW_PAGES else page for page in PAGES],
+    [pytest.param(page, marks=MARKS.get(page.name, ())) for page in PAGES],
     ids=lambda page: page.name,
 )
 def test_a_page_runs_from_top_to_bottom(page: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

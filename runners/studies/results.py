@@ -448,17 +448,18 @@ def leading_columns(study: Study) -> list[str]:
     budgets = budgets_of(study.file.budget)
     metric = "held_out" if objective is None else objective.column.partition(WITHIN)[0]
     names += [budget.column(name) for budget in budgets for name in (metric, "bytes", "time")]
+    present = [name for name in study._averaged if study.table.column(name).null_count < len(study.table)]
     for section in study.figures.values():
         if section.kind == "curves" and budgets:  # The final value of a curve may exceed the budgets.
             names += [budget.column(y) for y in section.y for budget in budgets]
         elif section.kind == "curves":
-            names += [n for y in section.y for n in (_FINAL_VALUES.get(y, y), f"{y}_mean", f"mean_{y}")]
+            for y in section.y:
+                names += [n for n in (_FINAL_VALUES.get(y, y), f"{y}_mean", f"mean_{y}") if n in present][:1]
         else:
             names += [*section.y, section.x, *section.best.values()]
     built_in = {"seconds", *measure_columns(study.file.measure)}
     if not any(options.get("single") for _, options in built_in_measures(study.file.measure)):
         names += [name for name in study._averaged if name not in built_in and not (budgets and WITHIN in name)]
-    present = [name for name in study._averaged if study.table.column(name).null_count < len(study.table)]
     return [name for name in dict.fromkeys(names) if name in present]
 
 

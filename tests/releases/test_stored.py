@@ -229,7 +229,7 @@ def test_a_study_goes_on(stored, tmp_path):
     assert (code, "<svg" in (tmp_path / "page.html").read_text("utf-8")) == (0, True)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_study_with_another_seed_reuses_its_trials(stored, tmp_path):
     study = copy(stored / "study", tmp_path)
     code, said = invoke("study", study, "--set", "seeds=3", "--set", "figures={}", "--jobs", 1)

@@ -50,7 +50,8 @@ def empty_column_warnings(study: StudyFile, trials: Sequence[Trial], obstacles: 
         some = (
             f" at {len(affected)} of {len(points)} settings (first: {example})" if len(affected) < len(points) else ""
         )
-        messages.append(f"{' and '.join(askers)} will have {lack} of {column}{some}: {reason}")
+        who = " and ".join(filter(None, [", ".join([*askers][:-1]), [*askers][-1]]))
+        messages.append(f"{who} will have {lack} of {column}{some}: {reason}")
     return messages
 
 

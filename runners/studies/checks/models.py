@@ -18,6 +18,6 @@ def generators_of(plan: Experiment) -> list[tuple[str, Mapping[str, Any]]]:
 
 def personal_models_of(plan: Experiment) -> list[dict[str, Any]]:
     """Returns the common section `model.personal` and that of each entry of `model.players`, if they have a kind."""
-    entries = ({}, *(own.get("personal") for own in plan.model.players.values()))
+    entries: tuple[Any, ...] = ({}, *(own.get("personal") for own in plan.model.players.values()))
     sections = (dict(plan.model.personal) | own for own in entries if isinstance(own, dict))
     return [section for section in sections if isinstance(section["kind"], str)]

@@ -100,7 +100,9 @@ def obstacles_of(plan: Experiment) -> Obstacles:
             ("error_rms nash_gap", no_theory),
             ("total_variation", no_rows),
         ),
-        until_end=_by_column(("accuracy", late), (" ".join(["held_out", *play.metrics]), few)),
+        until_end=_by_column(("accuracy", late), (" ".join(["held_out", *play.metrics]), few))
+        if play.moves > 1
+        else {},
     )
 
 

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any, final
 
+from ....topology._support.json_text import load_json
 from ...experiments.experiment import DESCRIPTIVE_KEYS
 from ...experiments.files.inputs import SEARCH
 from ...experiments.files.loading import experiment_of, written_content
@@ -78,6 +79,12 @@ class EarlierTrials:
                 "%d reused trials have no record of your code or files, because an earlier version played them; if you "
                 "have edited these since, choose another --out",
                 unchecked,
+            )
+        if others := set(map(_version_of, {one.directory for _, one in pairs})) - {_version_of(self._where)}:
+            logging.getLogger(__name__).warning(
+                "trials of nashgossip %s are reused; if the changelog lists a correction that affects them, choose "
+                "another --out",
+                " and ".join(sorted(others)),
             )
         return [_relabelled(one, trial) for trial, one in pairs]
 
@@ -173,6 +180,13 @@ def _with_sorted_options(value: Any, key: str = "") -> Any:
         return value
     names = sorted(value) if key in ("options", "arguments") else value
     return {name: _with_sorted_options(value[name], name) for name in names}
+
+
+def _version_of(directory: RunPath) -> str:
+    try:
+        return str(load_json(directory / "about.json")["versions"]["nashgossip"])
+    except (OSError, ValueError, LookupError, TypeError):
+        return "of an unknown version"
 
 
 def _is_hidden(stored: _Stored, key: str) -> bool:

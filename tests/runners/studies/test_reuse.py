@@ -1,5 +1,6 @@
 """A changed study that is played into the directory of its earlier revision."""
 
+import json
 import shutil
 import sys
 from types import ModuleType
@@ -144,3 +145,11 @@ def test_tuning_trials_are_reused_and_a_changed_file_repeats_those_that_read_it(
     assert played() == [(0.2, True), (0.2, False)]
     write("test.npz", 3)
     assert played() == [(0.2, False), (0.5, False)]
+
+
+@pytest.mark.slow
+def test_reusing_trials_of_another_version_is_reported(out, caplog):
+    about = json.loads((out / "about.json").read_text())
+    (out / "about.json").write_text(json.dumps(about | {"versions": {"nashgossip": "0.0.1"}}))
+    assert play(TINY | {"seeds": 1}, out)[1] == []
+    assert "trials of nashgossip 0.0.1 are reused" in caplog.text

@@ -3,6 +3,7 @@
 import json
 from importlib.metadata import version
 from pathlib import Path
+from typing import Any
 
 from ...topology._support.json_text import load_json
 from ..storage.atomic import write_whole
@@ -26,22 +27,45 @@ def open_directory(folder: Path, suite: int, entry: Entry | None) -> Results | N
         entry: the user's method, or None for the built-in methods.
 
     Raises:
-        BenchmarkError: the directory holds other files, or the trials of another method, suite or nashgossip version.
+        BenchmarkError: the directory holds other files, or the trials of another method or suite version.
     """
     method = None if entry is None else [entry.name, entry.checksum]
     identity = {"suite version": suite, "nashgossip version": version("nashgossip"), "method": method}
     marker = folder / STUDIES / _MARKER
-    unused = marker.is_file() and set(folder.rglob("*")) == {marker.parent, marker}  # The method was refused.
-    if unused or is_vacant(folder):
+    if _is_unused(folder) or is_vacant(folder):
         marker.parent.mkdir(parents=True, exist_ok=True)
         write_whole(marker, json.dumps(identity).encode())
         return None
-    try:
-        stored = load_json(marker, dict)
-    except (OSError, ValueError):
-        raise BenchmarkError(f"{folder} exists already and holds no benchmark; choose another --out") from None
-    for what, value in identity.items():
-        if stored.get(what) != value:
+    if not (stored := _identity(folder)):
+        raise BenchmarkError(f"{folder} exists already and holds no benchmark; choose another --out")
+    for what in ("suite version", "method"):
+        if stored.get(what) != identity[what]:
             edited = ", or the method's code has changed" if what == "method" and method else ""
             raise BenchmarkError(f"{folder} holds a benchmark of another {what}{edited}; choose another --out")
     return read_results(folder, suite) if (folder / "results.json").exists() else None
+
+
+def stored_version(folder: Path) -> int | None:
+    """Returns the version of the suite whose trials a directory holds, or None if it holds none."""
+    stored = _identity(folder).get("suite version")
+    return stored if isinstance(stored, int) and not _is_unused(folder) else None
+
+
+def release_notes(folder: Path) -> list[str]:
+    """Returns a warning if another version of nashgossip began the benchmark in an open directory."""
+    if (stored := _identity(folder).get("nashgossip version")) == version("nashgossip"):
+        return []
+    return [f"nashgossip {stored} began this benchmark, and its trials were reused; another --out plays them again."]
+
+
+def _identity(folder: Path) -> dict[str, Any]:
+    try:
+        return dict(load_json(folder / STUDIES / _MARKER, dict))
+    except (OSError, ValueError):
+        return {}
+
+
+def _is_unused(folder: Path) -> bool:
+    """Returns whether the directory holds only its marker, as it does after a method was refused."""
+    marker = folder / STUDIES / _MARKER
+    return marker.is_file() and set(folder.rglob("*")) == {marker.parent, marker}

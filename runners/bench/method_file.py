@@ -1,11 +1,10 @@
 """A user's entry to the benchmark: a Python file that defines the dictionary `METHOD`."""
 
 import contextlib
-import copy
 import hashlib
 import os
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from importlib import import_module
 from importlib.util import find_spec
@@ -13,15 +12,17 @@ from pathlib import Path
 from typing import Any
 
 from ...topology import trust
-from ..experiments.files.loading import experiment_of, plain_content
+from ..experiments.files.loading import plain_content
 from ..experiments.files.overrides import put_key
-from .suite import BenchmarkError, LoadedTask, Settings
+from ..experiments.prepare import prepare
+from .suite import BenchmarkError, Settings
+from .task import LoadedTask
 
 _ALLOWED = (
     *("alpha.rule", "alpha.scheme", "alpha.self_weight", "defence", "gossip", "model.kind", "model.options"),
     *("play.samples", "privacy", "verifier"),
 )
-"""The keys that a method may set, with their subkeys. All others define the task."""
+"""The keys that a method may set in every version of the suite, with their subkeys."""
 
 _EXAMPLE = 'METHOD = {"alpha.rule": my_rule}'
 
@@ -43,7 +44,8 @@ class Entry:
     def on(self, task: LoadedTask) -> Settings:
         """Returns the method's settings for a task.
 
-        If the method names a model, every player uses that model. By default it models all variables of the data.
+        If the method names a model, every player uses that model. By default it models all variables that the
+        player observes. The task's personal model stays.
 
         Raises:
             BenchmarkError: the method uses the verifier `judge`, which is trained on the held-out rows too.
@@ -53,13 +55,11 @@ class Entry:
         if "model.kind" in settings:
             model = settings.pop("model.kind")
             model = model if isinstance(model, Mapping) else {"kind": model}
-            options = {"variables": list(task.dataset.batch.space.names)} | model.get("options", {})
-            options |= settings.pop("model.options", {})
-            settings = {"model": {"kind": model.get("kind"), "options": options}, **settings}
-        content = copy.deepcopy(task.content)
-        for key, value in settings.items():
-            put_key(content, key, copy.deepcopy(value))
-        verifier = experiment_of(content).verifier
+            options = {} if "observed" in task.content["data"] else {"variables": list(task.dataset.batch.space.names)}
+            options |= model.get("options", {}) | settings.pop("model.options", {})
+            kept = {key: value for key, value in task.content.get("model", {}).items() if key == "personal"}
+            settings = {"model": {"kind": model.get("kind"), "options": options, **kept}, **settings}
+        verifier = task.experiment(settings).verifier
         if any(one.kind == "judge" for one in (verifier, *verifier.players.values())):
             raise BenchmarkError(
                 f"the method {self.name} uses the verifier judge, which is trained on all real rows, including the "
@@ -67,10 +67,25 @@ class Entry:
             )
         return settings
 
+    def obstacle(self, task: LoadedTask) -> str | None:
+        """Returns why the method cannot be played under the task's privacy budget, or None."""
+        if "privacy" not in task.content:
+            return None
+        if any(key.partition(".")[0] == "privacy" for key in self.settings):
+            return "the task fixes the privacy budget"
+        plan = task.experiment(self.on(task))
+        try:
+            prepare(plan, examined=False)
+        except ValueError as error:
+            return str(error)
+        return None
+
 
 @contextlib.contextmanager
-def entered(file: Path) -> Iterator[Entry]:
+def entered(file: Path, further_keys: Sequence[str] = ()) -> Iterator[Entry]:
     """Imports a method file, and makes it importable by the processes that start within the block.
+
+    `further_keys` are the `method_keys` of the suite.
 
     Raises:
         BenchmarkError: the file cannot be imported, it does not define the dictionary `METHOD`, or `METHOD` changes a
@@ -92,7 +107,7 @@ def entered(file: Path) -> Iterator[Entry]:
         except (Exception, SystemExit) as error:
             raise BenchmarkError(f"importing {file} raised {type(error).__name__}: {error}") from error
         trust(file.stem)
-        settings = _checked(file, getattr(module, "METHOD", None))
+        settings = _checked(file, getattr(module, "METHOD", None), [*_ALLOWED, *further_keys])
         sources = [file, *_local_modules(file, set(sys.modules) - before)]
         yield Entry(file.stem, settings, hashlib.sha256(b"".join(map(Path.read_bytes, sources))).hexdigest())
 
@@ -106,17 +121,17 @@ def _local_modules(file: Path, names: set[str]) -> Iterator[Path]:
             yield path
 
 
-def _checked(file: Path, method: Any) -> Settings:
+def _checked(file: Path, method: Any, keys: Sequence[str]) -> Settings:
     if not isinstance(method, Mapping) or not method:
         raise BenchmarkError(f"{file} defines no dictionary METHOD with settings; add a line such as {_EXAMPLE}")
     settings: Settings = plain_content(method)
     for key, value in settings.items():
         if "." in str(key):
             put_key({}, str(key), value)  # It suggests the nearest key for a misspelt one.
-        if not any(f"{key}.".startswith(f"{allowed}.") for allowed in _ALLOWED):
+        if not any(f"{key}.".startswith(f"{allowed}.") for allowed in keys):
             raise BenchmarkError(
                 f"METHOD in {file} sets {key!r}, but a method must not change the task; expected one of: "
-                + ", ".join(_ALLOWED)
+                + ", ".join(keys)
             )
     model = settings.get("model.kind", "")
     if not isinstance(model, Mapping):

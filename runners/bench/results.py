@@ -1,6 +1,6 @@
 """The results of the benchmark: a row for each task and method, as stored in `results.json`."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from importlib import resources
 from pathlib import Path
 from typing import Any
@@ -10,17 +10,13 @@ from pydantic import Field, FiniteFloat, ValidationError
 
 from ...topology._support.json_text import load_json
 from ..experiments.sections.section import Section
+from ..studies.curves import TRAINING_TIME
 from ..studies.results import FAILED, Study, rows_by
-from .quality import QUALITY
-from .suite import ALONE, BenchmarkError, LoadedTask, Settings
+from .quality import METRICS, QUALITY
+from .suite import ALONE, VERSIONS, BenchmarkError, Settings
+from .task import LoadedTask
 
 Trials = Sequence[Mapping[str, Any]]
-
-_LACKING = {
-    "log-likelihood": "the model has no finite log_density over all variables of the held-out rows",
-    "accuracy": "the model has neither class_probabilities nor log_density",
-    "TSTR AUC": "the model was never trained",
-}
 
 
 class Row(Section):
@@ -30,11 +26,14 @@ class Row(Section):
         quality: the metric of the task, averaged over the honest players.
         worst_gain: the smallest difference between an honest player's quality and its quality when it trains alone.
         bytes: the size of all delivered messages, or None if real rows are pooled.
-        simulated_time: the duration of the run in seconds, or None if real rows are pooled.
+        simulated_time: the duration in seconds, with the training of personal networks, or None if rows are pooled.
         membership_auc: the larger of two AUCs of membership inference. One attack uses a player's first message, and
-            the other uses all its messages. The value is None if no message is sent.
+            the other uses all its messages. The value is None if no message is sent or attacked.
         reason: why there is no result.
         failed: whether that reason is an error in a trial.
+        choice: the name of the candidate that a built-in method played.
+        lead: for the game and a user's method, the paired difference between its quality and that of the baseline.
+        qualities: the quality with each seed.
     """
 
     task: str
@@ -49,6 +48,16 @@ class Row(Section):
     membership_auc_error: FiniteFloat | None = None
     reason: str | None = None
     failed: bool = False
+    choice: str | None = None
+    lead: FiniteFloat | None = None
+    lead_error: FiniteFloat | None = None
+    qualities: list[FiniteFloat] = Field(default_factory=list)
+
+    def compared_with(self, baseline: "Row | None") -> "Row":
+        """Returns this row with its `lead`, provided that both rows have a quality for every seed."""
+        if baseline is None or not self.qualities or len(self.qualities) != len(baseline.qualities):
+            return self
+        return self.model_copy(update=_mean("lead", np.subtract(self.qualities, baseline.qualities).tolist()))
 
 
 class Results(Section):
@@ -60,7 +69,7 @@ class Results(Section):
         skipped: the tasks that could not be played, each with the reason.
         entries: for each user's method, the SHA-256 checksum of its code.
         notes: warnings about the comparison.
-        about: the wall-clock seconds, the machine and the versions of packages.
+        about: the wall-clock seconds, the machine and the versions of packages. A record adds its command and commit.
     """
 
     suite: int
@@ -70,24 +79,31 @@ class Results(Section):
     notes: list[str] = Field(default_factory=list)
     about: dict[str, Any] = Field(default_factory=dict)
 
+    def by_task(self) -> dict[str, list[Row]]:
+        """Returns the rows of each task."""
+        return {task: [row for row in self.rows if row.task == task] for task in (row.task for row in self.rows)}
 
-def read_results(file: Path | None, version: int) -> Results:
+
+def read_results(file: Path | None, version: int | None = None) -> Results:
     """Reads a benchmark's `results.json`. If `file` is None, it reads the results that ship with the package.
 
     Raises:
-        BenchmarkError: the file holds no results, or holds the results of another version of the suite.
+        BenchmarkError: the file holds no results, or holds the results of another version of the suite than
+            `version`, which by default is any that can be played.
     """
-    source: Any = resources.files(__package__).joinpath("library", "recorded.json") if file is None else file
+    versions = VERSIONS if version is None else (version,)
+    version = versions[-1]
+    source: Any = resources.files(__package__).joinpath("library", f"recorded-{version}.json") if file is None else file
     if source.is_dir():
         source = source / "results.json"
     try:
         content = load_json(source)
     except (OSError, ValueError) as error:
         raise BenchmarkError(f"{source} cannot be read ({error}); expected the results.json of a benchmark") from None
-    if isinstance(content, dict) and content.get("suite", version) != version:
+    if isinstance(content, dict) and content.get("suite", version) not in versions:
         raise BenchmarkError(
             f"{source} has results of suite version {content['suite']!r:.20}, which cannot be compared with those of "
-            f"version {version}; run its methods again with this version of nashgossip"
+            f"version {version}; run its methods again with --suite {version}"
         )
     try:
         return Results.model_validate(content)
@@ -99,23 +115,40 @@ def read_results(file: Path | None, version: int) -> Results:
 
 def rows_of(task: LoadedTask, methods: Mapping[str, Settings], study: Study) -> dict[str, Row]:
     """Summarises the trials of a task's study, by method."""
-    trials = {method: rows for (method,), rows in rows_by(study.table.to_pylist(), "method").items()}
-    return {name: _row(task, name, settings, trials[name], trials[ALONE]) for name, settings in methods.items()}
+    table = study.table.to_pylist()
+    for trial, seconds in _training_times(study).items():
+        next(row for row in table if row["trial"] == trial)["simulated_time"] += seconds
+    trials = {method: rows for (method,), rows in rows_by(table, "method").items()}
+    return {name: _row(task, name, settings, trials[name], trials.get(ALONE, ())) for name, settings in methods.items()}
+
+
+def _training_times(study: Study) -> dict[int, float]:
+    """Returns the simulated time for which personal networks are trained after play, by trial."""
+    points = [] if study.curves is None else study.curves.to_pylist()
+    return {point["trial"]: point[TRAINING_TIME] for point in points if point.get(TRAINING_TIME)}
 
 
 def _row(task: LoadedTask, method: str, settings: Settings, trials: Trials, alone: Trials) -> Row:
     if errors := [trial["error"] for trial in (*trials, *alone) if trial["outcome"] == FAILED]:
         return Row(task=task.name, method=method, reason=errors[0], failed=True)
     if any(trial[QUALITY] is None for trial in trials):
-        return Row(task=task.name, method=method, reason=_LACKING[task.task.quality])
-    values = _mean("quality", [trial[QUALITY] for trial in trials])
-    values |= _mean("worst_gain", [_worst_gain(*pair) for pair in zip(trials, alone, strict=True)])
+        return Row(task=task.name, method=method, reason=METRICS[task.task.quality].lacking)
+    longest, budget = max(trial["simulated_time"] for trial in trials), task.task.seconds
+    if budget is not None and longest > budget:
+        reason = f"it takes {longest:.4g} simulated seconds, and the budget is {budget:g}"
+        return Row(task=task.name, method=method, reason=reason)
+    qualities = [trial[QUALITY] for trial in trials]
+    values = _mean("quality", qualities)
+    if alone:
+        values |= _mean("worst_gain", [_worst_gain(*pair) for pair in zip(trials, alone, strict=True)])
     if not settings.get("data.pool"):
         values |= {name: float(np.mean([trial[name] for trial in trials])) for name in ("bytes", "simulated_time")}
-    aucs = ([trial[column] for trial in trials] for column in ("membership_auc", "membership_auc_first"))
+    aucs: Iterator[list[Any]] = (
+        [trial.get(column) for trial in trials] for column in ("membership_auc", "membership_auc_first")
+    )
     if measured := [column for column in aucs if None not in column]:
         values |= _mean("membership_auc", max(measured, key=sum))
-    return Row.model_validate({"task": task.name, "method": method, **values})
+    return Row.model_validate({"task": task.name, "method": method, "qualities": qualities, **values})
 
 
 def _mean(name: str, values: Sequence[float]) -> dict[str, float | None]:

@@ -9,7 +9,6 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from ...topology import require_name
 from ...topology._support.ignored import IgnoredSettingWarning
 from ...topology._support.machine_limits import usable_cpus
 from ..engines.cluster.deployment import Deployment
@@ -17,16 +16,20 @@ from ..engines.cluster.session import ray_session
 from ..runs.run import about
 from ..storage.paths import new_folder
 from ..studies.run import study
-from .directory import STUDIES, open_directory
+from .directory import STUDIES, open_directory, release_notes
 from .method_file import Entry, entered
 from .outputs import write_outputs
 from .results import Results, Row, read_results, rows_of
-from .suite import ALONE, BenchmarkError, LoadedTask, Suite, UnavailableError, load_suite, load_task
+from .selection import select
+from .suite import ALONE, BASELINE, GAME, BenchmarkError, Suite
+from .task import LoadedTask, UnavailableError, load_task
+from .tuning import chosen_candidate
 
 
 def run_benchmark(
     tasks: Sequence[str] = (),
     *,
+    version: int | None = None,
     method: Path | None = None,
     against: Path | None = None,
     out: Path | None = None,
@@ -36,7 +39,8 @@ def run_benchmark(
     """Plays the benchmark on this machine, and returns its results and their directory.
 
     Arguments:
-        tasks: the names of the tasks, by default all.
+        tasks: the names of the tasks, by default all but the long ones.
+        version: the version of the suite; see `select` for the default.
         method: a user's method file. It is played instead of the built-in methods, and shown beside their results.
         against: the `results.json` to show beside `method`. The default is the results that ship with the package.
         out: the output directory. If it holds a benchmark of the same method, only the missing trials are played, and
@@ -48,23 +52,24 @@ def run_benchmark(
         ValueError: an argument or the method is invalid.
         KeyboardInterrupt: the benchmark was interrupted. Its message names the directory.
     """
-    suite, begun, machine = load_suite(), time.monotonic(), about(0)
-    chosen = {require_name("task", name, suite.tasks) for name in tasks} or set(suite.tasks)
+    begun, machine = time.monotonic(), about(0)
     if jobs is not None and jobs < 1:
         raise BenchmarkError(f"jobs is {jobs}, expected at least 1")
     if method is None and against is not None:
         raise BenchmarkError("--against names the results to show beside your method; add --method FILE")
+    suite, chosen = select(version, tasks, against, out)
     reference = None if method is None else read_results(against, suite.version)
     rows, skipped, notes = list[Row](), dict[str, str](), list[str]()
     with contextlib.ExitStack() as stack:
-        entry = None if method is None else stack.enter_context(entered(method))
+        entry = None if method is None else stack.enter_context(entered(method, suite.method_keys))
         if entry is not None and entry.name in suite.methods:
             raise BenchmarkError(f"{entry.name!r} is the name of a built-in method; rename {method}")
         out = out or new_folder(Path("runs"), f"bench-{datetime.now(UTC):%Y%m%d-%H%M%S}")
         earlier = open_directory(out, suite.version, entry)
+        notes += release_notes(out)
         if (jobs := jobs or usable_cpus()) > 1:  # One session serves all studies.
             stack.enter_context(ray_session(Deployment("local", workers=jobs)))
-        for number, name in enumerate(name for name in suite.tasks if name in chosen):
+        for number, name in enumerate(chosen):
 
             def report(share: float, number: int = number, name: str = name) -> None:
                 on_progress(number + share, len(chosen), f"task {number + 1} of {len(chosen)}: {name}")
@@ -82,6 +87,9 @@ def run_benchmark(
                 recorded = {row.method: row for row in reference.rows if row.task == name}
                 notes += _comparison_notes(played[ALONE], recorded.get(ALONE))
                 played = recorded | played
+            compared = GAME if entry is None else entry.name
+            if compared in played:
+                played[compared] = played[compared].compared_with(played.get(BASELINE))
             rows += played.values()
     if earlier is not None:
         kept = {row.task for row in earlier.rows} - {row.task for row in rows}
@@ -110,10 +118,16 @@ def _play(
     """
     names = list(suite.methods) if entry is None else [ALONE]
     reasons = {name: task.task.not_applicable[name] for name in names if name in task.task.not_applicable}
-    methods = {name: task.built_in(name, suite.methods[name]) for name in names if name not in reasons}
+    choices = {name: chosen_candidate(suite, task.name, name) for name in names if name not in reasons}
+    methods = {name: suite.settings(task.name, name, choice) for name, choice in choices.items()}
     if entry is not None:
         names.append(entry.name)
-        methods[entry.name] = entry.on(task)
+        with warnings.catch_warnings(action="ignore"):  # The trials repeat them.
+            obstacle = entry.obstacle(task)
+        if obstacle is None:
+            methods[entry.name] = entry.on(task)
+        else:
+            reasons[entry.name] = obstacle
     done = total = 0
 
     def on_start(path: Any, finished: int, pending: int) -> None:
@@ -129,6 +143,7 @@ def _play(
     with warnings.catch_warnings(action="ignore", category=IgnoredSettingWarning):  # They are in `Study.notes`.
         played = study(task.study(methods), out=out, jobs=jobs, on_start=on_start, on_trial=on_trial)
     rows = rows_of(task, methods, played)
+    rows |= {name: rows[name].model_copy(update={"choice": choice}) for name, choice in choices.items()}
     rows |= {name: Row(task=task.name, method=name, reason=reason) for name, reason in reasons.items()}
     return {name: rows[name] for name in names}, [f"{task.name}: {note}" for note in played.notes]
 

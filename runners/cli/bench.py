@@ -1,30 +1,42 @@
 """The terminal output of `nashgossip bench`."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from rich.table import Table
 from rich.text import Text
 
-from ..bench.outputs import HEADS, LEGEND, by_task, cells, reasons, title
+from ..bench.outputs import HEADS, LEGEND, cells, remarks, title
 from ..bench.results import Results
 from ..bench.suite import load_suite
+from ..bench.summary import summary_table
 
 
 def benchmark_parts(results: Results) -> Iterator[Table | Text]:
-    """Yields the terminal output of a benchmark: a table for each task, and then the legend.
+    """Yields the terminal output of a benchmark: a table for each task, a summary of several, and the legend.
 
     The user's own methods are shown in bold.
     """
-    suite = load_suite()
-    for task, rows in by_task(results).items():
+    suite = load_suite(results.suite)
+    for task, rows in results.by_task().items():
         yield Text.assemble((task, "bold"), f": {title(suite, task)}")
-        table = Table(box=None, header_style="bold underline", pad_edge=False, padding=(0, 1, 0, 0))
-        for head in HEADS:
-            table.add_column(head, justify="left" if head == HEADS[0] else "right", overflow="fold")
+        table = _table(HEADS)
         for row in rows:
             if not row.reason:
                 table.add_row(*map(Text, cells(row)), style="bold" if row.method in results.entries else None)
         yield table
-        yield from map(Text, [*reasons(rows), ""])
+        yield from map(Text, [*remarks(rows), ""])
+    if len((summary := summary_table(suite, results)).cells) > 1:
+        yield Text.assemble(("Summary", "bold"), f": {summary.caption}")
+        table = _table([summary.heads[0], *summary.heads[2:]])  # Without the metric, it fits a narrow terminal.
+        for task, _, *values in summary.cells:
+            table.add_row(task, *(Text(value.replace(" ± ", "±").partition(" (")[0]) for value in values))
+        yield from (table, Text(""))
     if results.rows:
         yield Text(f"Suite version {results.suite}. {LEGEND}", "dim")
+
+
+def _table(heads: Sequence[str]) -> Table:
+    table = Table(box=None, header_style="bold underline", pad_edge=False, padding=(0, 1, 0, 0))
+    for head in heads:
+        table.add_column(head, justify="left" if head == heads[0] else "right", overflow="fold")
+    return table

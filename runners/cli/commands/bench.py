@@ -25,10 +25,17 @@ def bench(
         Path | None, typer.Option("--out", "-o", help="The output directory. An unfinished benchmark in it is resumed.")
     ] = None,
     as_json: AsJson = False,
+    suite: Annotated[
+        int | None,
+        typer.Option(
+            metavar="VERSION", help="The version of the suite, by default the newest that fits the other options."
+        ),
+    ] = None,
 ) -> None:
     """Run the benchmark, which compares the game, local training, parameter averaging or your own method.
 
-    The tasks are census, hospitals, adult, digits, mixed-models, byzantine and slow-network; see docs/benchmark.md.
+    The default tasks are label-skew, mild-skew, modalities, census, private-census, byzantine and slow-network.
+    The task niid-bench takes hours, and runs only by name. See docs/benchmark.md, also for the tasks of version 1.
     """
     from ...bench.outputs import warnings_of
     from ...bench.run import run_benchmark
@@ -39,7 +46,7 @@ def bench(
         try:
             with term.request(), ProgressDisplay(term.console) as progress:
                 results, folder = run_benchmark(
-                    tasks or (), method=method, against=against, out=out, jobs=jobs, on_progress=progress
+                    tasks or (), version=suite, method=method, against=against, out=out, jobs=jobs, on_progress=progress
                 )
         except KeyboardInterrupt as error:
             term.fail(f"interrupted; {str(error) or 'nothing was played'}", INTERRUPTED)

@@ -1,0 +1,46 @@
+"""The tables of the benchmark that have one row for each task."""
+
+from ..reports.frame import PageTable
+from ..reports.numbers import MISSING, with_error
+from .quality import METRICS
+from .results import Results, Row
+from .suite import ALONE, BASELINE, GAME, Suite
+
+
+def summary_table(suite: Suite, results: Results) -> PageTable:
+    """Returns the quality of each built-in method, and the game's lead. It is empty if no task has a baseline."""
+    cells = [
+        [
+            task,
+            METRICS[suite.tasks[task].quality].title,
+            *(_quality(rows.get(method)) for method in suite.methods),
+            estimate(rows[GAME].lead, rows[GAME].lead_error),
+        ]
+        for task, rows in _compared(results).items()
+    ]
+    heads = ["task", "quality", *suite.methods, f"{GAME} − {BASELINE}"]
+    return PageTable("The quality of each method. The last column is the difference seed by seed.", heads, cells)
+
+
+def choices_table(results: Results) -> PageTable:
+    """Returns the names of the candidates that were played."""
+    methods = (ALONE, GAME, BASELINE)
+    cells = [[task, *(rows[one].choice or MISSING for one in methods)] for task, rows in _compared(results).items()]
+    return PageTable("The settings of each method.", ["task", *methods], cells)
+
+
+def estimate(value: float | None, error: float | None) -> str:
+    """Formats a mean with its standard error."""
+    return MISSING if value is None else with_error(value, error, 1)
+
+
+def _compared(results: Results) -> dict[str, dict[str, Row]]:
+    tasks = {task: {row.method: row for row in rows} for task, rows in results.by_task().items()}
+    return {task: rows for task, rows in tasks.items() if rows.keys() >= {ALONE, GAME, BASELINE}}
+
+
+def _quality(row: Row | None) -> str:
+    if row is None:
+        return MISSING
+    algorithm = f" ({row.choice.partition(',')[0]})" if row.method == BASELINE and row.choice else ""
+    return estimate(row.quality, row.quality_error) + algorithm

@@ -604,11 +604,14 @@ class ClassGaussians:
         variables.
         """
         logs = np.empty((len(x), len(self.shares)))
-        for c, share in enumerate(self.shares):
-            root = np.linalg.cholesky(self._covariance(c)[np.ix_(seen, seen)])
-            scaled = np.linalg.solve(root, (x - self.means[c, seen]).T)
+        groups = np.split(np.arange(len(self.shares)), len(self.covariances))
+        for classes, covariance in zip(groups, self.covariances, strict=True):  # Rows are whitened once per covariance.
+            root, means = np.linalg.cholesky(covariance[np.ix_(seen, seen)]), self.means[np.ix_(classes, seen)]
+            centres, rows = np.split(np.linalg.solve(root, (np.concatenate([means, x]) - means[0]).T).T, [len(means)])
             log_volume = np.log(np.diagonal(root)).sum() + len(seen) * _HALF_LOG_TAU
-            logs[:, c] = np.log(share) - 0.5 * (scaled**2).sum(axis=0) - log_volume
+            for c, centre in zip(classes, centres, strict=True):
+                scaled = rows - centre
+                logs[:, c] = np.log(self.shares[c]) - 0.5 * np.einsum("nd,nd->n", scaled, scaled) - log_volume
         return logs
 
     def conditional(self, c: int, x: Array, seen: NDArray[np.int64], rest: NDArray[np.int64]) -> tuple[Array, Array]:

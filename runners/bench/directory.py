@@ -1,6 +1,7 @@
 """The output directory of the benchmark. A directory belongs to one method and can be resumed."""
 
 import json
+import logging
 from importlib.metadata import version
 from pathlib import Path
 from typing import Any
@@ -42,6 +43,13 @@ def open_directory(folder: Path, suite: int, entry: Entry | None) -> Results | N
         if stored.get(what) != identity[what]:
             edited = ", or the method's code has changed" if what == "method" and method else ""
             raise BenchmarkError(f"{folder} holds a benchmark of another {what}{edited}; choose another --out")
+    if (begun := stored.get("nashgossip version")) != identity["nashgossip version"]:
+        logging.getLogger(__name__).warning(
+            "%s was begun with nashgossip %r, whose finished trials are kept; for results of this version alone, "
+            "choose another --out",
+            folder,
+            begun,
+        )
     return read_results(folder, suite) if (folder / "results.json").exists() else None
 
 
@@ -49,13 +57,6 @@ def stored_version(folder: Path) -> int | None:
     """Returns the version of the suite whose trials a directory holds, or None if it holds none."""
     stored = _identity(folder).get("suite version")
     return stored if isinstance(stored, int) and not _is_unused(folder) else None
-
-
-def release_notes(folder: Path) -> list[str]:
-    """Returns a warning if another version of nashgossip began the benchmark in an open directory."""
-    if (stored := _identity(folder).get("nashgossip version")) == version("nashgossip"):
-        return []
-    return [f"nashgossip {stored} began this benchmark, and its trials were reused; another --out plays them again."]
 
 
 def _identity(folder: Path) -> dict[str, Any]:

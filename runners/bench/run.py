@@ -16,7 +16,7 @@ from ..engines.cluster.session import ray_session
 from ..runs.run import about
 from ..storage.paths import new_folder
 from ..studies.run import study
-from .directory import STUDIES, open_directory, release_notes
+from .directory import STUDIES, open_directory
 from .method_file import Entry, entered
 from .outputs import write_outputs
 from .results import Results, Row, read_results, rows_of
@@ -66,7 +66,6 @@ def run_benchmark(
             raise BenchmarkError(f"{entry.name!r} is the name of a built-in method; rename {method}")
         out = out or new_folder(Path("runs"), f"bench-{datetime.now(UTC):%Y%m%d-%H%M%S}")
         earlier = open_directory(out, suite.version, entry)
-        notes += release_notes(out)
         if (jobs := jobs or usable_cpus()) > 1:  # One session serves all studies.
             stack.enter_context(ray_session(Deployment("local", workers=jobs)))
         for number, name in enumerate(chosen):

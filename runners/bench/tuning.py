@@ -61,9 +61,9 @@ def tune(suite: Suite, name: str, out: Path, jobs: int) -> dict[str, Choice]:
 
 
 def recorded_tuning(version: int) -> dict[str, Tuning]:
-    """Returns the tuning that ships with a version of the suite, by task."""
+    """Returns the tuning that ships with a version of the suite, by task. It is empty before any tuning."""
     file = resources.files(__package__).joinpath("library", f"tuning-{version}.json")
-    return TUNINGS.validate_json(file.read_bytes())
+    return TUNINGS.validate_json(file.read_bytes()) if file.is_file() else {}
 
 
 def chosen_candidate(suite: Suite, task: str, method: str) -> str | None:

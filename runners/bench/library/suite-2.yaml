@@ -153,9 +153,9 @@ tasks:
         FedAvg, own share 0.7, smoothing 0.3: {play.exchange.options.fine_tune: 0.7, model.smoothing: 0.3}
         FedAvg, cross-validated own share, smoothing 0.3: {play.exchange.options.fine_tune: auto, model.smoothing: 0.3}
         FedAvg, cross-validated own share, smoothing 1: {play.exchange.options.fine_tune: auto}
-        FedAvg, personal model, smoothing 1: {model.personal.kind: same}
-        FedAvg, personal model, smoothing 0.3: {model.personal.kind: same, model.smoothing: 0.3}
-        FedAvg, personal model, smoothing 0.1: {model.personal.kind: same, model.smoothing: 0.1}
+        FedAvg, cross-validated own share, smoothing 0.1: {play.exchange.options.fine_tune: auto, model.smoothing: 0.1}
+        FedAvg, cross-validated own share, smoothing 0.6: {play.exchange.options.fine_tune: auto, model.smoothing: 0.6}
+        FedAvg, geometric median, cross-validated own share, smoothing 0.6: {play.exchange.options: {fine_tune: auto, aggregation: geometric-median}, model.smoothing: 0.6}
 
   private-census:
     <<: *census

@@ -1,0 +1,73 @@
+"""The definitions of the suites agree with their recorded tuning, their recorded results and the manual."""
+
+import hashlib
+import json
+import runpy
+from pathlib import Path
+
+import pytest
+
+from nashgossip.runners import study
+from nashgossip.runners.bench.outputs import cells
+from nashgossip.runners.bench.results import read_results, rows_of
+from nashgossip.runners.bench.selection import select
+from nashgossip.runners.bench.suite import VERSIONS, load_suite
+from nashgossip.runners.bench.task import load_task
+from nashgossip.runners.bench.tuning import chosen_candidate, recorded_tuning
+
+ROOT = Path(__file__).parents[3]
+
+
+@pytest.mark.parametrize(("version", "digest"), [(1, "DIGEST1"), (2, "DIGEST2")])
+def test_suite_does_not_change_without_a_new_version(version, digest):
+    content = load_suite(version).model_dump(exclude_defaults=True, exclude={"tasks": {"__all__": {"description"}}})
+    assert hashlib.sha256(json.dumps(content).encode()).hexdigest()[:12] == digest
+
+
+@pytest.mark.parametrize("version", VERSIONS)
+def test_record_has_the_chosen_candidate_of_every_method_on_every_default_task(version):
+    (suite, tasks), rows = select(version, [], None, None), read_results(None, version).rows
+    expected = [(task, method, chosen_candidate(suite, task, method)) for task in tasks for method in suite.methods]
+    assert [(row.task, row.method, row.choice) for row in rows] == expected
+    assert all(row.quality is not None or row.method in suite.tasks[row.task].not_applicable for row in rows)
+
+
+def test_each_method_got_the_best_of_equally_many_candidates():
+    suite, tasks = select(None, [], None, None)
+    for name in tasks:
+        task, choices = suite.tasks[name], recorded_tuning(suite.version)[name].methods
+        assert task.validation
+        assert len({len(choices[method].candidates) for method in ("alone", "game", "baseline")}) == 1
+        for method, choice in choices.items():
+            assert {label: one.settings for label, one in choice.candidates.items()} == task.candidates[method]
+            assert choice.candidates[choice.chosen].quality == max(one.quality for one in choice.candidates.values())
+
+
+def test_manual_has_the_tables_of_the_record():
+    rewritten = runpy.run_path(str(ROOT / "benchmarks" / "suite.py"))["with_recorded_tables"]
+    page = (ROOT / "docs" / "benchmark.md").read_text("utf-8")
+    assert rewritten(page) == page, "run python benchmarks/suite.py page"
+    assert rewritten(page.replace("| accuracy | 0.", "| accuracy | 1.")) == page
+    assert read_results(None).about.keys() >= {"command", "commit"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("version", "name", "method"),
+    [
+        (1, "byzantine", "pooled"),
+        (1, "slow-network", "FedAvg"),
+        (1, "hospitals", "pooled"),
+        (2, "byzantine", "baseline"),
+    ],
+)
+def test_recorded_results_are_reproduced(version, name, method, tmp_path, require_data, monkeypatch):
+    monkeypatch.setattr("nashgossip.topology._support.names._TRUSTED", [])
+    if name == "hospitals":
+        require_data("heart-disease")
+    suite = load_suite(version)
+    task = load_task(suite, name)
+    methods = {one: suite.settings(name, one, chosen_candidate(suite, name, one)) for one in ("alone", method)}
+    rows = rows_of(task, methods, study(task.study(methods), out=tmp_path / "out", jobs=1))
+    recorded = [row for row in read_results(None, version).by_task()[name] if row.method in methods]
+    assert list(map(cells, rows.values())) == list(map(cells, recorded))

@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Any
 
 from ...topology import trust
-from ..experiments.files.loading import plain_content
 from ..experiments.files.overrides import put_key
+from ..experiments.files.python_values import plain_content
 from ..experiments.prepare import prepare
 from .suite import BenchmarkError, Settings
 from .task import LoadedTask

@@ -11,16 +11,18 @@ from typing import Any
 
 from ...topology._support.json_text import load_json
 from .._compat.old_keys import renewed_column
+from ..experiments.experiment import DESCRIPTIVE_KEYS
 from ..runs.run import about, parquet_bytes
 from ..storage.atomic import write_whole
 from ..storage.credentials import without_credentials
 from ..storage.directory import FORMAT, format_of, is_vacant, only_writer, write_format
 from ..storage.file_names import readable
 from ..storage.paths import RunPath, listing, new_folder, run_path
+from ..storage.stored import Stored, directory_of, holds_study
 from .budgets import budget_notes, budgets_of
 from .overwrites import applying_order
 from .results import FAILED, Result, Study, tabulate
-from .study import StudyError, StudyFile, dump_study, load_study, parse_study
+from .study import StudyError, StudyFile, dump_study, load_study, parse_study, refuse_run
 from .tuned import Candidate, Tuning
 
 REORDERED = "reordered"
@@ -63,22 +65,28 @@ DEFINING_FILES = ("inputs.json", "about.json", "study.yaml")
 """The other files of a study. The last one marks a directory as that of a study."""
 
 
-def read_study(path: RunPath | str) -> Study:
+def as_study(source: Stored) -> Study:
+    """Returns a `Study` as it is, and reads anything else with `read_study`."""
+    return source if isinstance(source, Study) else read_study(source)
+
+
+def read_study(path: Stored) -> Study:
     """Reads the finished trials from the directory of a study. The study may be complete, running or killed.
 
     If a trial's file cannot be read, the trial counts as not played. The problem is logged and listed in `Study.notes`.
     The same holds for a trial that was measured before a metric was edited, and has not been played again yet.
 
     Arguments:
-        path: the directory, or its URL.
+        path: the directory, its URL, or a `Study` to read again.
 
     Raises:
         StudyError: the path is not a study directory, or its study.yaml is damaged.
         NewerVersionError: a newer version of the program wrote it.
         StorageError: the storage of the URL cannot be reached.
     """
-    where = run_path(path)
-    if not (where / "study.yaml").is_file():
+    where = directory_of(path, "a Study")
+    if not holds_study(where):
+        refuse_run(where)
         raise StudyError(f"{where} is not a study directory: it holds no study.yaml")
     file = load_study(where / "study.yaml")
     results, notes = read_trials(where, file)
@@ -319,7 +327,9 @@ def differing_keys(where: RunPath, study: StudyFile) -> list[str]:
     study = parse_study(dump_study(study))
     stored = parse_study(dump_study(load_study(file))).whole()  # earlier versions wrote credentials, and fewer keys
     if isinstance(stored.experiment, dict) and isinstance(study.experiment, dict):
-        described = {**stored.experiment, "description": study.experiment.get("description", "")}
+        described = stored.experiment | {
+            key: study.experiment[key] for key in study.experiment.keys() & DESCRIPTIVE_KEYS
+        }
         stored = stored.model_copy(update={"experiment": described})
     free = ["description", "figures", "objective", "claim", "budget"]
     reordered = {

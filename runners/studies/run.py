@@ -12,8 +12,11 @@ from ...topology._support.plugins import Reference
 from ..experiments.conditions import warnings_of
 from ..experiments.files.input_record import record_inputs
 from ..experiments.files.inputs import SEARCH
+from ..experiments.files.python_values import Settings
+from ..runs.progress import in_notebook, optional_display
 from ..storage.credentials import without_credentials
 from ..storage.paths import RunPath, run_path
+from ..storage.stored import Stored, directory_of
 from .budgets import budget_notes, budgets_of
 from .checks.empty_columns import empty_column_warnings, unforeseen_warning
 from .checks.extras import extras_warnings
@@ -66,10 +69,10 @@ _Metric: TypeAlias = StudyMetric | Reference
 
 
 def study(
-    source: str | RunPath | Mapping[str, Any] | StudyFile,
+    source: Stored | Mapping[str, Any] | StudyFile,
     *,
     out: RunPath | str | None = None,
-    settings: Sequence[str] = (),
+    settings: Settings = (),
     measure: _Metric | Sequence[_Metric] = (),
     objective: str | None = None,
     seed: int | None = None,
@@ -93,10 +96,10 @@ def study(
 
     Arguments:
         source: the name of a built-in study, a YAML file, a mapping with the same keys, or the directory of a study
-            to resume.
+            to resume, or that `Study`. A mapping may hold data sets and classes, as in `run_experiment`.
         out: the directory of the study. If it already holds this study, only the unfinished trials are played. The
             default is `source` if that is a directory, and else a new directory in `runs`.
-        settings: strings `key=value`; see `load_study`.
+        settings: a dictionary, or strings `key=value`; see `load_study`.
         measure: additional study metrics, given as a single metric, a list, or a dictionary by column name. Each metric
             is a callable that takes the `Outcome` of a trial, or a name as in a study file. Some metrics cannot be
             imported, such as a lambda or a function of the main script. To resume the study, pass such a metric again.
@@ -109,6 +112,7 @@ def study(
         on_start: a callback that receives the directory, the number of finished trials and the number of pending
             trials. With `tune`, it is first called for the trials on validation rows, unless all choices are made.
         on_trial: called with the row of each trial when it ends. A trial on validation rows has the column `candidate`.
+            Without this callback, a notebook shows the progress.
 
     Raises:
         UnknownNameError: there is no such built-in study or metric.
@@ -124,6 +128,8 @@ def study(
         raise StudyError(f"jobs is {jobs}, expected at least 1")
     if isinstance(source, StudyFile):
         source = source.model_dump(mode="json", by_alias=True)
+    elif not isinstance(source, str | RunPath | Mapping):
+        source = directory_of(source, "a Study").absolute()  # A relative path could be the name of a built-in study.
     file, measures = _read(source, settings, measure, objective)
     if seed is not None:
         if seed < 0:
@@ -216,7 +222,8 @@ def study(
         found = write_tables(where, file, finished)
     _warn(*budget_notes(budgets_of(file.budget), finished, found.varied))
     if found.failed:
-        _warn(f"{failure_note(found)} The column `error` gives the reasons.")
+        first = next(filter(None, found.table["error"].to_pylist()))
+        _warn(f"{failure_note(found)} The column `error` gives the reasons. The first is: {first}")
     return replace(found, notes=(*found.notes, *notes))
 
 
@@ -270,7 +277,8 @@ class _Session:
             keep(result)
         if self.on_start is not None:
             self.on_start(folder, len(finished), len(pending()))
-        with contextlib.closing(_with_choices(play, pending(), tuning)) as results:
+        display = optional_display(wanted=self.on_trial is None and in_notebook())
+        with display as progress, contextlib.closing(_with_choices(play, pending(), tuning)) as results:
             for result in results:
                 if STOP in result:
                     raise result[STOP]
@@ -278,6 +286,7 @@ class _Session:
                     digests = {METRIC_CODE: self.code, SOURCES: plans.digests[result["row"]["point"]]}
                     result |= {key: value for key, value in digests.items() if value}
                 keep(result)
+                progress(len(finished), len(plans.trials), f"{len(finished)} of {len(plans.trials)} trials")
                 if self.on_trial is not None:
                     self.on_trial(result["row"])
                 yield result
@@ -329,7 +338,7 @@ def _measured_alike(
 
 
 def _read(
-    source: str | RunPath | Mapping[str, Any], settings: Sequence[str], measure: Any, objective: str | None
+    source: str | RunPath | Mapping[str, Any], settings: Settings, measure: Any, objective: str | None
 ) -> tuple[StudyFile, dict[str, Any]]:
     """Loads a study, and applies the caller's settings, metrics and objective to it.
 

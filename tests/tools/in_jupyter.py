@@ -29,6 +29,7 @@ assert nashgossip.runners.__file__.startswith(sys.prefix), nashgossip.runners.__
 
 AFTER = [
     ("assert len(found.table) == found.planned and not found.failed and not found.notes\nprint(found.answer)", 0),
+    ("print(found.frame()[[*found.varied, 'accuracy_mean', 'simulated_time']])", 0),
     ("style = dict(plt.rcParams)\ndraw_figure(found)", 1),
     ("draw_figure('runs/methods', ax=plt.subplots()[1])", 1),
     ("assert dict(plt.rcParams) == style\nprint(ax.get_label())", 0),
@@ -45,6 +46,7 @@ def main() -> None:
     parser.add_argument("folder", type=Path)
     out = parser.parse_args().folder.resolve()
     out.mkdir(parents=True, exist_ok=True)
+    (out / "accuracy.pdf").unlink(missing_ok=True)
     guide = re.findall(r"^```python\n(.*?)^```", (ROOT / "docs/notebooks.md").read_text("utf-8"), re.M | re.S)
     lines = len("".join(guide).splitlines())
     assert lines <= MOST_LINES, f"the guide has {lines} lines of code, expected at most {MOST_LINES}"
@@ -53,12 +55,14 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         outputs = execute([code for code, _ in cells], install(folder), folder / "work")
-        for file in ("guide.ipynb", "accuracy.pdf"):
-            shutil.copy(folder / "work" / file, out)
+        for file in (*folder.glob("work/*.ipynb"), *folder.glob("work/*.pdf")):
+            shutil.copy(file, out)
     for (code, figures), shown in zip(cells, outputs, strict=True):
         for one in shown:
+            assert one["output_type"] != "error", "\n".join(one["traceback"])
             print("".join(one.get("text") or one["data"]["text/plain"]).rstrip())
         assert sum("image/png" in one.get("data", {}) for one in shown) == figures, code
+    assert (out / "accuracy.pdf").is_file()
     print(f"The guide's {lines} lines ran from the wheel. See {out / 'accuracy.pdf'}.")
 
 
@@ -87,7 +91,8 @@ def execute(codes: list[str], programs: Path, folder: Path) -> list[list[dict]]:
     cells, file = [empty | {"source": code} for code in codes], folder / "guide.ipynb"
     file.write_text(json.dumps({"nbformat": 4, "nbformat_minor": 4, "metadata": {}, "cells": cells}), "utf-8")
     variables = os.environ | dict.fromkeys(("XDG_CACHE_HOME", "IPYTHONDIR", "JUPYTER_DATA_DIR"), str(folder))
-    command = [programs / "python", "-c", "from nbclient.cli import main; main()", "--inplace", "--timeout=900", file]
+    options = ["--inplace", "--allow-errors", "--timeout=900"]
+    command = [programs / "python", "-c", "from nbclient.cli import main; main()", *options, file]
     subprocess.run(command, cwd=folder, env=variables, check=True)
     return [cell["outputs"] for cell in json.loads(file.read_text("utf-8"))["cells"]]
 

@@ -140,7 +140,7 @@ def script_definitions(text: str) -> dict[str, Any]:
     Another process cannot import them, so they must be sent to it; see `using_definitions`. The same holds for any
     module that was not imported, but created.
     """
-    found = {}
+    found: dict[str, Any] = {}
     for module in _TRUSTED:
         space = vars(sys.modules[module]) if module in sys.modules else {}
         if module == "__main__" or space.get("__spec__") is None:

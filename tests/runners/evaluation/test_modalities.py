@@ -7,6 +7,7 @@ from functools import partial
 import networkx as nx
 import numpy as np
 import pytest
+from matplotlib.figure import Figure
 from typer.testing import CliRunner
 
 from nashgossip.agents.models.tables import ConditionalGaussianModel
@@ -106,11 +107,13 @@ def test_samples_show_each_variable_of_each_player(file, encoder, caption):
     game = build_game(load_experiment(file))
     encoders = {} if encoder is None else {"sound": encoder}
     game = Game(game.graph, {p: replace(spec, encoders=encoders) for p, spec in game.specs.items()})
-    images, sounds = draw_samples(play(game, moves=1, measure=60)).subfigs
+    images, sounds = draw_samples(outcome := play(game, moves=1, measure=60)).subfigs
     assert images.get_suptitle() == "image: generated images"
     assert sounds.get_suptitle().startswith(caption)
     shown = [[name.get_text() for name in part.axes[1].get_yticklabels()] for part in (images, sounds)]
     assert shown == [["0", "1"], ["1", "2"]]
+    draw_samples(outcome, ax=(axes := Figure().subplots(2, 2)))
+    assert all(panel.images for panel in axes.flat)
 
 
 def test_headline_names_only_players_whose_metrics_clearly_disagree():

@@ -1,0 +1,33 @@
+recorded:
+  owners:
+    - 'keeps {variance_left("selected")} of its variance after 60 rounds, against {variance_left("random")} for one random choice and {variance_left("nobody")} without'
+    - 'about as good, at {variance_left("most receivers")}'
+  memory:
+    - 'the newest message | {variance_left("replace", "ring")} | {variance_left("replace", "star")} |'
+    - 'ten newest messages | {variance_left("ten messages", "ring")} | {variance_left("ten messages", "star")} |'
+    - 'from all messages | {variance_left("200 rows", "ring")} | {variance_left("200 rows", "star")} |'
+    - 'cost per move | {variance_left("accumulate", "ring")} | {variance_left("accumulate", "star")} |'
+  collapse-and-sampling:
+    - 'variance of bits | {variance_left("bits", "independent")} | {variance_left("bits", "stratified")} |'
+    - 'mostly rare | {events_left("rare categories", "independent")} | {events_left("rare categories", "stratified")} |'
+    - 'Gaussian | {volume_left("full covariance", "independent")} | {volume_left("full covariance", "stratified")} |'
+  replacing:
+    - '{variance_left(500)} of the variance remains after 500 rounds'
+  accumulating:
+    - 'Gerstgrasser et al. 2024). | {variance_left("accumulate")}'
+  real-share:
+    - '{variance_left(0.1)} of the variance remains at self-weight 0.1'
+  bounded-error:
+    - 'grows by {noise_in_messages("forgets nothing", 100)} times its first value (predicted: {noise_in_messages_predicted("forgets nothing", 100)})'
+  vanishing-words:
+    - '{events_left(9)} of the words survive nine generations'
+  two-tasks:
+    - 'is {distance_all_data(0.5)} at self-weight 0.5, against {distance_all_data(1.0)} at self-weight 1 and {distance_all_data(0.02)} at 0.02'
+unrecorded:
+  nashgossip study verifiers: 1.296 1.307
+  nashgossip reproduce golden-ratio: 0.606
+  nashgossip study neural-memory: 0.084 0.0065
+  nashgossip study neural-verifiers: 3.6 1.9
+published:
+  He, Xu & Cheng 2025: 0.618
+constants: 0.02 0.1 0.2 0.298 0.5 0.6

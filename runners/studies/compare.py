@@ -1,7 +1,7 @@
 """Builds a study from runs that have already been played."""
 
 import logging
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict
 from functools import partial
 from pathlib import Path
@@ -12,14 +12,16 @@ import yaml
 
 from ...agents.metrics.measures import MEASURES
 from ..engines.clocks import Axis, AxisError, shared_axis
+from ..experiments.experiment import DESCRIPTIVE_KEYS
 from ..experiments.files.loading import dump_experiment
 from ..plain_values import finite
 from ..runs.axes import records_with_axes, timeline_of
 from ..runs.personal import load_personal
-from ..runs.run import Run
+from ..runs.run import Run, as_run
 from ..storage.credentials import without_credentials
 from ..storage.file_names import readable
 from ..storage.paths import RunPath
+from ..storage.stored import Stored
 from .columns.run_columns import summary_columns
 from .curves import CURVE_COLUMNS, PREDICTED_CURVES, TRAINING_TIME, curve_of, mean_or_none
 from .directory import open_study, write_tables, write_trial
@@ -28,7 +30,7 @@ from .study import FigureSection, StudyError, StudyFile
 from .training_time import plays_game, training_times
 from .trials import Trial
 
-_APART = ("name", "description", "cares_about", "seed", "variants", "observe", "cluster", "audit")
+_APART = ("name", *DESCRIPTIVE_KEYS, "seed", "variants", "observe", "cluster", "audit")
 """The top-level experiment keys that are ignored when runs with the same settings are grouped together."""
 
 _CURVES = ("error_rms", "nash_gap", "total_variation", "bits_per_byte", "accuracy", *(m.name for m in MEASURES))
@@ -43,9 +45,7 @@ _QUALITIES = {"accuracy_mean": "accuracy", "mean_held_out": "held_out"}
 """The columns by which runs can be ranked, each with its curve."""
 
 
-def compare(
-    runs: Sequence[RunPath | str | Run], *, out: RunPath | str | None = None, axis: Axis | None = None
-) -> Study:
+def compare(runs: Sequence[Stored], *, out: RunPath | str | None = None, axis: Axis | None = None) -> Study:
     """Builds a study whose trials are finished runs.
 
     If runs differ only in their seed, they are treated as replicates of the same setting (point).
@@ -65,7 +65,7 @@ def compare(
             holds something else.
         RunDirectoryError: a path is not a run directory.
     """
-    read = [run if isinstance(run, Run) else Run.existing(run) for run in runs]
+    read = [as_run(run) for run in (runs if isinstance(runs, Iterable) and not isinstance(runs, str) else [runs])]
     if len(read) < 2:
         raise StudyError(f"{len(read)} runs were given, expected two or more to compare")
     for run in read:

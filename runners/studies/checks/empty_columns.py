@@ -1,6 +1,7 @@
 """Warns of figures, objectives, budgets and claims that ask for columns without values."""
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Any, NamedTuple
 
 from ..budgets import WITHIN, budgeted, budgets_of
@@ -37,6 +38,8 @@ class _Request(NamedTuple):
 def empty_column_warnings(study: StudyFile, trials: Sequence[Trial], obstacles: Mapping[int, Obstacles]) -> list[str]:
     """Returns one warning for each obstacle to a column that a study asks for. `obstacles` is keyed by point."""
     points = {trial.point: trial.values for trial in trials}
+    if any(one.measures_midway for one in obstacles.values()):  # The other points were given one value on purpose.
+        obstacles = {p: one if one.measures_midway else replace(one, until_end={}) for p, one in obstacles.items()}
     found: dict[tuple[str, str, str], tuple[dict[str, None], set[int]]] = {}
     for request in _requests(study):
         for point in (point for point, values in points.items() if request.covers(values)):

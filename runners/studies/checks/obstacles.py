@@ -39,11 +39,13 @@ class Obstacles:
         table: the reasons by column of the table of trials.
         curves: the reasons by column of the curves.
         until_end: the reasons why a curve has no value before the end of a run.
+        measures_midway: whether the run has measurements between its start and its end.
     """
 
     table: dict[str, str]
     curves: dict[str, str]
     until_end: dict[str, str]
+    measures_midway: bool
 
 
 def obstacles_of(plan: Experiment) -> Obstacles:
@@ -103,6 +105,7 @@ def obstacles_of(plan: Experiment) -> Obstacles:
         until_end=_by_column(("accuracy", late), (" ".join(["held_out", *play.metrics]), few))
         if play.moves > 1
         else {},
+        measures_midway=not few,
     )
 
 

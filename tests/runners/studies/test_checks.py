@@ -29,7 +29,7 @@ UNTESTED = ["data.test_share=0", "data.holdout=0.2"]
         (CURVE | {"experiment": "ring"}, [], "does not classify; set model.family=class-conditional-gaussian"),
         ({"budget": {"bytes": "1 MB"}}, ["model.personal.kind=same"], "set model.personal.curve=true"),
         ({"objective": "max:gain_mean"}, ["model={kind: ppca}"], "set play.baseline=true"),
-        (CURVE, [], None),
+        (CURVE, ["model.personal={kind: same, curve: true}", "vary.play.measurements=[2, 3]"], None),
     ],
 )
 def test_an_empty_column_is_reported_before_the_first_trial(keys, settings, message, tmp_path, caplog):

@@ -3,10 +3,11 @@ recorded:
     - 'keeps {variance_left("selected")} of its variance after 60 rounds, against {variance_left("random")} for one random choice and {variance_left("nobody")} without'
     - 'about as good, at {variance_left("most receivers")}'
   memory:
-    - 'the newest message | {variance_left("replace", "ring")} | {variance_left("replace", "star")} |'
-    - 'ten newest messages | {variance_left("ten messages", "ring")} | {variance_left("ten messages", "star")} |'
-    - 'from all messages | {variance_left("200 rows", "ring")} | {variance_left("200 rows", "star")} |'
-    - 'cost per move | {variance_left("accumulate", "ring")} | {variance_left("accumulate", "star")} |'
+    - 'at first about {trials.variance_start()}'
+    - 'the newest message | {variance_measured("replace", "ring")} | {variance_measured("replace", "star")} |'
+    - 'ten newest messages | {variance_measured("ten messages", "ring")} | {variance_measured("ten messages", "star")} |'
+    - 'from all messages | {variance_measured("200 rows", "ring")} | {variance_measured("200 rows", "star")} |'
+    - 'cost per move | {variance_measured("accumulate", "ring")} | {variance_measured("accumulate", "star")} |'
   collapse-and-sampling:
     - 'variance of bits | {variance_left("bits", "independent")} | {variance_left("bits", "stratified")} |'
     - 'mostly rare | {events_left("rare categories", "independent")} | {events_left("rare categories", "stratified")} |'

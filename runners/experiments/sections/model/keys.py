@@ -83,7 +83,7 @@ class ModelSection(Section):
         "A black box instead of a family: [`trees`](table-model.md) (the default for tables, or `naive-bayes` if "
         "parameters are averaged), [`low-rank-mixture`](mixture-model.md) (the default for arrays and images), "
         "[`hvae`, `flow`, `diffusion`](neural.md), `gaussian-mixture`, `kernel-density`, "
-        "`dependency-network`, `empirical`, [`ngram`](languages.md), [`causal-lm`](language-models.md), "
+        "`dependency-network`, `empirical`, [`ngram`, `causal-lm`](language-models.md), "
         "[`table`](spaces.md), `conditional-gaussian`, [`ppca`, `synthesizer` or your own](models.md).",
         Conflict(lambda s, e: e.data.source == "synthetic", NO_DATA_SET),
         label="model",

@@ -10,6 +10,7 @@ from typing import Any
 from ...games import Dataset
 from ...games.data import DatasetCorrupt, DatasetNotFound
 from ...topology import trust
+from ...topology._support.extras import missing_extra
 from ...topology._support.plugins import reference_to
 from ..experiments.experiment import Experiment
 from ..experiments.files.loading import experiment_of
@@ -75,7 +76,7 @@ def load_task(suite: Suite, name: str, *, validation: bool = False) -> LoadedTas
     task = suite.tasks[name]
     for package in task.packages:
         if find_spec(package) is None:
-            raise UnavailableError(f"it needs the package {package}; install nashgossip[{_EXTRAS[package]}]")
+            raise UnavailableError(missing_extra("it", _EXTRAS[package], package))
     content = _changed(task.experiment, task.validation if validation else {}) | {"name": name}
     for section, shared in suite.common.items():
         content[section] = shared | content.get(section, {})

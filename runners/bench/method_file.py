@@ -52,6 +52,8 @@ class Entry:
             ExperimentError: a setting has an invalid value.
         """
         settings = dict(self.settings)
+        if settings.get("gossip.balanced") and "sampling" in task.content.get("gossip", {}):
+            settings.setdefault("gossip.sampling", "independent")  # Balanced messages cannot be stratified.
         if "model.kind" in settings:
             model = settings.pop("model.kind")
             model = model if isinstance(model, Mapping) else {"kind": model}
@@ -68,10 +70,10 @@ class Entry:
         return settings
 
     def obstacle(self, task: LoadedTask) -> str | None:
-        """Returns why the method cannot be played under the task's privacy budget, or None."""
-        if "privacy" not in task.content:
+        """Returns why the method cannot be played with the task's privacy budget or its modalities, or None."""
+        if not task.is_special:
             return None
-        if any(key.partition(".")[0] == "privacy" for key in self.settings):
+        if "privacy" in task.content and any(key.partition(".")[0] == "privacy" for key in self.settings):
             return "the task fixes the privacy budget"
         plan = task.experiment(self.on(task))
         try:

@@ -82,6 +82,8 @@ def run_benchmark(
             except KeyboardInterrupt:
                 raise KeyboardInterrupt(f"to resume, repeat the command with --out {out}") from None
             notes += warned
+            if entry is not None and task.is_special and not tasks:  # The error stays as the reason.
+                played[entry.name] = played[entry.name].model_copy(update={"failed": played[ALONE].failed})
             if reference is not None:
                 recorded = {row.method: row for row in reference.rows if row.task == name}
                 notes += _comparison_notes(played[ALONE], recorded.get(ALONE))

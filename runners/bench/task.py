@@ -42,6 +42,11 @@ class LoadedTask:
     dataset: Dataset
     validation: bool = False
 
+    @property
+    def is_special(self) -> bool:
+        """Whether the task has a privacy budget or several modalities, which a user's method need not support."""
+        return "privacy" in self.content or "observed" in self.content["data"]
+
     def experiment(self, settings: Settings) -> Experiment:
         """Returns the task's experiment with the settings of a method."""
         return experiment_of(_changed(self.content, settings))

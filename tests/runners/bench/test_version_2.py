@@ -32,7 +32,7 @@ def small(monkeypatch):
         monkeypatch.setitem(SUITE.tasks, "small", task.model_copy(update=fields))
 
     yield add
-    sys.modules.pop("same_game", None)
+    sys.modules.pop("my_method", None)
 
 
 def play(out, **arguments):
@@ -65,8 +65,8 @@ def test_game_and_entry_are_compared_with_the_baseline_seed_by_seed(small, tmp_p
     differences = trials["game"] - trials["baseline"]
     assert (game.lead, game.lead_error) == pytest.approx((differences.mean(), differences.sem()))
     assert "(FedAvg)</td>" in (tmp_path / "out" / "report.html").read_text("utf-8")
-    (tmp_path / "same_game.py").write_text("METHOD = {'model.smoothing': 1.0}")
-    entry = play(tmp_path / "entry", method=tmp_path / "same_game.py", against=tmp_path / "out")["same_game"]
+    (tmp_path / "my_method.py").write_text("METHOD = {'model.smoothing': 1.0}")
+    entry = play(tmp_path / "entry", method=tmp_path / "my_method.py", against=tmp_path / "out")["my_method"]
     assert (entry.lead, entry.lead_error) == (game.lead, game.lead_error)
 
 
@@ -86,6 +86,25 @@ def test_entry_cannot_evade_the_privacy_budget_of_a_task(small):
     assert Entry("entry", {"privacy.epsilon": np.inf}, "").obstacle(task) == "the task fixes the privacy budget"
     assert "privacy budget" in Entry("entry", {"alpha.rule": "learned"}, "").obstacle(task)
     assert Entry("entry", {"play.samples": 5}, "").obstacle(task) is None
+
+
+def test_entry_with_balanced_messages_replaces_the_stratified_ones_of_a_task(small):
+    small()
+    task = load_task(SUITE, "small")
+    assert task.experiment(Entry("entry", {"gossip.balanced": True}, "").on(task)).gossip.sampling == "independent"
+
+
+def test_rule_that_reads_private_rows_fails_a_private_task_only_if_that_is_named(small, tmp_path, monkeypatch):
+    pytest.importorskip("dp_accounting")
+    for name, task in SUITE.tasks.items():
+        monkeypatch.setitem(SUITE.tasks, name, task.model_copy(update={"default": False}))
+    small({"privacy": {"epsilon": 1000.0}}, seeds=1, default=True)
+    file = tmp_path / "my_method.py"
+    file.write_text("def rule(context):\n    return len(context.data), context.alpha\nMETHOD = {'alpha.rule': rule}")
+    for tasks in ([], ["small"]):
+        row = run_benchmark(tasks, method=file, out=tmp_path / "out", jobs=1)[0].rows[-1]
+        assert "must not depend on its private rows" in row.reason
+        assert row.failed == bool(tasks)
 
 
 @pytest.mark.slow

@@ -24,7 +24,8 @@ def code_digest(function: Any, *, loaded_only: bool = False) -> str:
     the callable reads, nor installed packages other than its own. Bytecode differs between minor versions of Python.
 
     With `loaded_only`, an attribute such as `self.net` does not refer to a global variable `net`, which a notebook may
-    well have. The digests that released versions stored for metrics include such variables.
+    well have. The digests that released versions stored for metrics include such variables, and also packages that are
+    installed outside the environment, as by `pip install --user`.
     """
     package = plugin_name(function).partition(":")[0].partition(".")[0]
     return hashlib.sha256(repr(_describe(function, _Scope(package, loaded_only), {})).encode()).hexdigest()[:16]
@@ -74,7 +75,7 @@ def _parts(value: Any, scope: _Scope) -> list[Any]:
     if isinstance(value, ModuleType):
         return [value.__name__]
     owner = value if isinstance(value, FunctionType | type) else type(value)
-    if not _is_followed(owner.__module__, scope.package):
+    if not _is_followed(owner.__module__, scope):
         return [owner.__qualname__, getattr(value, "__dict__", {}).get("__wrapped__")]
     if isinstance(value, FunctionType):
         code = value.__code__
@@ -95,7 +96,7 @@ def _globals(function: FunctionType, scope: _Scope) -> Iterator[Any]:
     for space in spaces:  # The list grows while it is read.
         for value in (space[name] for name in (visible if space is spaces[0] else names) if name in space):
             yield value
-            is_own = isinstance(value, ModuleType) and _is_followed(value.__name__, scope.package)
+            is_own = isinstance(value, ModuleType) and _is_followed(value.__name__, scope)
             if is_own and not any(vars(value) is seen for seen in spaces):
                 spaces.append(vars(value))
 
@@ -114,10 +115,14 @@ def _loaded_names(code: CodeType) -> Iterator[str]:
             yield from _loaded_names(constant)
 
 
-def _is_followed(module: str | None, package: str) -> bool:
-    """Returns whether a module is the user's: it belongs to `package`, or its file is not installed."""
+def _is_followed(module: str | None, scope: _Scope) -> bool:
+    """Returns whether a module is the user's: it belongs to the scope's package, or its file is not installed."""
     top = str(module).partition(".")[0]
     if top == __name__.partition(".")[0] or top in sys.stdlib_module_names - {"__main__"}:
         return False
     file = getattr(sys.modules.get(str(module)), "__file__", None)
-    return top in (package, "__main__") or (file is not None and not file.startswith(_INSTALLED))
+    if top in (scope.package, "__main__"):
+        return True
+    if file is None or file.startswith(_INSTALLED):
+        return False
+    return not (scope.loaded_only and {"site-packages", "dist-packages"} & set(PurePath(file).parts))

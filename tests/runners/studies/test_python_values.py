@@ -2,12 +2,14 @@
 
 import subprocess
 import sys
+from importlib import import_module
 
 import numpy as np
 import pytest
 
 from nashgossip import load_experiment, run_experiment, study
 from nashgossip.runners import ExperimentError, build_game, load_study
+from nashgossip.runners.studies.columns.code_digest import code_digest
 
 X, LABELS = np.arange(120.0).reshape(40, 3), np.arange(40) % 2
 PAIR = {"topology": {"generator": "complete", "arguments": {"n": 2}}, "model": {"kind": "empirical"}}
@@ -64,6 +66,17 @@ def test_arrays_are_a_data_source(rows):
     assert plan == load_experiment(PAIR, {"data.source": rows, "holdout": 0.0})
     assert sum(spec.data["label"].sum() for spec in build_game(plan).specs.values()) == LABELS.sum()
     assert not study({"experiment": content, "set": {"moves": 1}, "seeds": 1}, jobs=1).failed
+
+
+@pytest.mark.parametrize(("folder", "is_edit"), [("site-packages", False), ("project", True)])
+def test_the_state_of_a_package_outside_the_environment_is_no_edit(folder, is_edit, tmp_path, monkeypatch):
+    (tmp_path / folder).mkdir()
+    (tmp_path / folder / f"layers_{is_edit}.py").write_text("class Base:\n    calls = 0\n", "utf-8")
+    monkeypatch.syspath_prepend(tmp_path / folder)
+    net = type("Net", (base := import_module(f"layers_{is_edit}").Base,), {})
+    before = code_digest(net, loaded_only=True)
+    base.calls += 1
+    assert (code_digest(net, loaded_only=True) != before) == is_edit
 
 
 SCRIPT = """

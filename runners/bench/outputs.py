@@ -1,5 +1,6 @@
 """The table, the page and the JSON file of the benchmark."""
 
+from dataclasses import replace
 from pathlib import Path
 
 from ..reports.frame import PageTable, render_page, write_page
@@ -34,6 +35,8 @@ def write_outputs(suite: Suite, results: Results, folder: Path) -> None:
         (name, PageTable(title(suite, name), HEADS, [cells(row) for row in rows if not row.reason]), remarks(rows))
         for name, rows in results.by_task().items()
     ]
+    summary = summary_table(suite, results)
+    unbroken = [[cell.replace(" ± ", "\N{NO-BREAK SPACE}±\N{NO-BREAK SPACE}") for cell in row] for row in summary.cells]
     page = render_page(
         "report_bench.html",
         settings=suite.model_dump(mode="json"),
@@ -42,7 +45,7 @@ def write_outputs(suite: Suite, results: Results, folder: Path) -> None:
         about=results.about,
         notes=warnings_of(results),
         legend=LEGEND,
-        summary=summary_table(suite, results),
+        summary=replace(summary, cells=unbroken),
         sections=sections,
     )
     write_page(page, folder, None)

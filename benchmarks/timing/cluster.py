@@ -1,6 +1,6 @@
 """Measures throughput, start-up time and memory of the Ray engine, compared with bare Ray actors.
 
-Run: python benchmarks/timing/cluster.py throughput | start | packed | pace | memory | costs | soak | all [--seconds S]
+Run: python benchmarks/timing/cluster.py throughput | start | packed | pace | memory | costs | soak | all
 """
 
 import argparse
@@ -27,6 +27,7 @@ from nashgossip.runners.engines.cluster.session import loopback
 from nashgossip.topology import attach_alpha, generate_graph
 
 ACTORS = 4
+MESSAGE_SIZES = (1_000, 10_000, 100_000, 1_000_000, 10_000_000)
 
 
 class Parrot:
@@ -76,9 +77,9 @@ class Bare:
         return sum(await asyncio.gather(*(to(peer, k) for k, peer in enumerate(self._peers))))
 
 
-def ring(size: int) -> Game:
+def ring(size: int, players: int = ACTORS) -> Game:
     """Returns a ring of players whose messages have `size` bytes."""
-    graph = attach_alpha(generate_graph("ring", n=ACTORS), 0.5)
+    graph = attach_alpha(generate_graph("ring", n=players), 0.5)
     rows = Parrot(size).generate(1, np.random.default_rng(0))
     return Game(graph, {p: PlayerSpec(model=lambda: Parrot(size), data=rows, samples=1) for p in graph})
 
@@ -190,17 +191,18 @@ def memory(players: int = 10_000, actors: int = 4) -> None:
     print(f"all processes together: {sum(used.values()) / 1e9:.2f} GB", flush=True)
 
 
-def costs(seconds: float) -> None:
+def costs(seconds: float, largest: int, most_actors: int, message_sizes: list[int]) -> None:
     """Prints the cost of a player, an actor, a move, a message and a byte, fitted to runs of several sizes."""
     memory_rows, move_rows, message_rows = [], [], []
-    for players, actors in ((100, 1), (1_000, 1), (4_000, 1), (100, 8), (1_000, 8)):
+    small, medium = largest // 40, largest // 4
+    for players, actors in ((small, 1), (medium, 1), (largest, 1), (small, most_actors), (medium, most_actors)):
         game = gaussians(players)
         deployment = Deployment(players_per_actor=math.ceil(players / actors), rate=2.0)
         marks: list[tuple[float, float, int, int]] = []
-        for observed in cluster(game, seed=0, moves=10**9, every=2.0, deployment=deployment):
+        for observed in cluster(game, seed=0, moves=10**9, every=seconds / 5, deployment=deployment):
             made = sum(p.moves for p in observed.players)
             marks.append((observed.seconds, processor_seconds(), made, observed.messages))
-            if observed.seconds > seconds + 2:
+            if len(marks) > 2 and made > marks[1][2] and observed.seconds > 1.2 * seconds:
                 break
             used = usage()["actors"]
         first, last = marks[1], marks[-1]
@@ -208,11 +210,11 @@ def costs(seconds: float) -> None:
         if actors == 1:
             spent, moved = last[1] - first[1], last[2] - first[2]
             move_rows.append((players, moved / (last[0] - first[0]), 1e3 * spent / moved))
-    for size in (1_000, 10_000, 100_000, 1_000_000, 10_000_000):
-        marks = []
-        for observed in cluster(ring(size), seed=0, moves=10**9, every=0.5, deployment=Deployment(rate=None)):
+    for size in message_sizes:
+        game, marks = ring(size, min(ACTORS, most_actors)), []
+        for observed in cluster(game, seed=0, moves=10**9, every=seconds / 20, deployment=Deployment(rate=None)):
             marks.append((observed.seconds, processor_seconds(), 0, observed.messages))
-            if observed.seconds > seconds / 2 + 1:
+            if len(marks) > 3 and observed.messages > marks[2][3] and observed.seconds > 0.6 * seconds:
                 break
         first, last = marks[2], marks[-1]
         message_rows.append((size, 1e3 * (last[1] - first[1]) / (last[3] - first[3])))
@@ -303,6 +305,9 @@ def main() -> None:
     parser.add_argument("--seconds", type=float)
     parser.add_argument("--repeats", type=int, default=3)
     parser.add_argument("--out", type=Path)
+    parser.add_argument("--players", type=int, default=4_000, help="the most players in `costs`, at least 200")
+    parser.add_argument("--actors", type=int, default=8, help="the most actors in `costs`")
+    parser.add_argument("--bytes", type=int, nargs="+", default=MESSAGE_SIZES, help="the message sizes in `costs`")
     chosen = parser.parse_args()
     os.environ.setdefault("RAY_USAGE_STATS_ENABLED", "0")
     ray.cloudpickle.register_pickle_by_value(sys.modules[__name__])
@@ -314,7 +319,7 @@ def main() -> None:
         "packed": lambda: packed(seconds=chosen.seconds or 20.0),
         "pace": lambda: pace(chosen.seconds or 5.0),
         "memory": memory,
-        "costs": lambda: costs(chosen.seconds or 10.0),
+        "costs": lambda: costs(chosen.seconds or 10.0, chosen.players, chosen.actors, chosen.bytes),
         "soak": lambda: soak(chosen.seconds or 900.0, chosen.out),
     }
     for name, run in runs.items():

@@ -96,7 +96,7 @@ def to_the_floor(n: int, threads: int | None) -> dict[str, Any]:
 
 
 def main() -> None:
-    """Prints one JSON object per line: one for each size from 1,000 players up, then a whole run of the largest."""
+    """Prints one JSON object per line: a whole run of the largest game, then each size from 1,000 players up."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--largest", type=int, default=1_000_000, help="number of players in the largest game")
     parser.add_argument("--threads", type=int, default=None, help="number of threads; by default one per CPU")

@@ -43,7 +43,7 @@ def digits_game(players: int, samples: int) -> Game:
     """Returns a game of class-conditional Bernoulli models of digits on a 4-regular graph."""
     data = load_digits(binarize=0.5)
     family = family_for("class-conditional-bernoulli", data.batch.space, label=data.label)
-    graph = attach_alpha(generate_graph("regular", n=players, d=4, seed=1), 0.3)
+    graph = attach_alpha(generate_graph("regular", n=players, d=min(4, players - 1), seed=1), 0.3)
     shards = split_dataset(data, players, np.random.default_rng(0), kind="iid")
     specs = {
         p: PlayerSpec(family=family, data=shard.train, smoothing=1.0, samples=samples)
@@ -52,13 +52,13 @@ def digits_game(players: int, samples: int) -> Game:
     return Game(graph, specs)
 
 
-def bench_rounds(seconds: float) -> dict[str, Any]:
+def bench_rounds(players: int, seconds: float) -> dict[str, Any]:
     """Returns the moves per second of `rounds` with metrics in every round, and of the bare arithmetic.
 
     The baseline samples the same rows and sums the same statistics for every edge in plain NumPy, without messages,
     validation, mailboxes, weights or metrics.
     """
-    players, samples, degree, classes, pixels = 100, 16, 4, 10, 64
+    samples, degree, classes, pixels = 16, 4, 10, 64
     game = digits_game(players, samples)
     play(game, "rounds", moves=3)
     rounds = max(int(seconds * 4000 / players), 10)
@@ -81,17 +81,24 @@ def bench_rounds(seconds: float) -> dict[str, Any]:
     return {"moves_per_s": ours, "raw_moves_per_s": raw, "ratio": ours / raw}
 
 
-def bench_ray(seconds: float) -> dict[str, Any]:
-    """Returns the moves per second of 100 players in two Ray actors without pause, and of the `rounds` engine."""
+def bench_virtual(players: int) -> dict[str, Any]:
+    """Returns the moves per CPU second of `play` on `virtual`, and of a minimal event loop."""
+    game, moves = virtual.build(players, 4, 20), players * virtual.MOVES
+    ours, raw = moves / virtual.whole_call(game)[0], moves / virtual.minimal_loop(game)
+    return {"moves_per_s": ours, "raw_moves_per_s": raw, "ratio": ours / raw}
+
+
+def bench_ray(players: int, seconds: float) -> dict[str, Any]:
+    """Returns the moves per second of players in two Ray actors without pause, and of the `rounds` engine."""
     import ray
 
     from nashgossip.runners import Deployment, cluster, rounds
 
-    game = digits_game(100, 16)
+    game = digits_game(players, 16)
     start_ray()
     begun = None
     for observed in cluster(
-        game, seed=0, moves=10**9, every=0.5, deployment=Deployment(rate=None, players_per_actor=50)
+        game, seed=0, moves=10**9, every=0.5, deployment=Deployment(rate=None, players_per_actor=(players + 1) // 2)
     ):
         now = observed.seconds, sum(view.moves for view in observed.players)
         if begun is None and now[0] > 1.0:
@@ -101,7 +108,7 @@ def bench_ray(seconds: float) -> dict[str, Any]:
     ray.shutdown()
     assert begun is not None
     ours = (now[1] - begun[1]) / (now[0] - begun[0])
-    alone = 100 * 100 / once(lambda: list(rounds(game, seed=1, moves=100)))
+    alone = players * 100 / once(lambda: list(rounds(game, seed=1, moves=100)))
     return {"moves_per_s": ours, "rounds_moves_per_s": alone, "ratio": ours / alone}
 
 
@@ -125,9 +132,9 @@ def bench_crowd(players: int) -> dict[str, Any]:
     return {"at_once_s": at_once, "one_by_one_s": alone, "ratio": alone / at_once}
 
 
-def bench_influence() -> dict[str, Any]:
-    """Times one column of the influence matrix for 10,000 players of mean degree 8, and a bare fixed-point loop."""
-    graph = attach_alpha(generate_graph("small_world", n=10_000, k=8, p=0.2, seed=3), 0.3)
+def bench_influence(players: int) -> dict[str, Any]:
+    """Times one column of the influence matrix for a graph of mean degree 8, and a bare fixed-point loop."""
+    graph = attach_alpha(generate_graph("small_world", n=players, k=8, p=0.2, seed=3), 0.3)
     influence(graph, sources=[0])
     began = time.perf_counter()
     influence(graph, sources=[0])
@@ -142,8 +149,8 @@ def bench_influence() -> dict[str, Any]:
     return {"column_s": ours, "raw_column_s": time.perf_counter() - began}
 
 
-def bench_start() -> dict[str, Any]:
-    """Times the start of ten player actors until the first observation, and the start of ten bare Ray actors."""
+def bench_start(players: int) -> dict[str, Any]:
+    """Times the start of player actors until the first observation, and the start of as many bare Ray actors."""
     import ray
 
     import nashgossip.agents.actors.actor  # noqa: F401 - the driver's own imports are not what is measured
@@ -158,7 +165,7 @@ def bench_start() -> dict[str, Any]:
             return 1
 
     def start_bare() -> None:
-        actors = [ray.remote(Bare).options(num_cpus=0.1).remote() for _ in range(10)]
+        actors = [ray.remote(Bare).options(num_cpus=0.1).remote() for _ in range(players)]
         ray.get([a.hello.remote() for a in actors])
         for a in actors:
             ray.kill(a)
@@ -168,7 +175,7 @@ def bench_start() -> dict[str, Any]:
         next(engine)
         engine.close()
 
-    game = digits_game(10, 16)
+    game = digits_game(players, 16)
     times = {name: once(call) for name, call in (("actors_s", start_ours), ("raw_actors_s", start_bare))}
     ray.shutdown()
     return {"session_s": session, **times}
@@ -191,9 +198,9 @@ def rate_of(call: Callable[[], None], seconds: float) -> float:
     return count / (time.perf_counter() - began)
 
 
-def middle(measure: Callable[[], dict[str, Any]]) -> dict[str, float]:
-    """Returns the median of each result over three measurements."""
-    found = [measure() for _ in range(3)]
+def middle(measure: Callable[[], dict[str, Any]], repeats: int) -> dict[str, float]:
+    """Returns the median of each result over repeated measurements."""
+    found = [measure() for _ in range(repeats)]
     return {name: statistics.median(each[name] for each in found) for name in found[0]}
 
 
@@ -202,17 +209,21 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--json", action="store_true", help="print one JSON object")
     parser.add_argument("--seconds", type=float, default=5.0, help="length of the timed loops")
+    parser.add_argument("--players", type=int, default=100, help="players on `rounds`; other sizes are proportional")
+    parser.add_argument("--repeats", type=int, default=3)
     options = parser.parse_args()
-    figures = {
-        "rounds": middle(lambda: bench_rounds(options.seconds)),
-        "virtual": middle(virtual.measure),
-        "ray": middle(lambda: bench_ray(options.seconds)),
-        "influence": middle(bench_influence),
-        "start": middle(bench_start),
-        "fleet": fleet.one_size(1_000_000, None, 3),
+    players = options.players
+    parts = {
+        "rounds": lambda: bench_rounds(players, options.seconds),
+        "virtual": lambda: bench_virtual(10 * players),
+        "ray": lambda: bench_ray(players, options.seconds),
+        "influence": lambda: bench_influence(100 * players),
+        "start": lambda: bench_start(max(players // 10, 2)),
     }
+    figures = {name: middle(part, options.repeats) for name, part in parts.items()}
+    figures["fleet"] = fleet.one_size(10_000 * players, None, options.repeats)
     if find_spec("torch") is not None:
-        figures["crowd"] = middle(lambda: bench_crowd(100))
+        figures["crowd"] = middle(lambda: bench_crowd(players), options.repeats)
     if options.json:
         print(json.dumps(figures))
         return

@@ -9,6 +9,7 @@
 Both sides of each ratio are measured in the same run.
 """
 
+import argparse
 import json
 import os
 import subprocess
@@ -117,7 +118,7 @@ def plain_loop(threads: int, steps: int) -> float:
     return found
 
 
-def overhead(moves: int = 30) -> None:
+def overhead(moves: int) -> None:
     """Compares the time of a run with that of the same calls of `learn` and `generate` without the engine."""
     settings = [
         "play.runner=rounds",
@@ -202,6 +203,12 @@ def cores(moves: int = 25) -> None:
 
 
 if __name__ == "__main__":
-    parts = {"plain": plain, "overhead": overhead, "fast": fast, "cores": cores}
-    for part in sys.argv[1:] or list(parts):
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("parts", nargs="*", metavar="PART")
+    parser.add_argument("--moves", type=int, default=30, help="the moves of each player in `overhead`")
+    asked = parser.parse_args()
+    parts = {"plain": plain, "overhead": partial(overhead, asked.moves), "fast": fast, "cores": cores}
+    if unknown := set(asked.parts) - set(parts):
+        parser.error(f"unknown part {min(unknown)}, expected some of {', '.join(parts)}")
+    for part in asked.parts or parts:
         parts[part]()

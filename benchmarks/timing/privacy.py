@@ -3,6 +3,7 @@
 The models are hierarchical VAEs on binarised digits of 8 × 8 and 24 × 24 pixels, with and without a class label.
 """
 
+import argparse
 import os
 import statistics
 import time
@@ -17,7 +18,7 @@ from nashgossip.agents.models.neural import HVAE, Fast
 from nashgossip.games import Batch, Privacy, Space, Variable
 from nashgossip.games.data import load_digits
 
-ROWS, BATCH, STEPS, CALLS, REPEATS = 600, 100, 10, 3, 3
+ROWS, BATCH, CALLS = 600, 100, 3
 PLAN = PrivacyPlan(ROWS, ((1.0, 1), (0.5, 50)))
 
 
@@ -30,7 +31,7 @@ def rows(times: int, *, label: bool) -> Batch:
     return Space((c, x) if label else (x,)).batch({"x": image, **({"c": found.labels[:ROWS]} if label else {})})
 
 
-def seconds(batch: Batch, width: int, privacy: Privacy | None) -> float:
+def seconds(batch: Batch, width: int, privacy: Privacy | None, steps: int) -> float:
     """Returns the CPU seconds of one gradient step."""
     label = next((variable for variable in batch.space if variable.name == "c"), None)
     model = HVAE(
@@ -39,7 +40,7 @@ def seconds(batch: Batch, width: int, privacy: Privacy | None) -> float:
         label=label,
         architecture=Fast(width),
         batch=BATCH,
-        steps=STEPS,
+        steps=steps,
         privacy=privacy,
         plan=PLAN,
         device="cpu",
@@ -50,17 +51,22 @@ def seconds(batch: Batch, width: int, privacy: Privacy | None) -> float:
     began = time.process_time()
     for _ in range(CALLS):
         model.learn([Source(batch, 0.5, own=True), Source(heard, 0.5)], rng)
-    return (time.process_time() - began) / (CALLS * STEPS)
+    return (time.process_time() - began) / (CALLS * steps)
 
 
 def main() -> None:
     """Times each setting and prints the table."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--steps", type=int, default=10, help="gradient steps per call of `learn`")
+    parser.add_argument("--repeats", type=int, default=3)
+    asked = parser.parse_args()
     print("| images | class | plain, ms | private, ms | ratio |\n|---|---|---|---|---|")
     for times, width in ((1, 100), (3, 300)):
         for label in (False, True):
             batch = rows(times, label=label)
             pairs = [
-                (seconds(batch, width, None), seconds(batch, width, Privacy(3.0, noise=2.0))) for _ in range(REPEATS)
+                [seconds(batch, width, privacy, asked.steps) for privacy in (None, Privacy(3.0, noise=2.0))]
+                for _ in range(asked.repeats)
             ]
             plain, private = (1e3 * statistics.median(side) for side in zip(*pairs, strict=True))
             ratio = statistics.median(b / a for a, b in pairs)

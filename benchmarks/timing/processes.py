@@ -69,14 +69,14 @@ def placement(players: int, rounds: int, repeats: int) -> None:
     print(f"shuffled ÷ ordered: {np.median(times[:, 0]) / np.median(times[:, 1]):.2f} (medians)")
 
 
-def costs(players: int, rounds: int) -> None:
+def costs(players: int, rounds: int, counts: list[int], estimated: list[int]) -> None:
     """Prints the measured costs, and the speed-up that follows if each process has a core and the network is free.
 
     The CPU time of a round is fitted as a N + b P + c L, for N players, P processes and L connected pairs of processes,
     separately for the driver and the actors. The actors work in parallel, and wait while the driver works.
     """
     sizes, measured = [], []
-    for count, processes in [*((players, one) for one in PROCESSES), (players // 4, 2)]:
+    for count, processes in [*((players, one) for one in counts), (players // 4, 2)]:
         game = game_of(count)
         sizes.append([count, processes, crossings(game, processes)[1]])
         measured.append(seconds_per_round(game, processes, rounds)[1:])
@@ -84,7 +84,7 @@ def costs(players: int, rounds: int) -> None:
         print(f"N, P, L = {sizes[-1]}: driver {driver:.1f} ms, actors {actors:.0f} ms per round", flush=True)
     driver, actors = (nnls(np.array(sizes, float), column)[0] for column in np.array(measured).T)
     print(f"ms per player, process and pair: driver {(1e3 * driver).round(4)}, actors {(1e3 * actors).round(4)}")
-    for count in SIZES:
+    for count in estimated:
         game = game_of(count)
         for cores in CORES:
             size = np.array([count, cores, crossings(game, cores)[1]])
@@ -100,12 +100,14 @@ def main() -> None:
     parser.add_argument("--players", type=int, default=4_000)
     parser.add_argument("--rounds", type=int, default=10)
     parser.add_argument("--repeats", type=int, default=3)
+    parser.add_argument("--processes", type=int, nargs="+", default=PROCESSES, help="those that `costs` measures")
+    parser.add_argument("--estimate", type=int, nargs="+", default=SIZES, help="the players in its estimates")
     asked = parser.parse_args()
     with ray_session(Deployment(address="local")):
         if asked.what == "placement":
             placement(asked.players, asked.rounds, asked.repeats)
         else:
-            costs(asked.players, asked.rounds)
+            costs(asked.players, asked.rounds, asked.processes, asked.estimate)
 
 
 if __name__ == "__main__":

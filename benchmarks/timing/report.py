@@ -22,7 +22,13 @@ from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.runs import RecordWriter
 
 SIZES = ((10, 100_000), (1_000, 200), (1_500, 1_000))
-FLAGS = ["--headless", "--no-sandbox", "--disable-gpu", "--disable-background-networking"]
+FLAGS = [
+    "--headless",
+    "--no-sandbox",
+    "--disable-gpu",
+    "--disable-background-networking",
+    "--host-resolver-rules=MAP * ~NOTFOUND",
+]
 
 
 def recorded(folder: Path, players: int, records: int) -> Run:
@@ -75,12 +81,13 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--chromium", default="/usr/bin/chromium", help="path of the Chromium executable")
     parser.add_argument("--json", action="store_true", help="print one JSON object")
+    parser.add_argument("--size", type=int, nargs=2, action="append", metavar=("PLAYERS", "RECORDS"))
     options = parser.parse_args()
     from playwright.sync_api import sync_playwright
 
     with tempfile.TemporaryDirectory() as folder, sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=options.chromium, args=FLAGS)
-        found = [bench(browser, Path(folder), *size) for size in SIZES]
+        found = [bench(browser, Path(folder), *size) for size in options.size or SIZES]
         browser.close()
     if options.json:
         print(json.dumps({"report": found}))

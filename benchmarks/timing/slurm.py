@@ -73,16 +73,28 @@ def leftovers(jobs: list[str]) -> int:
     return found
 
 
+def batch_script(kind: str) -> str:
+    """Writes the batch script of the run or the study, and returns its name."""
+    output(*NASHGOSSIP, "slurm", "--time=2", *KINDS[kind], "--set=play.runner=ray", f"--out={kind}")
+    return f"{kind}.sbatch"
+
+
+def on_rounds(kind: str, *options: str) -> pd.DataFrame:
+    """Plays the run or the study on `rounds` without interruption, and returns its table."""
+    output(*NASHGOSSIP, *KINDS[kind], *options, "--set=play.runner=rounds", f"--out={kind}-on-rounds")
+    return table(kind, f"{kind}-on-rounds")
+
+
 def disturbed(kind: str) -> dict[str, object]:
     """Cancels a job once it has results, submits it again, and lets it run into its time limit until it ends."""
-    output(*NASHGOSSIP, "slurm", "--time=2", *KINDS[kind], "--set=play.runner=ray", f"--out={kind}")
-    first = output("sbatch", "--parsable", f"{kind}.sbatch")
+    script = batch_script(kind)
+    first = output("sbatch", "--parsable", script)
     wait(lambda: count(kind, kind) >= 2 or state(first).startswith(ENDED))
     before = table(kind, kind)
     output("scancel", first)
     wait(lambda: state(first).startswith(ENDED))
     at_cancel, left = count(kind, kind), leftovers([first])
-    second = output("sbatch", "--parsable", f"{kind}.sbatch")
+    second = output("sbatch", "--parsable", script)
     while not (now := state(second)).startswith(ENDED):
         if now == "PENDING BeginTime":  # Slurm delays a requeued job by two minutes.
             time.sleep(2)
@@ -91,7 +103,6 @@ def disturbed(kind: str) -> dict[str, object]:
             wait(lambda: state(second) != "PENDING BeginTime")
         time.sleep(2)
     left += leftovers([first, second])
-    output(*NASHGOSSIP, *KINDS[kind], "--set=play.runner=rounds", f"--out={kind}-on-rounds")
     found = table(kind, kind)
     return {
         "kind": kind,
@@ -99,7 +110,7 @@ def disturbed(kind: str) -> dict[str, object]:
         "requeued": Path(f"slurm-{second}.out").read_text().count("requeuing"),
         "last state": now.split()[0],
         "rows": len(found),
-        "equal to rounds": found.equals(table(kind, f"{kind}-on-rounds")),
+        "equal to rounds": found.equals(on_rounds(kind)),
         "processes left": left,
     }
 

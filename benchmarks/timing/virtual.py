@@ -9,10 +9,10 @@ shared links and barriers are compared for 100 and 1,000 players. With `growth`,
 links.
 """
 
+import argparse
 import gc
 import heapq
 import os
-import sys
 import time
 from dataclasses import replace
 from typing import Any
@@ -85,14 +85,14 @@ def minimal_loop(game: Game) -> float:
     return time.process_time() - began
 
 
-def measure() -> None:
-    """Prints the three figures. Those of 1,000 players are medians of three alternating runs."""
+def measure(players: int) -> None:
+    """Prints the three figures. Those of the smaller game are medians of three alternating runs."""
     whole_call(build(10))  # It imports what a run needs.
-    game = build(1000, 4, 20)
+    game = build(players, 4, 20)
     total, evaluation, minimal = np.median([(*whole_call(game), minimal_loop(game)) for _ in range(3)], axis=0)
-    print(f"speed ÷ minimal loop      {minimal / total:.3f} ({1000 * MOVES / total:,.0f} moves/s)")
+    print(f"speed ÷ minimal loop      {minimal / total:.3f} ({players * MOVES / total:,.0f} moves/s)")
     print(f"prediction and diagnosis  {evaluation / total:.1%} of the call", flush=True)
-    game = build(10_000, 4, 20)
+    game = build(10 * players, 4, 20)
     growth, least = whole_call(game)[0] / total, minimal_loop(game) / minimal
     print(f"ten times the players     {growth:.1f} times the time (minimal loop: {least:.1f})")
 
@@ -103,7 +103,7 @@ def shared(capacity: float) -> Network:
     return replace(NETWORK, uplink=rate, downlink=rate)
 
 
-def compare_links() -> None:
+def compare_links(largest: int) -> None:
     """Prints the median moves per second of each setting, from three alternating runs."""
     busy, overloaded = shared(1.5), shared(0.5)
     settings: dict[str, dict[str, Any]] = {
@@ -114,18 +114,28 @@ def compare_links() -> None:
         "and a global barrier": {"network": busy, "mode": "synchronous"},
         "and a neighbour barrier": {"network": busy, "mode": "neighbours"},
     }
-    for players, moves in ((100, 100), (1000, 15)):
+    for players, moves in ((max(largest // 10, DEGREE + 1), 100), (largest, 15)):
         game = build(players)
         runs = [[moves_per_second(game, moves, **options) for options in settings.values()] for _ in range(3)]
         for name, speed in zip(settings, np.median(runs, axis=0), strict=True):
             print(f"{players:>6} players  {name:<26}{speed:8.0f} moves/s", flush=True)
 
 
+def compare_sizes(players: int) -> None:
+    """Prints the moves per second on shared links, also for ten times the players."""
+    for n in (players, 10 * players):
+        print(f"{n:>6} players {moves_per_second(build(n), 6, network=shared(1.5)):8.0f} moves/s")
+
+
+def main() -> None:
+    """Runs the chosen mode."""
+    modes = {"play": measure, "links": compare_links, "growth": compare_sizes}
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("mode", nargs="?", choices=modes, default="play")
+    parser.add_argument("--players", type=int, default=1000)
+    asked = parser.parse_args()
+    modes[asked.mode](asked.players)
+
+
 if __name__ == "__main__":
-    if sys.argv[1:] == ["links"]:
-        compare_links()
-    elif sys.argv[1:] == ["growth"]:
-        for n in (1000, 10_000):
-            print(f"{n:>6} players {moves_per_second(build(n), 6, network=shared(1.5)):8.0f} moves/s")
-    else:
-        measure()
+    main()

@@ -1,0 +1,197 @@
+"""Each script in benchmarks/timing runs at a tiny size. The tests check what it prints, but not how long it took."""
+
+import json
+import math
+import os
+import re
+import runpy
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+import yaml
+
+from nashgossip.games.data.texts import load_python_texts
+
+from ..browsers import CHROMIUM
+
+SCRIPTS = Path(__file__).parents[2] / "benchmarks" / "timing"
+NUMBER = r"-?\d[\d,]*\.?\d*"
+
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="the scripts need Linux")]
+
+
+def output(name, *arguments):
+    command = [sys.executable, SCRIPTS / f"{name}.py", *arguments]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=900, check=False)
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def count(line, text):
+    """Counts the occurrences of `line`, in which # stands for a finite number."""
+    return len(re.findall(re.escape(line).replace(r"\#", NUMBER).replace(r"\ ", " +"), text))
+
+
+@pytest.fixture
+def load(monkeypatch):
+    """Returns the definitions of a script."""
+    monkeypatch.setattr(sys, "path", list(sys.path))
+    return lambda name: runpy.run_path(str(SCRIPTS / f"{name}.py"))
+
+
+@pytest.fixture
+def output_here(monkeypatch, capsys):
+    """Runs a script in this process, which saves the time of its imports."""
+
+    def run(name, *arguments):
+        monkeypatch.setattr(sys, "argv", [name, *arguments])
+        runpy.run_path(str(SCRIPTS / f"{name}.py"), run_name="__main__")
+        return capsys.readouterr().out
+
+    return run
+
+
+@pytest.fixture(scope="module")
+def language_model(tmp_path_factory):
+    pytest.importorskip("peft")
+    from nashgossip.agents.models.neural import train_language_model
+
+    sizes = {"model_type": "gpt2", "n_embd": 8, "n_layer": 1, "n_head": 1, "n_positions": 80}
+    texts, folder = load_python_texts(length=32, rows=50).batch, tmp_path_factory.mktemp("language") / "model"
+    return str(train_language_model(texts, folder, architecture=sizes, vocabulary=270, steps=1))
+
+
+def test_every_script_has_a_test():
+    untested = {file.stem for file in SCRIPTS.glob("*.py") if f"test_{file.stem}" not in globals()}
+    assert untested == {"fedavg_fluke"}  # It runs only in an environment with fluke.
+
+
+def test_virtual(output_here):
+    assert count("# times the time (minimal loop: #)", output_here("virtual", "--players=6")) == 1
+    assert count("# players # moves/s", output_here("virtual", "growth", "--players=6")) == 2
+    assert count("# moves/s", output_here("virtual", "links", "--players=5")) == 12
+
+
+def test_fleet(output_here):
+    run, size = map(json.loads, output_here("fleet", "--largest=1000", "--repeats=1").splitlines())
+    assert 0 < run["error"] <= 1.01 * run["floor"]
+    assert size["players"] == 1000
+    assert size["round ÷ raw"] > 0
+
+
+def test_weights(output_here):
+    assert count("fixed # µs, learned # µs, ratio #", output_here("weights", "--players=5", "--moves=3")) == 6
+
+
+@pytest.mark.skipif(not os.access("/proc/self/clear_refs", os.W_OK), reason="the peak memory cannot be reset")
+def test_memory(output_here):
+    text = output_here("memory", "--players=6", "--records=150", "--directory")
+    assert count("record #: # MB", text) == count("# MB at most", text) == 2
+
+
+def test_scale():
+    text = output("scale", "fleet", "--players=2000")
+    assert count("players 2,000", text) == count("error ÷ prediction # ÷ # = #", text) == 1
+
+
+def test_real_network(load, tmp_path):
+    """Runs the simulated half of the comparison. The other half needs root and several minutes."""
+    script, file = load("real_network"), tmp_path / "experiment.yaml"
+    file.write_text(yaml.safe_dump(script["EXPERIMENT"]), "utf-8")
+    slow, fast = (script["simulated"](file, "synchronous", 36, 0, limit, 0.01) for limit in (8, 32))
+    assert 1 < slow / fast < 4
+    assert script["simulated"](file, "asynchronous", 150, 0, 32, 0.01) > 0
+
+
+@pytest.mark.exhaustive
+def test_slurm(load, tmp_path, monkeypatch):
+    """Writes the batch scripts, and plays the references. The tests in tests/runners/slurm submit jobs."""
+    script = load("slurm")
+    monkeypatch.chdir(tmp_path)
+    for kind, more in {"run": [], "study": ["--set=seeds=3", "--jobs=1"]}.items():
+        assert "--time=" in Path(script["batch_script"](kind)).read_text("utf-8")
+        assert script["count"](kind, kind) == 0
+        assert len(script["on_rounds"](kind, "--set=play.moves=20", *more)) == 3
+
+
+@pytest.mark.exhaustive
+def test_growth(output_here):
+    text = output_here("growth", "players", "--players=5")
+    assert [count(f"5 {process} # # # #", text) for process in ("play", "run", "resume")] == [1, 1, 1]
+
+
+@pytest.mark.exhaustive
+@pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHROMIUM}")
+def test_report(output_here):
+    pytest.importorskip("playwright")
+    [found] = json.loads(output_here("report", "--size", "4", "20", "--json"))["report"]
+    assert (found["players"], found["records"]) == (4, 20)
+    assert min(found.values()) > 0
+
+
+@pytest.mark.exhaustive
+def test_foundation():
+    found = json.loads(output("foundation", "--players=5", "--repeats=1", "--seconds=0.1", "--json"))
+    assert found.keys() >= {"rounds", "virtual", "ray", "influence", "start", "fleet"}
+    assert all(0 <= value < math.inf for part in found.values() for value in part.values())
+
+
+@pytest.mark.exhaustive
+def test_cluster():
+    text = output("cluster", "costs", "--seconds=0.5", "--players=200", "--actors=2", "--bytes=1000")
+    assert count("# moves/s, # CPU ms per move", text) == 3
+    assert count("# kB per player, # MiB per actor", text) == count("message: # ms + # ns per byte", text) == 1
+
+
+@pytest.mark.exhaustive
+def test_processes():
+    text = output("processes", "costs", "--players=40", "--rounds=2", "--processes=2", "--estimate=512")
+    assert count("driver # ms, actors # ms per round", text) == 2
+    assert count("speed-up #, driver #%", text) == 3
+
+
+@pytest.mark.exhaustive
+def test_peers(output_here):
+    """Runs nashgossip alone, because gossipy and Flower need their own environment."""
+    assert count("5 nashgossip # s # s #", output_here("peers", "--players=5")) == 1
+
+
+@pytest.mark.exhaustive
+def test_neural(output_here, require_data):
+    require_data("mnist")
+    assert count("time of the models alone = #", output_here("neural", "overhead", "--moves=1")) == 1
+
+
+@pytest.mark.exhaustive
+def test_privacy(output_here):
+    pytest.importorskip("opacus")
+    assert count("| # | # | # |", output_here("privacy", "--steps=1", "--repeats=1")) == 4
+
+
+@pytest.mark.exhaustive
+def test_writers(output_here, language_model):
+    assert count(" # # #\n", output_here("writers", language_model)) == 3
+
+
+@pytest.mark.exhaustive
+def test_language_memory(load, language_model):
+    for lora in (None, 8):
+        line = load("language_memory")["measure"](language_model, lora, 32)
+        assert count("estimated # GB", line) == count("measured # GB", line) == 1
+
+
+@pytest.mark.exhaustive
+def test_fedavg_peer(load, require_data, tmp_path):
+    """Prepares the task for fluke, and trains with nashgossip."""
+    torch = pytest.importorskip("torch")
+    require_data("fashion-mnist")
+    script = load("fedavg_peer")
+    trial = script["Trial"](0, "validation", rounds=1, epochs=1, more=("data.train_rows=10",))
+    task = script["peer_task"](trial)
+    assert [images.shape for images, _ in task["clients"]] == [(10, 1, 28, 28)] * 10
+    script["run_nashgossip"](tmp_path / "result.pt", *trial.settings)
+    result = torch.load(tmp_path / "result.pt")
+    assert 0 < result["accuracy"] < 1
+    assert script["distance"](task["network"].state_dict(), result["parameters"]) > 0

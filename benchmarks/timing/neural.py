@@ -118,7 +118,7 @@ def plain_loop(threads: int, steps: int) -> float:
     return found
 
 
-def overhead(moves: int) -> None:
+def overhead(moves: int, more: list[str]) -> None:
     """Compares the time of a run with that of the same calls of `learn` and `generate` without the engine."""
     settings = [
         "play.runner=rounds",
@@ -127,7 +127,7 @@ def overhead(moves: int) -> None:
         "play.regret_steps=0",
         "play.measurements=2",
     ]
-    experiment = load_experiment("mnist-split", [*settings, f"play.moves={moves}"])
+    experiment = load_experiment("mnist-split", [*settings, *more, f"play.moves={moves}"])
     game = build_game(experiment)
     assert isinstance(game, Game)
     play(game, "rounds", moves=2)
@@ -206,8 +206,9 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("parts", nargs="*", metavar="PART")
     parser.add_argument("--moves", type=int, default=30, help="the moves of each player in `overhead`")
+    parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE", help="a setting of `overhead`")
     asked = parser.parse_args()
-    parts = {"plain": plain, "overhead": partial(overhead, asked.moves), "fast": fast, "cores": cores}
+    parts = {"plain": plain, "overhead": partial(overhead, asked.moves, asked.set), "fast": fast, "cores": cores}
     if unknown := set(asked.parts) - set(parts):
         parser.error(f"unknown part {min(unknown)}, expected some of {', '.join(parts)}")
     for part in asked.parts or parts:

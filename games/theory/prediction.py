@@ -654,7 +654,7 @@ def floor_limits(game: Game) -> tuple[float, float] | None:
 
     The lower bound comes from the solution s of (2 − η) s = η (W∘W)(s + v). This bound is attained when messages are so
     stale that they are uncorrelated. The upper bound comes from the fixed point of T_ik = max((WT)_ik, (WT)_ki), T_ii =
-    (WT)_ii + v_i; see docs/theory.md.
+    (WT)_ii + v_i.
 
     Returns:
         The lower bound and the upper bound, as root mean squares. The result is None for more than 300 players, a game

@@ -456,7 +456,9 @@ def choice_variance(kept: float, before: float, n: float, within: Any, variance:
     The formula applies when n new rows arrive and the memory cannot keep them all.
 
     The number K of new rows among the R kept rows has a hypergeometric distribution. The other kept rows are a uniform
-    subsample of the old rows.
+    subsample of the old rows. The result is
+
+        (E[(R − K) K/R] within + E[K (1 − K/n)] variance + Var K · apart) / R².
 
     Arguments:
         kept: the number R of rows that the memory can keep. R is less than `before + n`.

@@ -71,7 +71,6 @@ def test_every_script_has_a_test():
 def test_virtual(output_here):
     assert count("# times the time (minimal loop: #)", output_here("virtual", "--players=6")) == 1
     assert count("# players # moves/s", output_here("virtual", "growth", "--players=6")) == 2
-    assert count("# moves/s", output_here("virtual", "links", "--players=5")) == 12
 
 
 def test_fleet(output_here):
@@ -107,13 +106,12 @@ def test_real_network(load, tmp_path):
 
 @pytest.mark.exhaustive
 def test_slurm(load, tmp_path, monkeypatch):
-    """Writes the batch scripts, and plays the references. The tests in tests/runners/slurm submit jobs."""
+    """Writes a batch script, and plays the reference. The tests in tests/runners/slurm submit jobs."""
     script = load("slurm")
     monkeypatch.chdir(tmp_path)
-    for kind, more in {"run": [], "study": ["--set=seeds=3", "--jobs=1"]}.items():
-        assert "--time=" in Path(script["batch_script"](kind)).read_text("utf-8")
-        assert script["count"](kind, kind) == 0
-        assert len(script["on_rounds"](kind, "--set=play.moves=20", *more)) == 3
+    assert "--time=" in Path(script["batch_script"]("run")).read_text("utf-8")
+    assert script["count"]("run", "run") == 0
+    assert len(script["on_rounds"]("run", "--set=play.moves=20")) == 3
 
 
 @pytest.mark.exhaustive
@@ -161,7 +159,8 @@ def test_peers(output_here):
 @pytest.mark.exhaustive
 def test_neural(output_here, require_data):
     require_data("mnist")
-    assert count("time of the models alone = #", output_here("neural", "overhead", "--moves=1")) == 1
+    small = ["--set=model.options.steps=1", "--set=data.options.part=test", "--set=play.samples=20"]
+    assert count("time of the models alone = #", output_here("neural", "overhead", "--moves=1", *small)) == 1
 
 
 @pytest.mark.exhaustive

@@ -56,7 +56,9 @@ class ErrorModel:
     def errors_and_gradient(self, alpha: Array) -> tuple[Array, Array]:
         """Returns each player's error, `[N]`, and the gradient of the sum of the errors with respect to `alpha`.
 
-        The gradient, `[N, N]`, is computed by the adjoint method.
+        The gradient, `[N, N]`, is computed by the adjoint method. Let R = B X − T, Y = 2 (I − W)⁻ᵀ R and
+        Λ = Wᵀ Λ W + I. For broadcast batches, full steps and a fixed message noise v, the gradient is
+        Y (B X)ᵀ + 2 Λ W (S + diag v) for W, and the diagonal of Y Xᵀ for the self-weights.
         """
         own, identity = np.diag(alpha), np.eye(len(alpha))
         listening = alpha - np.diag(own)

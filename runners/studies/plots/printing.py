@@ -48,7 +48,10 @@ def fit_for_print(figure: Picture) -> None:
         ticks = max((label.get_window_extent().height for label in figure.axes[0].get_xticklabels()), default=0.0)
         figure.set_figheight(figure.get_figheight() + ticks / figure.dpi)  # Slanted names can be very tall.
     figure.draw_without_rendering()
-    for panel in figure.axes:  # The margin is needed because a wrapped y-axis label makes its panel narrower.
+    for panel in figure.axes:
+        _wrap(panel.yaxis.label, panel.bbox.height)
+    figure.draw_without_rendering()
+    for panel in figure.axes:  # The margin is needed because the y-axis label may get another line below.
         _wrap(panel.xaxis.label, 0.9 * panel.bbox.width)
     if legend is not None:
         _add_below(figure, legend)

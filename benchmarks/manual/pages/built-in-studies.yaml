@@ -13,6 +13,6 @@ recorded:
     - '| scale-free | {measured_rate("scale-free")} | {equilibrium_error_rms("scale-free")} | {effective_sources("scale-free")}'
     - '| two communities | {measured_rate("two communities")} | {equilibrium_error_rms("two communities")} | {effective_sources("two communities")}'
     - '| directed cycle | {measured_rate("directed cycle")} | {equilibrium_error_rms("directed cycle")} | {effective_sources("directed cycle")}'
-  alpha-sweep:
-    - 'convergence rate goes from {measured_rate("ring", 0.02)} to {measured_rate("ring", 0.9)}…ring, but stays near {points.measured_rate("complete")}'
-    - 'The rates are within {100 * max(abs(trials.rate_ratio() - 1))}…At the smallest self-weights, {sum(trials.outcome() != "converged")}'
+unrecorded:
+  nashgossip study alpha-sweep: 0.0175 0.6078 0.7 2.4 18
+constants: 0.1 0.5 0.02 0.9

@@ -10,4 +10,7 @@ recorded:
     - '| optimised | {optimised_mean() - gain_mean()} | {optimised_lost()}'
     - '| optimised, 4 neighbours | {four_optimised_mean() - gain_mean()} | {four_optimised_lost()}'
   weights-heart:
-    - 'self-weight: the difference is {gain_mean("learned") - gain_mean("self 0.7")}…the default weights, by {gain_auc("default") - gain_auc("learned")}'
+    - 'self-weight: the difference is {gain_mean("learned") - gain_mean("self 0.9")}…with self-weight 0.7, by {gain_auc("self 0.7") - gain_auc("learned")}'
+timings:
+  python benchmarks/timing/weights.py: 1.5 2.6 4.3 9.8
+constants: 10 0.3 0.7

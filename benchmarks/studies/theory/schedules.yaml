@@ -1,4 +1,4 @@
-description: Are the replay and the diagnosis correct in six games that are known to converge, on six schedules?
+description: Does a replay predict the error of six games on six schedules?
 experiment:
   name: schedules
   topology: {generator: ring, arguments: {n: 10}, seed: 1}
@@ -23,6 +23,6 @@ variants:
 vary:
   game: [gaussian ring, poisson ring, gaussian star, bernoulli star, complete, small world]
   schedule: [rounds, clocks, loss, delay, random delay, unequal speeds]
-seeds: 3
+seeds: 1  # Each of the 36 combinations has its own seed.
 curves: false
-measure: ["benchmarks.studies.theory.metrics:replay_ratio", "benchmarks.studies.theory.metrics:alarms"]
+measure: ["benchmarks.studies.theory.metrics:replay_ratio"]

@@ -1,0 +1,1 @@
+constants: 0.5

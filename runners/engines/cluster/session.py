@@ -402,7 +402,7 @@ def loopback() -> Iterator[None]:
     if name is None or not hasattr(ray_constants, _SWITCH) or not hasattr(services, "get_node_ip_address"):
         raise LoopbackError(
             f"Ray {ray.__version__} has no switch {_SWITCH} that keeps a session on loopback; install the version "
-            "of constraints.txt, or start it in a network namespace as docs/cluster-access.md shows"
+            "of constraints.txt, or start it in a network namespace as docs/hardening.md shows"
         )
     before = getattr(ray_constants, _SWITCH)
     setattr(ray_constants, _SWITCH, False)

@@ -144,7 +144,7 @@ WORLDS: dict[str, Network | None] = {
 def test_healthy_runs_raise_no_alarm(
     world: str, generator: str, family: str, alpha: float, arguments: dict[str, Any]
 ) -> None:
-    """One of the fifty seeds that docs/results.md counts."""
+    """benchmarks/studies/theory/schedules.yaml counts the alarms in more such runs."""
     network = WORLDS[world]
     options = {} if network is None else {"network": network}
     game = game_of(weighted(generator, alpha, **arguments), family, seed=100)

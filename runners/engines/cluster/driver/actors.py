@@ -221,7 +221,7 @@ class ActorPool:
         if closed:
             return (
                 f"no connection to node {' and node '.join(closed)}; let all nodes reach each other on the ports that "
-                "Ray uses, see docs/cluster-access.md"
+                "Ray uses, see docs/hardening.md"
             )
         if any(actor.get("State") == "RESTARTING" for actor in actors):
             return (

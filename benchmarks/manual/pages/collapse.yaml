@@ -12,6 +12,8 @@ recorded:
     - 'variance of bits | {variance_left("bits", "independent")} | {variance_left("bits", "stratified")} |'
     - 'mostly rare | {events_left("rare categories", "independent")} | {events_left("rare categories", "stratified")} |'
     - 'Gaussian | {volume_left("full covariance", "independent")} | {volume_left("full covariance", "stratified")} |'
+  verifiers:
+    - 'from 0 to {level_measured("biased")}, against a prediction of {level_predicted("biased")}'
   replacing:
     - '{variance_left(500)} of the variance remains after 500 rounds'
   accumulating:
@@ -25,7 +27,6 @@ recorded:
   two-tasks:
     - 'is {distance_all_data(0.5)} at self-weight 0.5, against {distance_all_data(1.0)} at self-weight 1 and {distance_all_data(0.02)} at 0.02'
 unrecorded:
-  nashgossip study verifiers: 1.296 1.307
   nashgossip reproduce golden-ratio: 0.606
   nashgossip study neural-memory: 0.084 0.0065
   nashgossip study neural-verifiers: 3.6 1.9

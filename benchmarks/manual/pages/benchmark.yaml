@@ -1,0 +1,2 @@
+constants: 0.1 0.5
+checked_tables: ['| task | quality | alone |', '| task | alone | game |']  # tests/runners/bench/test_recorded.py

@@ -194,3 +194,7 @@ def test_fedavg_peer(load, require_data, tmp_path):
     result = torch.load(tmp_path / "result.pt")
     assert 0 < result["accuracy"] < 1
     assert script["distance"](task["network"].state_dict(), result["parameters"]) > 0
+
+
+def test_tables(output_here):
+    assert count("# rows: # CPU seconds", output_here("tables", "--data", "breast-cancer", "--rows", "50")) == 1

@@ -29,14 +29,16 @@ from ..experiments.sections.changes.recurring import shown_graph
 from ..experiments.sections.data.keys import OWN_FILES
 from ..runs.axes import timeline_of
 from ..runs.records import evenly_spaced
-from ..runs.run import Run, read_run
+from ..runs.run import Run
 from ..runs.samples import Sheet, read_sheets, read_story
-from ..storage.paths import RunPath
-from .figures import Drawing, draw_influence, draw_measurements, draw_mixtures, draw_resemblance, drawing_of
-from .frame import MOST_FAILURES, MOST_ROWS, PageTable, png_url, render_page, write_page
-from .gain_figure import draw_gains
+from .frame import MOST_FAILURES, MOST_ROWS, PageTable, png_url, render_page
+from .layout import Drawing, drawing_of
 from .numbers import number_text
-from .weights_figure import draw_learned_graph, draw_weights
+from .plots.curves import draw_measurements
+from .plots.gains import draw_gains
+from .plots.matrices import draw_influence, draw_resemblance
+from .plots.mixtures import draw_mixtures
+from .plots.weights import draw_learned_graph, draw_weights
 
 _PERSONAL = (
     "Test metrics, accuracies and gains on this page describe personal models, which send nothing. Samples and all "
@@ -45,26 +47,6 @@ _PERSONAL = (
 
 MOST_POINTS = 600
 """The maximum number of points in time that a report shows."""
-
-
-def write_report(run: RunPath | str | Run, out: RunPath | str | None = None, *, axis: Axis | None = None) -> RunPath:
-    """Writes the report of a run atomically.
-
-    Arguments:
-        run: a run directory, its URL, or a `Run`.
-        out: the file to write; by default `report.html` in the run directory.
-        axis: the horizontal axis of the curves; see `Outcome.draw_convergence`.
-
-    Returns:
-        The path of the file.
-
-    Raises:
-        ValueError: the run does not have this axis.
-        RunDirectoryError: `run` is not a run directory, or the file cannot be written.
-        StorageError: the installed packages cannot access the storage of a URL.
-    """
-    view = read_run(run, MOST_POINTS) if isinstance(run, str | RunPath) else run
-    return write_page(render_report(view, axis=axis), view.path, out)
 
 
 def render_report(view: Run, *, axis: Axis | None = None) -> str:
@@ -262,8 +244,8 @@ def _privacy_caveats(view: Run, privacy: Mapping[str, Any]) -> Sequence[str]:
 _MOST_MOMENTS = 5
 """The largest number of points in time for which a report shows the generated texts side by side."""
 
-_DENSE = 1_000
-"""The largest number of players for which the influence matrix is shown."""
+_DENSE = 5_000
+"""The largest number of players for which a report computes the influence figure."""
 
 _WIDE = 6.0
 """The width in inches above which a plot takes the full width of the page."""
@@ -396,7 +378,7 @@ def _pictures(view: Run, axis: Axis | None) -> list[tuple[str, str, bool]]:
         "The aggregation weights that the weighting rule chose.": weights,
         "The graph of the final weights, and the weights of one player over time.": weights
         and draw_learned_graph(view),
-        "Influence: the share of each player's data (column) in each player's model (row) at equilibrium.": influence,
+        f"Influence: {influence and influence.shows}.": influence,
     }
     samples = view.folder / "samples.png"
     pictures = [(_SAMPLES, png_url(samples.read_bytes()), True)] if samples.is_file() else []

@@ -1,7 +1,6 @@
-"""The benchmark command, on a small task that is added to the suite, and the recorded results of the real tasks."""
+"""The benchmark command, on a small task that is added to version 1 of the suite."""
 
 import csv
-import hashlib
 import json
 import os
 import re
@@ -15,16 +14,18 @@ from typer.testing import CliRunner
 from nashgossip.agents import NaiveBayesModel, Source
 from nashgossip.agents.metrics.context import MetricContext
 from nashgossip.games import load_dataset
-from nashgossip.runners import read_study, study
+from nashgossip.runners import read_study
 from nashgossip.runners.bench.method_file import entered
 from nashgossip.runners.bench.outputs import cells
 from nashgossip.runners.bench.quality import log_likelihood
-from nashgossip.runners.bench.results import read_results, rows_of
-from nashgossip.runners.bench.suite import Task, load_suite, load_task
+from nashgossip.runners.bench.results import read_results
+from nashgossip.runners.bench.selection import select
+from nashgossip.runners.bench.suite import Task, load_suite
+from nashgossip.runners.bench.task import load_task
 from nashgossip.runners.cli.main import app
 
 ROOT = Path(__file__).parents[3]
-SUITE = load_suite()
+SUITE = load_suite(1)
 SMALL = Task(
     description="Three players diagnose breast cancer.",
     quality="accuracy",
@@ -129,7 +130,7 @@ def test_columns_follow_from_the_trials(played):
 
 def test_time_of_averaging_is_simulated_on_the_network_of_the_task(played):
     trial = read_study(played[0] / "studies" / "small").frame().query("method == 'neighbour averaging'").iloc[0]
-    network, moves = load_task(SUITE, "small").experiment.network, trial["moves"] / trial["players"]
+    network, moves = load_task(SUITE, "small").experiment({}).network, trial["moves"] / trial["players"]
     transfer = network.latency.mean + trial["bytes"] / trial["messages"] / network.bandwidth
     assert trial["simulated_time"] == pytest.approx(
         moves + (moves + 1) * transfer
@@ -228,7 +229,7 @@ def test_invalid_method_is_refused(method, tmp_path, name, text, message):
 @pytest.mark.parametrize(
     ("content", "message"),
     [
-        ('{"suite": 0, "rows": []}', f"version 0, which cannot be compared with those of version {SUITE.version}"),
+        ('{"suite": 0, "rows": []}', "version 0, which cannot be compared with those of version 2"),
         ("[]", "is not the results.json of a benchmark"),
         ('{"suite": 1, "rows": [{"task": "a", "method": "b", "quality": NaN}]}', "should be a finite number"),
         ("{", "cannot be read"),
@@ -245,6 +246,10 @@ def test_wrong_arguments_are_refused(played, method, tmp_path):
     (tmp_path / "studies").mkdir()
     for result, message in [
         (bench(task="hospital"), "hospitals"),
+        (bench("--suite", 3), "there is no suite version 3; expected 1 or 2"),
+        (bench("--suite", 2), "small belongs to suite version 1, but the other arguments select version 2"),
+        (bench("--out", played[0], task="label-skew"), "belongs to suite version 2"),
+        (bench("--suite", 2, "--out", played[0], task="census"), "of another suite version"),
         (bench("--out", tmp_path), "holds no benchmark"),
         (bench("--method", method("METHOD = {'play.samples': 5}"), "--out", played[0]), "of another method"),
         (bench("--method", tmp_path / "none.py"), "there is no Python file"),
@@ -264,37 +269,11 @@ def test_task_without_its_data_is_skipped_by_name_and_earlier_results_are_kept(p
     assert rows_in(played[0]) == before
 
 
-def test_suite_does_not_change_without_a_new_version():
-    content = SUITE.model_dump()
-    content["tasks"] = {name: task | {"description": ""} for name, task in content["tasks"].items() if name != "small"}
-    digest = hashlib.sha256(json.dumps(content).encode()).hexdigest()[:12]
-    assert (SUITE.version, digest) == (1, "02f221d09b8f")
-
-
-def test_recorded_results_are_complete_and_stand_in_the_manual():
-    rows = read_results(None, SUITE.version).rows
-    tasks = [task for task in SUITE.tasks if task != "small"]
-    assert [(row.task, row.method) for row in rows] == [(task, method) for task in tasks for method in SUITE.methods]
-    assert not any(row.failed for row in rows)
-    readme = (ROOT / "README.md").read_text("utf-8").replace("**", "").replace("−", "-")
-    for task in tasks:
-        qualities = ["–" if row.reason else cells(row)[1] for row in rows if row.task == task]
-        assert re.search(rf"^\| `{task}`[^|]*\| {re.escape(' | '.join(qualities))} \|$", readme, re.MULTILINE), task
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("name", ["byzantine", "slow-network", "hospitals"])
-def test_recorded_results_are_reproduced(name, tmp_path, require_data):
-    if name == "hospitals":
-        require_data("heart-disease")
-    task = load_task(SUITE, name)
-    methods = {method: task.built_in(method, SUITE.methods[method]) for method in ("alone", "pooled")}
-    if name == "slow-network":
-        methods["FedAvg"] = task.built_in("FedAvg", SUITE.methods["FedAvg"])
-    rows = rows_of(task, methods, study(task.study(methods), out=tmp_path / "out", jobs=1))
-    for recorded in read_results(None, SUITE.version).rows:
-        if recorded.task == name and recorded.method in rows:
-            assert cells(rows[recorded.method]) == cells(recorded)
+def test_commands_of_version_1_select_it_without_a_flag(played, tmp_path):
+    assert select(None, ["census"], None, tmp_path)[0].version == 2
+    assert select(None, ["census"], None, played[0])[0].version == 1
+    assert select(None, [], played[0] / "results.json", tmp_path)[0].version == 1
+    assert select(None, ["hospitals", "heart-disease"], None, None) == (SUITE, ["hospitals"])
 
 
 @pytest.mark.slow

@@ -40,12 +40,30 @@ def test_membership_auc_separates_a_model_that_copies_from_one_that_does_not(tmp
 
 @pytest.mark.parametrize("exchange", ["data", "parameters"])
 def test_first_message_is_attacked_however_many_follow(tmp_path, monkeypatch, exchange):
-    monkeypatch.setattr("nashgossip.runners.studies.run.KEPT_MESSAGES", 2)
+    monkeypatch.setattr("nashgossip.runners.studies.single_trial.KEPT_MESSAGES", 2)
     content = {"experiment": "ring", "set": {"topology.arguments.n": 3, "play.exchange": exchange}}
     content |= {"vary": {"play.moves": [1, 4]}, "seeds": [0], "measure": ["membership"]}
     short, long = study(content, out=tmp_path, jobs=1).table.to_pylist()
     assert short["membership_auc_first"] == long["membership_auc_first"] is not None
     assert long["membership_auc"] != long["membership_auc_first"]
+
+
+def test_copied_rows_reach_a_distant_attacker_only_after_they_were_relayed():
+    experiment = {
+        "name": "relayed",
+        "topology": {"generator": "complete", "arguments": {"n": 2}},
+        "data": {"source": "digits", "split": {"options": {"rows": 2 * ROWS}}, "holdout": 0.5},
+        "model": {"kind": "empirical"},
+        "play": {"runner": "rounds", "moves": 2, "samples": 400, "measure": 0, "baseline": False},
+    }
+
+    def trial(distance):
+        content = {"experiment": experiment, "seeds": [0], "measure": {"membership": {"distance": distance}}}
+        return study(content, jobs=1).table.to_pylist()[0]
+
+    relayed, error = trial(2), np.sqrt((1.5 * ROWS + 1) / (6 * ROWS**2) / 2)
+    assert relayed["membership_auc_first"] < 0.5 + 4 * error < relayed["membership_auc"]
+    assert "has the distance 0, expected a whole number of at least 1" in trial(0)["error"]
 
 
 def test_mahalanobis_scores_are_finite_with_two_published_rows():

@@ -140,7 +140,7 @@ def test_without_scikit_image_the_error_names_both_ways(monkeypatch: pytest.Monk
 
 def test_a_photograph_that_is_missing_is_named(photographs: None, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(building, "PHOTOGRAPHS", ("no_such_picture",))
-    with pytest.raises(DatasetNotFound, match="has no photograph 'no_such_picture'.* install scikit-image 0.24"):
+    with pytest.raises(DatasetNotFound, match="has no photograph 'no_such_picture'.*scikit-image>=0.24"):
         building.load_photographs()
 
 

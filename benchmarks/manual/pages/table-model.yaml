@@ -1,8 +1,29 @@
+recorded:
+  tables-quality:
+    - '| Adult | real rows | {real_detector("adult")} | {real_tstr("adult")} | {100 * real_impossible("adult")} | |'
+    - '| Adult | `trees` | {detector("adult")} | {tstr("adult")} | {100 * impossible("adult")} | {closeness("adult")} |'
+    - '| Adult | CART | {cart_detector("adult")} | {cart_tstr("adult")} | {100 * cart_impossible("adult")} | {cart_closeness("adult")} |'
+    - '| heart disease | real rows | {real_detector("heart")} | {real_tstr("heart")} | | |'
+    - '| heart disease | `trees` | {detector("heart")} | {tstr("heart")} | | {closeness("heart")} |'
+    - '| heart disease | CART | {cart_detector("heart")} | {cart_tstr("heart")} | | {cart_closeness("heart")} |'
+    - '| census | real rows | {real_detector("census")} | {real_tstr("census")} | {100 * real_impossible("census")} | |'
+    - '| census | `trees` | {detector("census")} | {tstr("census")} | {100 * impossible("census")} | {closeness("census")} |'
+    - '| census | CART | {cart_detector("census")} | {cart_tstr("census")} | {100 * cart_impossible("census")} | {cart_closeness("census")} |'
+    - 'a mean total variation of {pairs("census")} against CART''s {cart_pairs("census")}'
+    - 'Adult''s nearly unique column `fnlwgt`, {100 * trees_in_training("adult")} % of generated rows equal a training row and {100 * trees_in_held_out("adult")}'
+    - 'For CART, the shares are {100 * cart_in_training("adult")} % and {100 * cart_in_held_out("adult")}'
+  tables-private:
+    - '| Adult | built-in | {detector("adult")} | {tstr("adult")} | {100 * impossible("adult")} |'
+    - '| census | none | {detector("census")} | {tstr("census")} | {100 * impossible("census")} |'
+    - '| census | code book | {detector("code book")} | {tstr("code book")} | {100 * impossible("code book")} |'
+    - '| census | code book and densities | {detector("districts")} | {tstr("districts")} | {100 * impossible("districts")} |'
+    - 'The survey''s code book, which {100 * broken("census")}'
+  tables-game:
+    - 'After 20 rounds, they gain {gain_mean(20)} nats per held-out row over training alone, against {gain_mean(1)}'
+    - 'the detector AUC goes from {detector(1)} to {detector(20)}, and the TSTR AUC from {tstr(1)} to {tstr(20)}'
+    - 'one has an AUC of {membership_auc_first(20)}'
 unrecorded:
-  python benchmarks/tables.py --sdv PYTHON: 0.498 0.918 0.01 0.576 0.905 0.01 0.531 0.579 0.905 0.09 0.659 0.518 0.879 0.610 0.856 0.564 0.634 0.861 0.654 0.989 0.771 0.500 0.502 0.709 0.00 0.630 0.670 0.86 0.539 0.583 0.685 2.72 0.685 1.000 0.540 100.00 0.508
-  python benchmarks/tables.py privacy: 0.729 0.894 1.50 0.515 0.838 0.845 2.60 0.521 0.994 0.659 92.84 0.507
-  python benchmarks/tables.py rules: 94.6 91.4 0.25
-  python benchmarks/tables.py gain: 0.19
+  python -m benchmarks.copula: 0.771 0.540
 timings:
-  python benchmarks/tables.py scale: 0.70 5.72
+  python benchmarks/timing/tables.py: 0.70 5.72
 constants: 0.3 0.5 3.7 10 30 60 80

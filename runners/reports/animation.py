@@ -21,6 +21,9 @@ _WIDTH, _HEIGHT, _HEAD, _MARGIN = 900, 600, 56, 16
 _FIRST, _STEP, _LAST = 1500, 400, 3000
 """The durations of the first frame, of each frame in between, and of the last frame, in milliseconds."""
 
+_SHORTEST = 4000
+"""The duration to which the frames in between are stretched if they are few. None lasts longer than the first."""
+
 _INK, _QUIET = "#1a1a1a", "#c8ccd0"
 
 _LONGEST_LABEL = 16
@@ -59,7 +62,8 @@ def animate(run: Stored, out: RunPath | str | None = None) -> RunPath:
         raise NoStoryError(
             f"{view.path} cannot be animated: expected at most 60 players that generate images or classes"
         )
-    times = [_FIRST, *[_STEP] * (len(frames) - 2), _LAST][-len(frames) :]
+    step = min(_FIRST, max(_STEP, _SHORTEST // max(len(frames) - 2, 1)))
+    times = [_FIRST, *[step] * (len(frames) - 2), _LAST][-len(frames) :]
     buffer = io.BytesIO()
     frames[0].save(buffer, kind.upper(), save_all=True, append_images=frames[1:], duration=times, loop=0)
     write_whole(out, buffer.getvalue())

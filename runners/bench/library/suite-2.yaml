@@ -49,14 +49,26 @@ tasks:
         200 steps, weight decay 1: {model.personal.options: {steps: 200, weight_decay: 1.0}}
         800 steps: {model.personal.options: {steps: 800}}
         800 steps, weight decay 1: {model.personal.options: {steps: 800, weight_decay: 1.0}}
+        100 steps: {model.personal.options: {steps: 100}}
+        400 steps: {model.personal.options: {steps: 400}}
+        200 steps, weight decay 3: {model.personal.options: {steps: 200, weight_decay: 3.0}}
+        400 steps, weight decay 3: {model.personal.options: {steps: 400, weight_decay: 3.0}}
       game:
         1000 rows, 1000 steps: {model.personal.options.steps: 1000}
         1000 rows, 2000 steps: {}
         2000 rows, 2000 steps: {play.samples: 2000}
         2000 rows, 2000 steps, clusters of 50: {play.samples: 2000, model.options.rows_per_cluster: 50}
+        2000 rows, 1000 steps, clusters of 50: {play.samples: 2000, model.options.rows_per_cluster: 50, model.personal.options.steps: 1000}
+        2000 rows, 2000 steps, clusters of 25: {play.samples: 2000, model.options.rows_per_cluster: 25}
+        2000 rows, 2000 steps, clusters of 100: {play.samples: 2000, model.options.rows_per_cluster: 100}
+        3000 rows, 2000 steps, clusters of 50: {play.samples: 3000, model.options.rows_per_cluster: 50}
       baseline:
         FedAvg, 5 steps, rate 0.2: {play.exchange: {kind: fedavg, options: {steps: 5, rate: 0.2, horizon: 15}}}
         FedAvg, 20 steps, rate 0.1: {play.exchange: {kind: fedavg, options: {steps: 20, rate: 0.1, horizon: 15}}}
+        FedAvg, 60 steps, rate 0.05: {play.exchange: {kind: fedavg, options: {steps: 60, rate: 0.05, horizon: 30}}}
+        FedAvg, 60 steps, rate 0.1, weight decay 0.001: {play.exchange: {kind: fedavg, options: {steps: 60, rate: 0.1, horizon: 15, weight_decay: 0.001}}}
+        FedAvg, 120 steps, rate 0.05: {play.exchange: {kind: fedavg, options: {steps: 120, rate: 0.05, horizon: 30}}}
+        FedProx, 60 steps, rate 0.05: {play.exchange: {kind: fedavg, options: {steps: 60, rate: 0.05, horizon: 30, proximal: 0.01}}}
         FedProx, 15 steps, rate 0.05: {play.exchange: {kind: fedavg, options: {steps: 15, rate: 0.05, horizon: 30, proximal: 0.1}}}
         # Linear discriminant analysis averages sufficient statistics, so label skew does not affect it.
         federated LDA: {play.exchange: fedavg, play.moves: 1, network.example_time: null, model: {kind: conditional-gaussian, options: {smoothing: 3.0}}}
@@ -103,12 +115,18 @@ tasks:
         separate covariances: {model.options.covariance: separate}
         separate covariances, rank 10: {model.options: {covariance: separate, rank: 10}}
         LDA: {model: {kind: conditional-gaussian, options: {smoothing: 10.0}}}
+        rank 10: {model.options.rank: 10}
+        LDA, smoothing 100: {model: {kind: conditional-gaussian, options: {smoothing: 100.0}}}
       game:
         3 moves, 2000 rows: {}
         3 moves, 4000 rows: {play.samples: 4000}
         6 moves, 2000 rows: {play.moves: 6}
         6 moves, 2000 rows, self-weight 0.6: {play.moves: 6, alpha.self_weight: 0.6}
+        2 moves, 4000 rows: {play.moves: 2, play.samples: 4000}
+        3 moves, 6000 rows: {play.samples: 6000}
       baseline:
+        federated EM, smoothing 0.1: {model.options.smoothing: 0.1}
+        federated EM, smoothing 0.5: {model.options.smoothing: 0.5}
         federated EM, smoothing 2: {model.options.smoothing: 2.0}
         federated EM, smoothing 8: {model.options.smoothing: 8.0}
         federated EM, smoothing 30: {model.options.smoothing: 30.0}

@@ -1,4 +1,4 @@
-description: Does a replay predict the error of six games on six schedules?
+description: Does a replay predict the error of six games on six schedules, and does the diagnosis find their convergence?
 experiment:
   name: schedules
   topology: {generator: ring, arguments: {n: 10}, seed: 1}
@@ -23,6 +23,6 @@ variants:
 vary:
   game: [gaussian ring, poisson ring, gaussian star, bernoulli star, complete, small world]
   schedule: [rounds, clocks, loss, delay, random delay, unequal speeds]
-seeds: 1  # Each of the 36 combinations has its own seed.
+seeds: 5
 curves: false
-measure: ["benchmarks.studies.theory.metrics:replay_ratio"]
+measure: ["benchmarks.studies.theory.metrics:replay_ratio", "benchmarks.studies.theory.metrics:alarms"]

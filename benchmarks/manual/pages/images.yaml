@@ -1,7 +1,7 @@
 recorded:
   niid-bench:
     - 'complete graph, three seeds | {mean(points.bytes()) / 1e6} | {100 * accuracy_mean("fashion", "one-class")} / {100 * accuracy_mean("mnist", "one-class")} | {100 * accuracy_mean("fashion", "two-classes")} / {100 * accuracy_mean("mnist", "two-classes")} | {100 * accuracy_mean("fashion", "dirichlet")} / {100 * accuracy_mean("mnist", "dirichlet")} |'
-    - 'standard errors are at most {100 * max(errors.accuracy_mean())}'
+    - 'largest standard error is {100 * max(errors.accuracy_mean())}'
   private-images:
     - 'the game on the complete graph | {100 * accuracy_mean("mnist", "tight")} | {100 * accuracy_mean("fashion", "tight")} | {100 * accuracy_mean("mnist", "loose")} | {100 * accuracy_mean("fashion", "loose")} |'
 unrecorded:

@@ -48,6 +48,9 @@ _TUNING = "tuning.json"
 _METRIC_CODE = "metric_code.json"
 """The file with the digests of the metrics with which the study was last played."""
 
+_PLAYED = "played.yaml"
+"""A copy of `study.yaml`, which still describes the stored trials after the user has edited that file."""
+
 RESULT_FILES = (
     "trials",
     _TUNING,
@@ -58,6 +61,7 @@ RESULT_FILES = (
     "points.parquet",
     "curves.parquet",
     "report.html",
+    _PLAYED,
 )
 """The files and folders with results, apart from figures. Removed in this order, none outlives what it depends on."""
 
@@ -236,13 +240,19 @@ def lock_study(path: RunPath | str | None, name: str) -> Iterator[RunPath]:
 
 def write_definition(where: RunPath, study: StudyFile) -> None:
     """Stores the definition of a study. Any trials in the directory must be those of this definition."""
-    file, text = where / "study.yaml", dump_study(study)
-    if not file.is_file() or file.read_text("utf-8") != text:
-        write_file(file, text.encode())
+    text = dump_study(study)
+    for file in (where / "study.yaml", where / _PLAYED):
+        if not file.is_file() or file.read_text("utf-8") != text:
+            write_file(file, text.encode())
     if not (where / "about.json").is_file():
         write_about(where, study)
     elif (format_of(where) or 0) < FORMAT:  # an earlier version began it
         write_format(where)
+
+
+def played_definition(where: RunPath) -> RunPath:
+    """Returns the file that defines the trials in a directory. Versions before 0.5.0 stored only `study.yaml`."""
+    return where / (_PLAYED if (where / _PLAYED).is_file() else "study.yaml")
 
 
 def write_about(where: RunPath, study: StudyFile) -> None:
@@ -322,9 +332,9 @@ def differing_keys(where: RunPath, study: StudyFile) -> list[str]:
 
     The two studies may differ in their texts and in how their results are presented.
     """
-    if not (file := where / "study.yaml").is_file():
+    if not (where / "study.yaml").is_file():
         return []
-    study = parse_study(dump_study(study))
+    file, study = played_definition(where), parse_study(dump_study(study))
     stored = parse_study(dump_study(load_study(file))).whole()  # earlier versions wrote credentials, and fewer keys
     if isinstance(stored.experiment, dict) and isinstance(study.experiment, dict):
         described = stored.experiment | {

@@ -1,12 +1,12 @@
 """Finds the input files of a study, and checks that they are unchanged when the study is resumed."""
 
 import os
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ..experiments.files.built_in import built_in_list
 from ..experiments.files.input_record import search_beside, verified_search
-from ..experiments.files.inputs import SEARCH, Search, locate, places_text
+from ..experiments.files.inputs import SEARCH, Input, Search, locate, normalised, places_text
 from ..storage.paths import RunPath, run_path
 
 
@@ -53,3 +53,8 @@ def study_search(
             folders += search_beside(file).folders if file.is_file() else ()
     search = Search(list(dict.fromkeys(folders)))
     return (search, None) if out is None else verified_search(run_path(out), search)
+
+
+def missing_input(where: RunPath, search: Search, inputs: Iterable[Input]) -> str | None:
+    """Returns an error message if one of the inputs was recorded by a study, but can no longer be found."""
+    return verified_search(where, search, {normalised(one.name) for one in inputs if one.folder is None})[1]

@@ -5,6 +5,7 @@ import logging
 import time
 from collections.abc import Callable, Generator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from itertools import chain
 from typing import Any, TypeAlias
 
 from ...topology._support.ignored import warn_ignored
@@ -41,7 +42,7 @@ from .directory import (
     write_tuning,
     write_warnings,
 )
-from .inputs import study_search
+from .inputs import missing_input, study_search
 from .overwrites import applying_order, overwrite_warnings
 from .plans import Plans
 from .results import FAILED, Result, Study, failure_note
@@ -142,12 +143,17 @@ def study(
     file = continued(file.whole(), out)
     revised = revised_keys(out, file)
     search, changed_input = study_search(source, experiment, out)
+    if revised and not resumed:  # The files of the new definition count, even if the recorded ones still exist.
+        search = replace(search, pinned={})
     base, sources = file.base() | {SEARCH: vars(search)}, Sources()
     candidates, plans = Plans.of_candidates(file, base, sources), Plans.of(file, base, sources)
     player_metrics, planned = plans.player_metrics, len(plans.trials)
 
     # These checks come before anything is written to the directory.
     require_figures(file, player_metrics)
+    inputs = chain(*plans.inputs.values(), *candidates.inputs.values())
+    if revised and out is not None and (missing := missing_input(run_path(out), search, inputs)):
+        raise StudyError(missing)
     rows = [] if revised else _stored_rows(out, file)
     objective_checked = require_objective(file, player_metrics, rows if user_metrics(measures) else [])
     if len(rows) < planned:
@@ -214,6 +220,8 @@ def study(
             write_tables(where, file, finished)
             error.args = (f"{error} (finished trials are kept; correct this and resume the study in {where})",)
             raise
+        finally:
+            sources.accept_side_effects()
         late = warnings_of(*(result.get(REVIEW, {}) for result in finished))
         for key in sorted(late.keys() - ignored.keys()):
             messages.append(late[key])

@@ -51,6 +51,9 @@ STOP = "stop"
 The exception is returned instead of raised, because Ray would log a raised exception.
 """
 
+_REPLACEABLE = {"spectral_gap"}
+"""The columns that a user's metric may replace, because released versions of their built-in measures lacked them."""
+
 _LATE = 0.75
 """Once this fraction of a run has passed, mean parameters are kept for the built-in measures."""
 
@@ -92,7 +95,7 @@ def play_trial(
             played = _play(base, trial, keep_messages="membership" in dict(built_in_measures(measures)))
             metrics = measured(played, measures)
             for name, entry in user_metrics(measures).items():
-                taken = [*row, "seconds", *measure_columns(measures), *metrics]
+                taken = {*row, "seconds", *measure_columns(measures), *metrics} - _REPLACEABLE
                 metrics |= metric_columns(name, entry, played.outcome, taken, str(trial))
         row |= metrics | dict(trial.values)
         review = review_for_game(played.plan, played.game) | {

@@ -5,11 +5,15 @@ import hashlib
 import sys
 import sysconfig
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from functools import partial
+from importlib import import_module
+from importlib.util import find_spec, resolve_name
 from pathlib import PurePath
 from types import CodeType, FunctionType, MethodType, ModuleType
 from typing import Any, NamedTuple
 
+import networkx as nx
 import numpy as np
 
 from ....topology._support.plugins import plugin_name
@@ -17,25 +21,25 @@ from ....topology._support.plugins import plugin_name
 _INSTALLED = tuple(sysconfig.get_path(name) for name in ("stdlib", "purelib", "platlib"))
 
 
-def code_digest(function: Any, *, loaded_only: bool = False) -> str:
+def code_digest(function: Any, *, plug_in: bool = False) -> str:
     """Returns a hash of a callable's bytecode, and of the functions, classes and values that it refers to.
 
     Comments, line numbers and unrelated code do not affect the hash. Neither do the files that
     the callable reads, nor installed packages other than its own. Bytecode differs between minor versions of Python.
 
-    With `loaded_only`, an attribute such as `self.net` does not refer to a global variable `net`, which a notebook may
-    well have. The digests that released versions stored for metrics include such variables, and also packages that are
-    installed outside the environment, as by `pip install --user`.
+    With `plug_in`, the hash also covers graphs, data frames, tensors, and the user's modules that are imported inside a
+    function. It omits packages that are installed outside the environment, as by `pip install --user`, and never takes
+    an attribute such as `self.net` for a global variable `net`. Metrics keep the hash that released versions stored.
     """
     package = plugin_name(function).partition(":")[0].partition(".")[0]
-    return hashlib.sha256(repr(_describe(function, _Scope(package, loaded_only), {})).encode()).hexdigest()[:16]
+    return hashlib.sha256(repr(_describe(function, _Scope(package, plug_in), {})).encode()).hexdigest()[:16]
 
 
 class _Scope(NamedTuple):
     """The package of the hashed callable, and the option of `code_digest`."""
 
     package: str
-    loaded_only: bool
+    plug_in: bool
 
 
 def _describe(value: Any, scope: _Scope, seen: dict[int, tuple[int, Any]]) -> Any:
@@ -74,6 +78,11 @@ def _parts(value: Any, scope: _Scope) -> list[Any]:
         return [value.__func__]
     if isinstance(value, ModuleType):
         return [value.__name__]
+    if scope.plug_in and isinstance(value, nx.Graph):
+        return [value.is_directed(), [*value.nodes(data=True)], [*value.edges(data=True)]]
+    if scope.plug_in and hasattr(type(value), "__array__"):
+        array = np.asarray(value.detach().cpu().to_dense().double() if hasattr(type(value), "detach") else value)
+        return [array.tolist() if array.dtype.hasobject else array]
     owner = value if isinstance(value, FunctionType | type) else type(value)
     if not _is_followed(owner.__module__, scope):
         return [owner.__qualname__, getattr(value, "__dict__", {}).get("__wrapped__")]
@@ -91,14 +100,25 @@ def _parts(value: Any, scope: _Scope) -> list[Any]:
 def _globals(function: FunctionType, scope: _Scope) -> Iterator[Any]:
     """Yields the global values that a function names, including attributes of the user's modules."""
     names = dict.fromkeys(_names(function.__code__))
-    visible = _loaded_names(function.__code__) if scope.loaded_only else names
-    spaces = [function.__globals__]
+    visible = _loaded_names(function.__code__) if scope.plug_in else names
+    spaces = [function.__globals__, *(map(vars, _imported(function, scope)) if scope.plug_in else ())]
     for space in spaces:  # The list grows while it is read.
         for value in (space[name] for name in (visible if space is spaces[0] else names) if name in space):
             yield value
             is_own = isinstance(value, ModuleType) and _is_followed(value.__name__, scope)
             if is_own and not any(vars(value) is seen for seen in spaces):
                 spaces.append(vars(value))
+
+
+def _imported(function: FunctionType, scope: _Scope) -> Iterator[ModuleType]:
+    """Yields the user's modules that a function imports when it is called."""
+    steps = [one for one in dis.get_instructions(function) if one.opname != "EXTENDED_ARG"]
+    for level, step in zip(steps, steps[2:], strict=False):  # An import follows its level and its list of names.
+        if step.opname == "IMPORT_NAME":
+            with suppress(ImportError, ValueError):  # The function may not need the module.
+                name = resolve_name("." * level.argval + step.argval, function.__globals__.get("__package__"))
+                if (spec := find_spec(name.partition(".")[0])) and _is_followed(name, scope, spec.origin):
+                    yield import_module(name)
 
 
 def _names(code: CodeType) -> Iterator[str]:
@@ -115,14 +135,14 @@ def _loaded_names(code: CodeType) -> Iterator[str]:
             yield from _loaded_names(constant)
 
 
-def _is_followed(module: str | None, scope: _Scope) -> bool:
+def _is_followed(module: str | None, scope: _Scope, file: str | None = None) -> bool:
     """Returns whether a module is the user's: it belongs to the scope's package, or its file is not installed."""
     top = str(module).partition(".")[0]
     if top == __name__.partition(".")[0] or top in sys.stdlib_module_names - {"__main__"}:
         return False
-    file = getattr(sys.modules.get(str(module)), "__file__", None)
+    file = file or getattr(sys.modules.get(str(module)), "__file__", None)
     if top in (scope.package, "__main__"):
         return True
     if file is None or file.startswith(_INSTALLED):
         return False
-    return not (scope.loaded_only and {"site-packages", "dist-packages"} & set(PurePath(file).parts))
+    return not (scope.plug_in and {"site-packages", "dist-packages"} & set(PurePath(file).parts))

@@ -17,6 +17,7 @@ from ...plain_values import finite
 from ...storage.credentials import without_credentials
 from ...storage.paths import RunPath
 from ..columns.column_checks import measure_columns
+from ..columns.measures import TRIAL_MEASURES, built_in_measures
 from ..directory import (
     METRIC_CODE,
     REORDERED,
@@ -160,8 +161,17 @@ class EarlierTrials:
             )
             for result in finished_trials(folder, described):
                 trial = planned.get((result["row"]["trial"], result["row"]["point"], result["row"]["seed"]))
-                if trial is not None and not edited_metrics([result], code) + edited_metrics([result], self._code):
+                if trial is None or not _has_row_of(result, trial, described):
+                    continue
+                if not edited_metrics([result], code) + edited_metrics([result], self._code):
                     yield experiments[trial.point], _Stored(directory, described, trial, result)
+
+
+def _has_row_of(result: Result, trial: Trial, file: StudyFile) -> bool:
+    """Returns whether a result has a trial's varied values, and all columns that its measures have in this version."""
+    row, values = result["row"], json.loads(json.dumps(without_credentials(finite(dict(trial.values)))))
+    columns = (column for name, _ in built_in_measures(file.measure) for column in TRIAL_MEASURES[name].columns)
+    return all(row.get(key) == value for key, value in values.items()) and all(column in row for column in columns)
 
 
 def _experiments(base: Mapping[str, Any], trials: Sequence[Trial]) -> dict[int, str]:

@@ -12,6 +12,7 @@ from ..directory import (
     as_begun,
     differing_keys,
     finished_trials,
+    played_definition,
     read_study,
     read_tuning,
     refuse_other,
@@ -77,6 +78,7 @@ def retire(where: RunPath) -> RunPath | None:
     The copy counts only once its `study.yaml` exists, and nothing is removed before then. If the removal is
     interrupted, the directory still holds the old definition, with some of its trials. The user's own files stay.
     """
+    write_file(where / "study.yaml", played_definition(where).read_bytes())
     study, target = read_study(where), None
     figures = [f"{name}.{suffix}" for name in study.figures for suffix in ("png", "svg")]
     results = [file for name in (*RESULT_FILES, *figures) for file in _files(where, name)]

@@ -74,9 +74,9 @@ def test_the_state_of_a_package_outside_the_environment_is_no_edit(folder, is_ed
     (tmp_path / folder / f"layers_{is_edit}.py").write_text("class Base:\n    calls = 0\n", "utf-8")
     monkeypatch.syspath_prepend(tmp_path / folder)
     net = type("Net", (base := import_module(f"layers_{is_edit}").Base,), {})
-    before = code_digest(net, loaded_only=True)
+    before = code_digest(net, plug_in=True)
     base.calls += 1
-    assert (code_digest(net, loaded_only=True) != before) == is_edit
+    assert (code_digest(net, plug_in=True) != before) == is_edit
 
 
 SCRIPT = """

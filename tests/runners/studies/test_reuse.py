@@ -5,8 +5,10 @@ import shutil
 import sys
 from types import ModuleType
 
+import networkx as nx
 import numpy as np
 import pytest
+import yaml
 
 from nashgossip.runners import read_study, study
 from nashgossip.runners.storage.atomic import write_whole
@@ -153,3 +155,77 @@ def test_reusing_trials_of_another_version_is_reported(out, caplog):
     (out / "about.json").write_text(json.dumps(about | {"versions": {"nashgossip": "0.0.1"}}))
     assert play(TINY | {"seeds": 1}, out)[1] == []
     assert "trials of nashgossip 0.0.1 are reused" in caplog.text
+
+
+@pytest.mark.slow
+def test_a_definition_that_is_edited_in_the_directory_is_a_new_revision(first, out, tmp_path):
+    edit_definition(out, vary={KEY: [0.2, 0.9]})
+    found, played = play(out, None)
+    assert [row[KEY] for row in played] == [0.9, 0.9]
+    assert results(found) == results(play(TINY | {"vary": {KEY: [0.2, 0.9]}}, tmp_path / "new")[0])
+    assert read_study(out / "earlier" / "1").file.vary == first.file.vary
+
+
+@pytest.mark.slow
+def test_an_edited_definition_of_an_earlier_version_relabels_no_trial(out):
+    (out / "played.yaml").unlink()
+    edit_definition(out, vary={KEY: [0.2, 0.9]})
+    assert [row[KEY] for row in play(out, None, settings=["seeds=1"])[1]] == [0.9]
+
+
+def edit_definition(out, **changes):
+    file = out / "study.yaml"
+    file.write_text(yaml.safe_dump(yaml.safe_load(file.read_text()) | changes, sort_keys=False))
+
+
+@pytest.mark.slow
+def test_a_cache_is_no_edit_but_a_global_graph_and_a_local_import_are(tmp_path, monkeypatch):
+    (tmp_path / "cell_helper.py").write_text("def change(graph): return graph")
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setitem(sys.modules, "cells", cells := ModuleType("cells"))
+    trust("cells")
+    cells.calls, cells.graph = [], nx.cycle_graph(3)
+    exec("def make(n):\n  from cell_helper import change\n  calls.append(n)\n  return change(graph)", vars(cells))
+    content = TINY | {"set": SET | {"topology.generator": "cells:make"}, "seeds": 1}
+
+    def played():
+        found, rows = play(content, tmp_path / "out")
+        assert not found.failed
+        return len(rows)
+
+    assert [played(), played()] == [2, 0]
+    cells.graph = nx.path_graph(3)
+    assert [played(), played()] == [2, 0]
+    exec("def change(graph): return graph.copy()", vars(sys.modules["cell_helper"]))
+    assert played() == 2
+
+
+@pytest.mark.slow
+def test_a_revision_reads_the_file_beside_it_and_refuses_a_missing_one(tmp_path):
+    experiment = {
+        "topology": {"generator": "ring"},
+        "data": {"source": "npz", "file": "rows.npz", "label": "label"},
+        "model": {"kind": "conditional-gaussian"},
+    }
+    for seeds in (1, 2):
+        (folder := tmp_path / str(seeds)).mkdir()
+        np.savez(folder / "rows.npz", x=np.random.default_rng(seeds).normal(size=(60, 2)), label=np.arange(60) % 2)
+        (folder / "s.yaml").write_text(yaml.safe_dump({"experiment": experiment, "set": SET, "seeds": seeds}))
+        assert len(play(folder / "s.yaml", tmp_path / "out")[1]) == seeds
+    for file in tmp_path.glob("*/rows.npz"):
+        file.unlink()
+    with pytest.raises(StudyError, match="data.file is rows.npz, which .* needs"):
+        play(folder / "s.yaml", tmp_path / "out", settings=["seeds=3"])
+    assert len(read_study(tmp_path / "out").table) == 2
+
+
+@pytest.mark.slow
+def test_a_trial_that_lacks_a_newer_column_is_played_again(tmp_path):
+    content = TINY | {"vary": {KEY: [0.2]}, "measure": ["graph"]}
+    play(content | {"seeds": 1}, tmp_path)
+    result = json.loads((file := tmp_path / "trials" / "000000.json").read_text())
+    del result["row"]["spectral_gap"]
+    file.write_text(json.dumps(result))
+    assert play(content, tmp_path)[0].table["spectral_gap"].null_count == 0
+    own = play(content, tmp_path, measure={"spectral_gap": lambda _: 7})[0]
+    assert own.table["spectral_gap"].to_pylist() == [7, 7]

@@ -132,7 +132,7 @@ tasks:
         federated EM, smoothing 30: {model.options.smoothing: 30.0}
         federated EM, smoothing 8, 60 components: {model.options.smoothing: 8.0, model.options.components: 60}
 
-  census: &census
+  districts: &census
     description: Twenty census districts with 20 to 300 training rows each estimate the density of their residents.
     quality: personal log-likelihood
     seeds: 5
@@ -175,9 +175,9 @@ tasks:
         FedAvg, cross-validated own share, smoothing 0.6: {play.exchange.options.fine_tune: auto, model.smoothing: 0.6}
         FedAvg, geometric median, cross-validated own share, smoothing 0.6: {play.exchange.options: {fine_tune: auto, aggregation: geometric-median}, model.smoothing: 0.6}
 
-  private-census:
+  private-districts:
     <<: *census
-    description: The districts of the task census have personal models, and send only what a privacy budget of ε = 1 covers.
+    description: The same twenty census districts have personal models, and send only what a privacy budget of ε = 1 covers.
     packages: [dp_accounting]
     experiment:
       <<: *census_experiment
@@ -205,7 +205,7 @@ tasks:
         FedAvg, geometric median, smoothing 0.3: {play.exchange: &median {kind: fedavg, options: {aggregation: geometric-median}}, model.smoothing: 0.3}
         FedAvg, geometric median, smoothing 1: {play.exchange: *median}
 
-  byzantine: &digits
+  poisoning: &digits
     description: Fifteen players with 30 training digits each estimate their density, and three of them falsify their rows.
     quality: log-likelihood
     seeds: 5
@@ -247,7 +247,7 @@ tasks:
         smoothing 3: {model.smoothing: 3.0}
         smoothing 10: {model.smoothing: 10.0}
 
-  slow-network:
+  slow-ring:
     <<: *digits
     description: Twelve players on a ring, with 30 training digits each, estimate their density over links of 64 kbit/s.
     experiment:

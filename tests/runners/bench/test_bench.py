@@ -249,7 +249,7 @@ def test_wrong_arguments_are_refused(played, method, tmp_path):
         (bench("--suite", 3), "there is no suite version 3; expected 1 or 2"),
         (bench("--suite", 2), "small belongs to suite version 1, but the other arguments select version 2"),
         (bench("--out", played[0], task="label-skew"), "belongs to suite version 2"),
-        (bench("--suite", 2, "--out", played[0], task="census"), "of another suite version"),
+        (bench("--suite", 2, "--out", played[0], task="districts"), "of another suite version"),
         (bench("--out", tmp_path), "holds no benchmark"),
         (bench("--method", method("METHOD = {'play.samples': 5}"), "--out", played[0]), "of another method"),
         (bench("--method", tmp_path / "none.py"), "there is no Python file"),
@@ -270,8 +270,9 @@ def test_task_without_its_data_is_skipped_by_name_and_earlier_results_are_kept(p
 
 
 def test_commands_of_version_1_select_it_without_a_flag(played, tmp_path):
-    assert select(None, ["census"], None, tmp_path)[0].version == 2
-    assert select(None, ["census"], None, played[0])[0].version == 1
+    assert select(None, ["districts"], None, tmp_path)[0].version == 2
+    assert {select(None, [name], None, tmp_path)[0].version for name in SUITE.tasks} == {1}
+    assert select(None, [], None, played[0])[0].version == 1
     assert select(None, [], played[0] / "results.json", tmp_path)[0].version == 1
     assert select(None, ["hospitals", "heart-disease"], None, None) == (SUITE, ["hospitals"])
 

@@ -58,7 +58,7 @@ def test_manual_has_the_tables_of_the_record():
         (1, "byzantine", "pooled"),
         (1, "slow-network", "FedAvg"),
         (1, "hospitals", "pooled"),
-        (2, "byzantine", "baseline"),
+        (2, "poisoning", "baseline"),
     ],
 )
 def test_recorded_results_are_reproduced(version, name, method, tmp_path, require_data, monkeypatch):

@@ -25,7 +25,7 @@ def small(monkeypatch):
     monkeypatch.setattr("nashgossip.topology._support.names._TRUSTED", [])
 
     def add(sections=None, **fields):
-        task = SUITE.tasks["slow-network"]
+        task = SUITE.tasks["slow-ring"]
         experiment = copy.deepcopy(task.experiment) | {"play": {"moves": 1, "samples": 50}} | (sections or {})
         experiment["topology"]["arguments"]["n"] = 3
         fields = {"experiment": experiment, "seeds": 2, "membership": False, "candidates": FEDAVG} | fields

@@ -67,7 +67,7 @@ tasks:
         FedAvg, 20 steps, rate 0.1: {play.exchange: {kind: fedavg, options: {steps: 20, rate: 0.1, horizon: 15}}}
         FedAvg, 60 steps, rate 0.05: {play.exchange: {kind: fedavg, options: {steps: 60, rate: 0.05, horizon: 30}}}
         FedAvg, 60 steps, rate 0.1, weight decay 0.001: {play.exchange: {kind: fedavg, options: {steps: 60, rate: 0.1, horizon: 15, weight_decay: 0.001}}}
-        FedAvg, 120 steps, rate 0.05: {play.exchange: {kind: fedavg, options: {steps: 120, rate: 0.05, horizon: 30}}}
+        FedAvg, 120 steps, rate 0.05: {play.exchange: {kind: fedavg, options: {steps: 120, rate: 0.05, horizon: 30}}, play.time_limit: 28 s}
         FedProx, 60 steps, rate 0.05: {play.exchange: {kind: fedavg, options: {steps: 60, rate: 0.05, horizon: 30, proximal: 0.01}}}
         FedProx, 15 steps, rate 0.05: {play.exchange: {kind: fedavg, options: {steps: 15, rate: 0.05, horizon: 30, proximal: 0.1}}}
         # Linear discriminant analysis averages sufficient statistics, so label skew does not affect it.

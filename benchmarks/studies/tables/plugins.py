@@ -73,10 +73,13 @@ def _frames(outcome: Outcome) -> tuple[Any, ...]:
     """Returns the trial's table, and the training, held-out and generated rows of all players in random order."""
     specs = list(outcome.examiner.game.specs.values())
     table = _BY_LABEL[specs[0].label]()
+    # A private row lacks the variable where its table has a marker such as "N", which the scores count as a category.
+    categories = [one for one in specs[0].columns if one.name not in table.numeric and one.gap_texts]
+    markers = {one.name: one.gap_texts[0] for one in categories if table.rows[one.name].notna().all()}
 
     def frame(batches: Iterable[Batch]) -> pd.DataFrame:
         rows = pd.concat([table_of(specs[0].columns, batch) for batch in batches], ignore_index=True)
-        return table.typed(rows.sample(frac=1, random_state=0))
+        return table.typed(rows.sample(frac=1, random_state=0)).fillna(markers)
 
     train = frame(part for spec in specs for part in spec.parts)
     test = frame(part for spec in specs for part in spec.holdout_parts)

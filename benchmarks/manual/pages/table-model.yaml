@@ -25,5 +25,5 @@ recorded:
 unrecorded:
   python -m benchmarks.copula: 0.771 0.540
 timings:
-  python benchmarks/timing/tables.py: 0.70 5.72
+  python benchmarks/timing/tables.py: 0.43 3.79
 constants: 0.3 0.5 3.7 10 30 60 80

@@ -23,7 +23,7 @@ recorded:
     - 'the detector AUC goes from {detector(1)} to {detector(20)}, and the TSTR AUC from {tstr(1)} to {tstr(20)}'
     - 'one has an AUC of {membership_auc_first(20)}'
 unrecorded:
-  python -m benchmarks.copula: 0.771 0.540
+  python -m benchmarks.copula: 0.771 0.541
 timings:
   python benchmarks/timing/tables.py: 0.43 3.79
 constants: 0.3 0.5 3.7 10 30 60 80

@@ -17,6 +17,6 @@ set: {data.where: driver}
 vary:
   speaker: [george, jackson, lucas, nicolas, theo, yweweler]
   training: [alone, game, pooled]
-seeds: [0]
+seeds: [0, 1, 2]
 measure: {players: {single: true}}
 curves: false

@@ -13,6 +13,7 @@ recorded:
     - '| scale-free | {measured_rate("scale-free")} | {equilibrium_error_rms("scale-free")} | {effective_sources("scale-free")}'
     - '| two communities | {measured_rate("two communities")} | {equilibrium_error_rms("two communities")} | {effective_sources("two communities")}'
     - '| directed cycle | {measured_rate("directed cycle")} | {equilibrium_error_rms("directed cycle")} | {effective_sources("directed cycle")}'
-unrecorded:
-  nashgossip study alpha-sweep: 0.0175 0.6078 0.7 2.4 18
+  alpha-sweep:
+    - 'goes from {measured_rate("ring", 0.02)} to {measured_rate("ring", 0.9)} per round on the ring, but stays near {mean(points.measured_rate("complete"))}'
+    - 'rates are within {100 * max(abs(points.rate_ratio() - 1))} %…self-weights, {sum(trials.outcome() != "converged")} of the 72'
 constants: 0.1 0.5 0.02 0.9

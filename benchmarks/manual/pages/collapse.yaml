@@ -26,8 +26,9 @@ recorded:
     - '{events_left(9)} of the words survive nine generations'
   two-tasks:
     - 'is {distance_all_data(0.5)} at self-weight 0.5, against {distance_all_data(1.0)} at self-weight 1 and {distance_all_data(0.02)} at 0.02'
+  golden-ratio:
+    - 'The error is {noise_in_messages("one model")}, in units'
 unrecorded:
-  nashgossip reproduce golden-ratio: 0.606
   nashgossip study neural-memory: 0.084 0.0065
   nashgossip study neural-verifiers: 3.6 1.9
 published:

@@ -2,15 +2,14 @@ recorded:
   theory-families:
     - '| `families.yaml` | 96 runs: 16 families, independent and stratified messages | before play | {trials.floor_ratio()} | {min(trials.floor_ratio())} to {max(trials.floor_ratio())}'
   theory-schedules:
-    - '| `schedules.yaml` | 36 runs: six games on six schedules, some with delay or loss | replay | {trials.replay_ratio()} | {min(trials.replay_ratio())} to {max(trials.replay_ratio())}'
+    - 'missed the convergence in {sum(trials.outcome() != "converged")}, and wrongly reported a failure in {sum(trials.failure_reported())}'
+    - '| `schedules.yaml` | 180 runs: six games on six schedules, some with delay or loss | replay | {trials.replay_ratio()} | {min(trials.replay_ratio())} to {max(trials.replay_ratio())}'
   theory-ray:
     - '| `ray.yaml` | 6 runs: asynchronous Ray at two move rates | replay | {trials.replay_ratio()} | {min(trials.replay_ratio())} to {max(trials.replay_ratio())}'
   scale:
     - 'convergence rate is within {100 * max(abs(points.rate_ratio() - 1))}…the noise floor within {100 * max(abs(points.equilibrium_error_rms() / points.predicted_noise_floor_rms() - 1))}'
   theory-honest:
     - 'graphs. After 60 moves, {sum(trials.outcome() == "converged")} had converged, {sum(trials.failure_reported())}…said to fail, and {sum(trials.disagreement_reported())}'
-unrecorded:
-  python benchmarks/false_alarms.py --seeds 20: 5 10
 timings:
   make bench: 5,660
   python benchmarks/timing/growth.py players: 135 1,515

@@ -8,7 +8,7 @@ recorded:
     - 'per move is {measured_rate(mean=0, loss=0)} on a perfect network, {measured_rate(mean=0, loss=0.5)} if half the messages are lost, and {measured_rate(mean=3, loss=0)}'
     - 'three seeds are within {np.ceil(100 * max(abs(points.rate_ratio() - 1)))} % of their predictions. The fit'
   staleness:
-    - 'mean ages of {staleness("delay 4")} and {staleness("loss 0.8")} moves, yet the target error takes {moves_to_target("delay 4")} and {moves_to_target("loss 0.8")}'
+    - 'mean ages of {staleness_since_sent("delay 4")} and {staleness_since_sent("loss 0.8")} moves, yet the target error takes {moves_to_target("delay 4")} and {moves_to_target("loss 0.8")}'
 timings:
   python benchmarks/timing/real_network.py: 0.83 0.92
 constants: 0.02 0.05 0.3 0.012 80

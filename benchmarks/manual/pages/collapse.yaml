@@ -28,9 +28,10 @@ recorded:
     - 'is {distance_all_data(0.5)} at self-weight 0.5, against {distance_all_data(1.0)} at self-weight 1 and {distance_all_data(0.02)} at 0.02'
   golden-ratio:
     - 'The error is {noise_in_messages("one model")}, in units'
-unrecorded:
-  nashgossip study neural-memory: 0.084 0.0065
-  nashgossip study neural-verifiers: 3.6 1.9
+  neural-memory:
+    - 'real digits from {mean_distance_real("replace", 0)} to {mean_distance_real("accumulate", 0)}'
+  neural-verifiers:
+    - 'generate only {mean_classes("judge")} classes with `judge`, and {mean_classes("classifier")}'
 published:
   He, Xu & Cheng 2025: 0.618
 constants: 0.02 0.1 0.2 0.298 0.5 0.6

@@ -1,8 +1,9 @@
 recorded:
   languages:
     - 'language shares is {mean_total_variation()}'
+  writers-ecosystem:
+    - 'the loss is {points.bits_per_byte("one")[points.held_out("one").argmax()]} bits per byte with one model, {points.bits_per_byte("four")[points.held_out("four").argmax()]} with four, and {points.bits_together("four")[points.held_out("four").argmax()]}'
 unrecorded:
-  nashgossip reproduce writers-ecosystem: 4.03 4.20 3.91
   nashgossip reproduce neural-ecosystem: 3.05 2.90 2.6
 timings:
   python benchmarks/timing/language_memory.py distilbert/distilgpt2: 4.18 2.00

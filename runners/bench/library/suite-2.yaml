@@ -175,7 +175,7 @@ tasks:
         FedAvg, cross-validated own share, smoothing 0.6: {play.exchange.options.fine_tune: auto, model.smoothing: 0.6}
         FedAvg, geometric median, cross-validated own share, smoothing 0.6: {play.exchange.options: {fine_tune: auto, aggregation: geometric-median}, model.smoothing: 0.6}
 
-  private-districts:
+  privacy:
     <<: *census
     description: The same twenty census districts have personal models, and send only what a privacy budget of ε = 1 covers.
     packages: [dp_accounting]

@@ -32,7 +32,7 @@ recorded:
     - 'real digits from {mean_distance_real("replace", 0)} to {mean_distance_real("accumulate", 0)}'
   neural-verifiers:
     - 'have `lost` {mean_lost_classes("none")} of ten digit classes without a verifier, {mean_lost_classes("judge")} with `judge`, and {mean_lost_classes("classifier")}'
-    - 'three cases: only {mean_classes("none")}, {mean_classes("judge")} and {mean_classes("classifier")}'
+    - 'realistic ones for only {mean_classes("none")}, {mean_classes("judge")} and {mean_classes("classifier")}'
 published:
   He, Xu & Cheng 2025: 0.618
 constants: 0.02 0.1 0.2 0.298 0.5 0.6

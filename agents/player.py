@@ -386,6 +386,7 @@ class Player:
             sources = [*self._own_sources(own)]
         else:
             sources = [*own_sources(new_rows(self.data, self.spec.stream, *self._place, self.moves + 1), own)]
+        private = len(sources) if self.spec.privacy is not None else 0
         for alpha_ij, received in weighted.values():
             if len(received) == 1 and received[0].weights is None:  # the usual case, which needs no count of rows
                 sources.append((received[0].batch, alpha_ij, False))
@@ -394,7 +395,8 @@ class Player:
             for message in received:  # the messages of a neighbour are weighted by their numbers of rows
                 weight = alpha_ij * (len(message.batch) / rows)
                 sources += [(part, weight * share, False) for part, share in message.parts()]
-        total = sum([weight for _, weight, _ in sources])
+        # The last bits of a sum over the private sources would show how missing values divide the private rows.
+        total = sum([weight for _, weight, _ in sources[private:]], own if private else 0.0)
         return [_new_tuple(Source, (batch, weight / total, own)) for batch, weight, own in sources] if total > 0 else []
 
     def _heard(self, *, commit: bool) -> Mapping[Hashable, Sequence[Received]]:

@@ -13,6 +13,7 @@ from ..space import BatchError, Variable
 from .dataset import Dataset, Values, batch_with_gaps, numbered, owner_names
 from .errors import DatasetCorrupt, DatasetOptionError, is_whole, require_option
 from .images import check_binarize
+from .origin import Origin
 from .tables.columns import Column, alike
 
 _ALL = slice(None)
@@ -54,6 +55,9 @@ def dataset_of_arrays(
         owners = owner_names(path, player, arrays[player] if player == label else arrays.pop(player))
     if not arrays:
         raise DatasetCorrupt(f"{path} holds only the owners {player!r}, expected an array to learn from")
+    origins = {name: _origin_of(array, binarized=binarize is not None) for name, array in arrays.items()}
+    if label is not None:
+        origins[label] = Origin(optional=origins[label].optional, inferred=classes is None)
     stored = {name: array.shape[1:] for name, array in arrays.items()}
     if channels_first:
         arrays = {name: _channels_first(array) for name, array in arrays.items()}
@@ -98,7 +102,18 @@ def dataset_of_arrays(
         notes.append(_note(v, batch[v.name], words[v.name], missing) + moved)
         if categories := words[v.name]:
             columns.append(Column(v.name, v.name, "categorical", categories, gaps=int(missing.sum()), note=notes[-1]))
-    return Dataset(path.stem, batch, label, gaps, owners, tuple(notes), tuple(columns))
+    return Dataset(path.stem, batch, label, gaps, owners, tuple(notes), tuple(columns), origins=origins)
+
+
+def _origin_of(array: NDArray[Any], *, binarized: bool) -> Origin:
+    """Describes an array as it is stored."""
+    are_images = array.ndim >= _IMAGE
+    if array.dtype != np.uint8 or not array.size:
+        # Images of floats are binarised only if all their values are in [0, 1].
+        inferred = binarized and are_images and array.dtype.kind == "f"
+        return Origin(optional=array.dtype.kind in "fUS", inferred=inferred)
+    rows_beyond_bits = np.count_nonzero(array.max(axis=tuple(range(1, array.ndim))) > 1)
+    return Origin(inferred=bool(rows_beyond_bits <= 1), bounds=(0.0, 1.0) if are_images else None)
 
 
 def _channels_first(array: NDArray[Any]) -> NDArray[Any]:

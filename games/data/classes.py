@@ -9,6 +9,7 @@ import numpy as np
 from ..space import Space, Variable
 from .dataset import Dataset, Values, batch_with_gaps, numbered, values_of
 from .errors import DatasetCorrupt, DatasetOptionError, abridged
+from .origin import Origin
 from .tables.columns import Column, alike
 from .tables.declared_rules import recoded_rules
 
@@ -70,6 +71,7 @@ def with_classes(dataset: Dataset, label: str, classes: Sequence[str] | int, *, 
             raise DatasetOptionError(f"{dataset.name} has a variable {label!r} that is not its label; set data.label")
         parts.insert(0, Values(variable, codes, np.ones(len(dataset), bool)))
         notes.append(f"{dataset.name} has no {label}, so its players learn the classes from others")
+        dataset = replace(dataset, origins={**dataset.origins, label: Origin(absent=True)})
     else:
         own, known = class_names(dataset.columns, dataset.batch.space[label]), dataset.classed
         if isinstance(own, int):
@@ -143,6 +145,7 @@ def renamed(dataset: Dataset, old: str, new: str) -> Dataset:
             replace(c, name=new, variable=new, note=noted(c.note)) if c.variable == old else c for c in dataset.columns
         ),
         encoders={name_of(name): identity for name, identity in dataset.encoders.items()},
+        origins={name_of(name): origin for name, origin in dataset.origins.items()},
     )
 
 

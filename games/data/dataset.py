@@ -17,6 +17,7 @@ from numpy.typing import NDArray
 from ...topology import require_name
 from ..space import Batch, Space, Variable, describe_variables
 from .errors import DatasetCorrupt, DatasetOptionError, abridged, require_option
+from .origin import Origin
 from .tables.columns import (
     Column,
     Conventions,
@@ -60,6 +61,7 @@ class Dataset:
             convert values back to cells.
         held_out: a mask of the rows that a published split holds out, `[n]`; None if held-out rows are drawn at random.
         encoders: a short text that identifies the encoder of each variable that holds features, by variable name.
+        origins: how the file stores each variable, by variable name. Loaders set it, for privacy budgets.
 
     Raises:
         DatasetOptionError: `label` is not a scalar categorical variable of the batch.
@@ -74,9 +76,10 @@ class Dataset:
     columns: tuple[Column, ...] = ()
     held_out: NDArray[np.bool_] | None = None
     encoders: Mapping[str, str] = field(default_factory=dict)
+    origins: Mapping[str, Origin] = field(default_factory=dict, kw_only=True, repr=False, compare=False)
 
     def __setstate__(self, state: dict[str, Any]) -> None:
-        vars(self).update({"encoders": {}, **state})  # pickles of released versions lack this field
+        vars(self).update({"encoders": {}, "origins": {}, **state})  # pickles of released versions lack these fields
 
     def __post_init__(self) -> None:
         if self.label is None:
@@ -123,6 +126,10 @@ class Dataset:
     def classes(self) -> int | None:
         """Number of classes; None when the data set has no label."""
         return None if self.label is None else self.batch.space[self.label].categories
+
+    def origin(self, name: str) -> Origin:
+        """Returns how the file stores a variable."""
+        return self.origins.get(name, Origin())
 
     def select(self, rows: NDArray[Any]) -> "Dataset":
         """Returns the data set restricted to the rows with these indices."""

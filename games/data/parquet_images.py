@@ -13,6 +13,7 @@ from ...topology._support.json_text import parse_json
 from .dataset import Dataset, label_column, owner_names
 from .errors import DatasetCorrupt, DatasetOptionError, is_whole, require_option, unreadable
 from .images import check_image_options, image_dataset, read_pictures
+from .origin import Origin
 
 
 def load_parquet_images(
@@ -69,7 +70,8 @@ def load_parquet_images(
         notes.append(f"x: only the first frame of {len(films):,} animated images")
     if others := [name for name in table.column_names if name not in (column, label, player)]:
         notes.append(f"left out, as not the image, the label or the owner: {', '.join(others)}")
-    return replace(dataset, owners=owners, notes=tuple(notes), columns=columns)
+    origins = {"label": Origin(inferred=classes is None)}
+    return replace(dataset, owners=owners, notes=tuple(notes), columns=columns, origins=origins)
 
 
 def has_images(path: Path) -> bool:

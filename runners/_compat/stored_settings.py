@@ -13,8 +13,8 @@ from ..storage.paths import RunPath
 
 def as_run_was_stored(content: dict[str, Any], directory: RunPath) -> dict[str, Any]:
     """Returns the mapping of a run's experiment, with the settings that were the defaults when the run was stored."""
-    content = with_stored_split(_with_columns(content, directory / "columns.json"))
-    return _with_stored_noise(with_stored_roles(with_stored_variables(content)))
+    content = with_stored_variables(_with_columns(content, directory / "columns.json"))
+    return _with_stored_noise(with_stored_roles(with_stored_split(content)))
 
 
 def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
@@ -25,7 +25,8 @@ def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
 
     If a run was stored without the key `data.holdout_gaps`, it held out only complete rows, and parsed tables with
     `rules_version` 1. Other runs without the key `data.rules_version` used version 2. Runs without the key
-    `data.declared` inferred the schemas of built-in tables, even with a privacy budget.
+    `data.declared` inferred the schemas of built-in tables, even with a privacy budget. Runs without the key
+    `data.blind` split their rows by class, even with a privacy budget.
     """
     data = content.get("data")
     if not isinstance(data, dict) or data.get("source", "synthetic") == "synthetic":
@@ -34,7 +35,7 @@ def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
         data = {**data, "options": {"rules_version": 1, **(data.get("options") or {})}}
     if data["source"] in ("table", "text", "npz", "images"):
         data = {"rules_version": 2, **data}
-    return {**content, "data": {"holdout_gaps": False, "declared": False, **data}}
+    return {**content, "data": {"holdout_gaps": False, "declared": False, "blind": False, **data}}
 
 
 def with_stored_roles(content: dict[str, Any], varied: Any = None) -> dict[str, Any]:
@@ -55,11 +56,24 @@ def with_stored_roles(content: dict[str, Any], varied: Any = None) -> dict[str, 
 
 
 def with_stored_variables(content: dict[str, Any]) -> dict[str, Any]:
-    """Returns the mapping of a stored experiment, set to model and send the same variables as when it was stored."""
+    """Returns the mapping of a stored experiment, set to model and send the same variables as when it was stored.
+
+    Version 0.5.0, which stored `model.rules_version` but not `data.blind`, sent only observed variables even if a model
+    listed others. This function must therefore be applied before `with_stored_split`.
+    """
     model = content.get("model")
     if not isinstance(model, dict) or model.get("family") is not None:
         return content
+    data = content.get("data")
+    sent_observed = model.get("rules_version") == 2 and isinstance(data, dict) and "blind" not in data
+    if sent_observed and model.get("publish") is None and _has_key(model, "variables"):
+        model = {**model, "publish": "observed"}
     return {**content, "model": {"rules_version": 1, **model}}
+
+
+def _has_key(value: Any, key: str) -> bool:
+    """Returns whether a mapping, or any mapping inside it, has a key."""
+    return isinstance(value, dict) and (key in value or any(_has_key(inner, key) for inner in value.values()))
 
 
 def _with_stored_noise(content: dict[str, Any]) -> dict[str, Any]:

@@ -4,7 +4,7 @@ In the functions of this module, `players` lists all nodes of the graph in its o
 the players that are needed, in ascending order; the data sets of other players are not opened.
 """
 
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Collection, Hashable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, cast
 
@@ -69,7 +69,7 @@ def specs_and_parts(
     drawn = experiment.model.family is not None and experiment.data.source == "synthetic"
     parts = {} if drawn else parts_of(experiment, players, wanted)
     if experiment.model.family is None:
-        specs = _black_box_specs(experiment, players, parts)
+        specs = _black_box_specs(experiment, players, parts, budgets.keys())
     else:
         shards = synthetic_shards(experiment, len(players), wanted) if drawn else family_shards(experiment, parts)
         specs = _family_specs(experiment, players, shards)
@@ -81,7 +81,7 @@ def specs_and_parts(
     if not (isinstance(gossip.order, str) and gossip.order in SAMPLERS):  # loaded here, so that errors come before play
         gossip = replace(gossip, order=load_plugin("gossip order", gossip.order, SAMPLERS))
     exchange = Exchange.of(experiment.play.exchange)
-    for player, spec in specs.items():
+    for k, (player, spec) in zip(wanted, specs.items(), strict=True):
         budget = None if player in commons else budgets.get(player)
         specs[player] = replace(
             spec,
@@ -95,7 +95,7 @@ def specs_and_parts(
             conduct=attacks.get(player),
             defence=defences[player],
             verifier=verifiers[player],
-            privacy=budget and replace(budget, exclusions=exclusions(experiment, spec)),
+            privacy=budget and replace(budget, exclusions=exclusions(experiment, spec, parts.get(k))),
         )
         if player in commons:
             specs[player] = replace(
@@ -171,13 +171,13 @@ def _family_specs(
 
 
 def _black_box_specs(
-    experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part]
+    experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part], with_budget: Collection[Hashable]
 ) -> dict[Any, PlayerSpec]:
     """Builds the specifications of players with black-box models.
 
     A player's rows are restricted to the variables that are in both its model and its data set.
     """
-    offers = offers_of(experiment, players, parts)
+    offers = offers_of(experiment, players, parts, with_budget)
     datasets = {k: offer.dataset for k, offer in offers.items()}
     factories = model_factories(experiment, players, datasets)
     try:
@@ -207,7 +207,7 @@ def _black_box_specs(
             columns=part.shard.columns,
             encoders=part.dataset.encoders,
             owner=part.shard.owner,
-            awaits=tuple(name for name in offers[k].unseen if name in model.traits.space),
+            awaits=tuple(name for name in offers[k].awaited if name in model.traits.space),
         )
         for (k, part), model, own, (_, holdout), share in zip(parts.items(), factories, data, rows, shares, strict=True)
     }

@@ -121,7 +121,10 @@ def generate(
     label = next((one.label for one in chosen if one.label is not None), None)
     notes += [f"{name} holds features of the encoder {text}, not its input" for name, text in encoders.items()]
     if private := dict.fromkeys(v.name for one in chosen for v in one.space if not v.publish):
-        notes.append(f"left out where a player does not publish them: {', '.join(private)}")
+        notes.append(
+            f"left out where a player does not publish them: {', '.join(private)}; see the keys model.publish and "
+            "model.rules_version"
+        )
     notes += rule_notes(one.new_model() for one in chosen if any(v.rules for v in one.space))
     if values <= IN_MEMORY:
         batches = {title: one.generate(rows, seed) for title, one in by_title.items()}

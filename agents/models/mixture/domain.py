@@ -13,6 +13,7 @@ from scipy.linalg import block_diag
 
 from ....games import Batch, Variable
 from ....games.privacy import PrivacyError
+from ....topology._support.ignored import warn_ignored
 from ..protocol import Array
 from .columns import Indices
 from .queries import clipped
@@ -67,10 +68,10 @@ class Domain:
         `clip` bounds the norm of each variable that has no bounds.
 
         Raises:
-            PrivacyError: `bounds` is invalid, a variable has neither bounds nor `clip`, or none needs the given `clip`.
+            PrivacyError: `bounds` is invalid, or a variable has neither bounds nor `clip`.
         """
         real = [v.name for v in variables if v.kind == "real"]
-        if not isinstance(bounds, Mapping) or not all(name in real and _is_interval(b) for name, b in bounds.items()):
+        if not isinstance(bounds, Mapping) or not all(name in real and is_interval(b) for name, b in bounds.items()):
             raise PrivacyError(
                 f"bounds is {bounds!r}, expected two finite numbers [low, high] with low < high for some of the "
                 f"real-valued variables ({', '.join(real)}), such as {{x: [0, 1]}}"
@@ -78,7 +79,7 @@ class Domain:
         ranges = []
         for v in variables:
             in_schema = () if v.units is None else (v.units.low, v.units.high)
-            if declared := next(filter(_is_interval, (bounds.get(v.name, ()), v.bounds, in_schema)), None):
+            if declared := next(filter(is_interval, (bounds.get(v.name, ()), v.bounds, in_schema)), None):
                 low, high = np.array(declared, np.float64).tolist()
                 ranges.append(Range(v, low / 2 + high / 2, high - low, bounded=True))
             elif clip is not None:
@@ -86,11 +87,11 @@ class Domain:
             else:
                 raise PrivacyError(
                     f"variable {v.name!r} has no bounds, but a privacy budget needs public ones; give the model the "
-                    f"option bounds, such as {{{v.name}: [0, 1]}}, or set privacy.clip to a norm that its values stay "
-                    "below"
+                    f"option bounds, such as {{{v.name}: [0, 1]}}, declare a table's column in data.schema, or set "
+                    "privacy.clip to a norm that the rows of an array stay below"
                 )
         if clip is not None and all(one.bounded for one in ranges):
-            raise PrivacyError("privacy.clip applies only to variables without bounds, and there is none; leave it out")
+            warn_ignored("privacy.clip applies only to variables without bounds, and there is none; leave it out")
         return Domain(tuple(ranges))
 
     def __iter__(self) -> Iterator[tuple[Range, slice]]:
@@ -134,7 +135,8 @@ class Domain:
         return result
 
 
-def _is_interval(bounds: object) -> bool:
+def is_interval(bounds: object) -> bool:
+    """Returns whether a value is a pair of finite, increasing numbers."""
     if not isinstance(bounds, list | tuple) or len(bounds) != 2 or not all(isinstance(end, Real) for end in bounds):
         return False
     return bool(0 < bounds[1] - bounds[0] < np.inf)

@@ -57,7 +57,8 @@ class LowRankMixtureModel:
         privacy: a differential privacy budget. Its `clip` bounds the norm of each real variable without bounds.
         plan: the privacy plan, which gives the public number of private rows. If None, the private rows are counted.
         bounds: public bounds `[low, high]` by variable, to which a model with a budget clips its private values. The
-            default is the bounds that the variables declare.
+            default is the bounds that the variables declare. They are on the scale of the variables, which is [−1, 1]
+            for the real columns of a schema. Experiments convert them from the units of the file.
 
     Raises:
         PrivacyError: there is a budget, and a real variable has neither bounds nor `privacy.clip`.

@@ -80,6 +80,7 @@ def with_encoders(dataset: Dataset, encoders: Mapping[str, Encoder | None]) -> D
             notes=(*(old for old in dataset.notes if not old.startswith(f"{name}: ")), note),
             columns=tuple(column for column in dataset.columns if column.variable != name),
             encoders={**dataset.encoders, **identities},
+            origins={**dataset.origins, name: replace(dataset.origin(name), bounds=None)},
         )
     return dataset
 

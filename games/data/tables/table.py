@@ -32,6 +32,7 @@ from ....topology._support.encodings import encoding_of
 from ....topology._support.json_text import parse_json
 from ..dataset import Dataset, dataset_of, distinct, require_few_columns, with_lacking_columns
 from ..errors import DatasetCorrupt, DatasetError, DatasetOptionError, abridged, refuse_pickle, unreadable
+from ..origin import Origin
 from .columns import Table, are_codes, clean, is_gap, key_of, number_in
 from .identifiers import is_saved_index
 from .quotes import split_records
@@ -130,7 +131,11 @@ def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
     dataset = dataset_of(joined, files[0].get("label"), player=files[0].get("player"), **options[0])
     parts = np.split(np.arange(len(frame)), np.cumsum([len(table.frame) for table in tables[:-1]]))
     dataset = with_lacking_columns(dataset, parts)
-    return [replace(dataset.select(rows), name=table.name) for table, rows in zip(tables, parts, strict=True)]
+    datasets = []
+    for table, rows in zip(tables, parts, strict=True):
+        origins = {} if dataset.label is None else {dataset.label: Origin(absent=dataset.label not in table.frame)}
+        datasets.append(replace(dataset.select(rows), name=table.name, origins=origins))
+    return datasets
 
 
 def reading_options(options: Mapping[str, Any]) -> dict[str, Any]:

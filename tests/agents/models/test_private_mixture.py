@@ -153,7 +153,6 @@ def test_values_outside_of_the_bounds_are_clipped_with_a_warning():
     ("privacy", "bounds", "message"),
     [
         (Privacy(1.0), None, "variable 'x' has no bounds, but a privacy budget needs public ones; give the model"),
-        (Privacy(1.0, clip=1.0), BOUNDS, "privacy.clip applies only to variables without bounds, and there is none"),
         (Privacy(1.0, noise=1.0), BOUNDS, "privacy.noise applies to neural networks, not to noisy moments"),
         *(
             (Privacy(1.0), bounds, r"expected two finite numbers \[low, high\] with low < high")

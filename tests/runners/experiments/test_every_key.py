@@ -117,6 +117,7 @@ PROBES = {
     "data.holdout": ("0.5",),
     "data.holdout_gaps": ("false", "data={source: table, file: gaps.csv, label: c}", "model={kind: naive-bayes}"),
     "data.rules_version": ("2", "data={source: table, file: ids.csv, label: c}", "model={kind: naive-bayes}"),
+    "data.blind": ("true", "data={source: breast-cancer}", "model={kind: naive-bayes}"),
     "data.declared": ("true", "data={source: breast-cancer}", "model={kind: naive-bayes}"),
     "data.train_rows.min": ("data.train_rows={min: 2, max: 8}", *FAMILY, "data.train_rows={min: 5, max: 8}"),
     "data.train_rows.max": ("data.train_rows={min: 2, max: 8}", *FAMILY, "data.train_rows={min: 2, max: 4}"),

@@ -67,11 +67,46 @@ def test_a_player_is_silent_until_it_has_seen_labels(bridge):
     assert first.answer("ear") is not None
 
 
-def test_a_variable_that_a_player_models_but_lacks_is_sent_only_on_request(bridge):
+def test_a_variable_that_a_mixture_models_but_lacks_is_sent_only_on_request(bridge):
     everything = "model.options.variables=[image, sound, label]"
     assert set(bridge(everything).game.edge_space("ear", "both").names) == {"sound", "label"}
     game = bridge(everything, "model.players.ear.publish=[image]").game
     assert game.edge_space("ear", "both").names == game.specs["ear"].awaits == ("image",)
+
+
+LISTED = "model={kind: conditional-gaussian, options: {variables: [image, sound, label]}}"
+LABELLED = "data.observed={default: [image, label], ear: [sound, label]}"
+
+
+def test_other_models_send_and_generate_all_variables_that_they_list(bridge):
+    run = bridge(LISTED, LABELLED)
+    assert set(run.game.edge_space("ear", "both").names) == {"image", "sound", "label"}
+    assert [spec.awaits for spec in run.game.specs.values()] == [(), (), ()]
+    games = run.game, bridge(LISTED, LABELLED, "model.rules_version=1").game
+    outcomes = [runners.play(game, moves=3, keep_states=True) for game in games]
+    rows, released = (runners.generate(outcome, "eye", rows=30).batches["eye"] for outcome in outcomes)
+    assert "sound" in rows.space
+    assert rows.digest() == released.digest()
+
+
+def test_listed_variables_do_not_mislead_players_without_labels(bridge):
+    assert accuracies(bridge(LISTED)) == (1, 1, 1)
+
+
+def test_runs_of_format_5_keep_sending_only_observed_variables(bridge):
+    model = {"rules_version": 2, "publish": None, "players": {"0": {"options": {"variables": ["a"]}}}}
+    assert with_stored_variables({"model": model, "data": {}})["model"]["publish"] == "observed"
+    assert with_stored_variables({"model": model, "data": {"blind": None}})["model"]["publish"] is None
+    game = bridge(LISTED, LABELLED, "model.publish=observed").game
+    assert set(game.edge_space("ear", "both").names) == {"sound", "label"}
+
+
+@pytest.mark.parametrize("method", ["fedavg", "d-psgd"])
+def test_players_that_average_parameters_share_one_model_of_the_observed_variables(bridge, method):
+    settings = "model.kind=naive-bayes", f"play.exchange={method}", "play.moves=12"
+    assert accuracies(bridge(*settings)) == (1, 1, 1)
+    game = bridge(*settings, "data.observed={default: [image, label]}").game
+    assert set(game.space("ear").names) == {"image", "label"}
 
 
 def test_publish_applies_to_all_players_unless_they_have_their_own(bridge):

@@ -214,6 +214,13 @@ class DataSection(_WithSchema):
             "declare your own table in data.schema",
         ),
     )
+    blind: bool | None = key(
+        None,
+        "Whether test rows, held-out rows and the variables of private players are chosen [without regard to the "
+        "rows' values](privacy.md#your-own-data) (for your own data, if a player has a privacy budget). Runs that were "
+        "stored without this key keep `false`.",
+        NoEffect(lambda s, e: s.blind and s.source == "synthetic", "data.source is 'synthetic'", "name a data set"),
+    )
     train_rows: _Size | list[_Size] | SizeRange | None = key(
         None,
         "The maximum number of training rows: a number, one per player, or a geometric range `{min: 20, max: 500}`. "
@@ -270,7 +277,7 @@ class DataSection(_WithSchema):
     )
     test_share: float = key(
         0.0,
-        "The fraction of each class to set aside as test rows, for any model. An accuracy curve needs test rows.",
+        "The fraction of the rows to set aside as test rows, for any model. An accuracy curve needs test rows.",
         _NEEDS_DRIVER,
         _NOT_WITH_SYNTHETIC,
         Conflict(lambda s, e: s.test is not None, means_nothing("data.test")),

@@ -7,14 +7,14 @@ the players whose rows are needed, in ascending order; the data sets of other pl
 import hashlib
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from enum import IntEnum, unique
 from pathlib import Path
 from typing import Any, TypeVar
 
 import numpy as np
 
-from .....games import Dataset, Space, split_dataset
+from .....games import Dataset, Space, Variable, split_dataset
 from .....games.data.dataset import coded_like, with_same_kinds, with_same_words
 from .....games.data.sets.words import Lexicon
 from .....games.data.splits import Shard, holdout, limit_training_rows, split_by_owner, unowned_notes
@@ -25,6 +25,7 @@ from ...experiment import Experiment, ExperimentError, inputs_of
 from ..player_names import by_player
 from ..section import given, require_unused
 from .agreement import in_agreement, require_encoded, tests_like
+from .blind import BLIND_SPLITS, is_blind, lacks_labels, with_public_classes
 from .keys import NO_DATA_SET, OWN_FILES, SizeRange
 from .sources import (
     LOADERS,
@@ -47,9 +48,6 @@ _OVERLAPPING_PARTS = [
     pair for piece in ("fit", "validation") for pair in (("train", piece), (piece, "train"), (piece, "all"))
 ]
 """The pairs of the players' part and the test part that share rows, because `fit` and `validation` divide `train`."""
-
-BLIND_SPLITS = ("iid", "quantity")
-"""The kinds of data split that assign each row to at most one player, independently of the row's values."""
 
 
 @unique
@@ -109,12 +107,24 @@ def naming_options(where: str) -> Iterator[None]:
 class Part:
     """A player's share of a data set (`shard`), together with the whole data set.
 
-    `notes` reports the rows of the data set that the split gave to no player.
+    Arguments:
+        notes: sentences on the rows of the data set that the split gave to no player.
+        entry, observed, missing: the player's entries in `data.players`, `data.observed` and `data.missing`.
     """
 
     dataset: Dataset
     shard: Shard
     notes: Sequence[str] = ()
+    entry: Mapping[str, Any] = field(default_factory=dict)
+    observed: Sequence[str] | None = None
+    missing: Mapping[str, float] = field(default_factory=dict)
+
+    def observes(self, variable: Variable) -> bool:
+        """Returns whether the settings and the layout of the file allow the player's rows to have a variable."""
+        name = variable.gap_of or variable.name
+        if self.observed is not None and name not in self.observed:
+            return False
+        return self.missing.get(name) != 1 and not self.dataset.origin(name).absent
 
 
 def parts_of(experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int]) -> dict[int, Part]:
@@ -130,39 +140,50 @@ def parts_of(experiment: Experiment, players: Sequence[Hashable], wanted: Sequen
     if len(needed) == len(groups):
         names = [name for dataset in datasets for name in dataset.batch.space.names]
         require_encoded(experiment, [dataset.encoders for dataset in datasets], names)
+    observed = entries_of("data.observed", section.observed, players)
+    missing = entries_of("data.missing", section.missing, players)
     for number, dataset in zip(needed, datasets, strict=True):
-        _, members = groups[number]
+        entry, members = groups[number]
         private, _ = _split_off_tests(experiment, dataset)
+        if section.classes and not is_table(experiment, entry):  # A table also infers the spelling and the gaps.
+            private = with_public_classes(private)
         rng = spawned_rng(experiment, Purpose.SPLIT, number) if number else spawned_rng(experiment, Purpose.SPLIT)
-        labelled, notes = private, list[str]()
-        if private.owners is not None or section.split.kind in BLIND_SPLITS:
-            private = _unstratified(experiment, private)
-        # With a schema the number of training rows must not depend on which rows have gaps.
-        with_gaps = section.holdout_gaps or _has_schema(experiment)
-        held: dict[str, Any] = {"holdout_fraction": section.holdout, "holdout_gaps": with_gaps}
-        if private.held_out is not None and section.holdout > 0 and "holdout" in given(section):
-            raise ExperimentError(
-                f"data.holdout is {section.holdout:g}, but data set {dataset.name!r} was loaded with its published "
-                "held-out rows; set data.holdout=0, or load it without them"
-            )
-        if private.owners is not None:
-            require_unused("data.player", section, ("split",))
-            shards = split_by_owner(private, [str(players[k]) for k in members], rng, **held)
-        else:
-            kind, more = section.split.kind, section.split.options
-            if len(members) == 1 and private.label is not None and not private.classed.any():
-                kind, more = "iid", {}  # a split by class would leave the player without rows
-            if kind == "indices":
-                more = {"names": [str(players[k]) for k in members], **more}
-            with naming_options("data.split.options"):
-                shards = split_dataset(private, len(members), rng, kind=kind, **held, **more)
-            notes = unowned_notes(labelled, shards)
-        parts |= {k: Part(dataset, shard, notes) for k, shard in zip(members, shards, strict=True)}
+        shards = _shards(experiment, private, [str(players[k]) for k in members], rng)
+        notes = unowned_notes(private, shards) if private.owners is None else []
+        for k, shard in zip(members, shards, strict=True):
+            parts[k] = Part(dataset, shard, notes, entry, observed[k][1], missing[k][1] or {})
     if section.train_rows is not None:
         limits = _training_limits(experiment, section.train_rows, len(players))
         for k in wanted:
             parts[k] = _limited(parts[k], limits[k], spawned_rng(experiment, Purpose.TRAIN_ROWS, k))
     return {k: parts[k] for k in wanted}
+
+
+def _shards(experiment: Experiment, dataset: Dataset, names: Sequence[str], rng: np.random.Generator) -> list[Shard]:
+    """Splits a data set among the players with these names, and holds out some rows of each."""
+    section = experiment.data
+    if dataset.held_out is not None and section.holdout > 0 and "holdout" in given(section):
+        raise ExperimentError(
+            f"data.holdout is {section.holdout:g}, but data set {dataset.name!r} was loaded with its published "
+            "held-out rows; set data.holdout=0, or load it without them"
+        )
+    with_gaps = section.holdout_gaps or _holds_out_blindly(experiment)
+    held: dict[str, Any] = {"holdout_fraction": section.holdout, "holdout_gaps": with_gaps}
+    if dataset.owners is not None:
+        require_unused("data.player", section, ("split",))
+        return split_by_owner(_unstratified(experiment, dataset), names, rng, **held)
+    kind = section.split.kind
+    options = section.split.options
+    if kind == "indices":
+        options = {"names": names, **options}
+    stays_stratified = kind == "indices" and not is_blind(experiment)  # Stored runs with a schema depend on this.
+    if kind in BLIND_SPLITS and not stays_stratified:
+        dataset = _unstratified(experiment, dataset)
+    if len(names) == 1 and dataset.label is not None and not dataset.classed.any():
+        kind = "iid"  # A split by class would leave the player without rows.
+        options = {}
+    with naming_options("data.split.options"):
+        return split_dataset(dataset, len(names), rng, kind=kind, **held, **options)
 
 
 def _limited(part: Part, rows: int, rng: np.random.Generator) -> Part:
@@ -288,12 +309,14 @@ def _has_schema(experiment: Experiment) -> bool:
     return section.schema is not None or any(own.get("schema") for own in (section.options, *section.players.values()))
 
 
-def _unstratified(experiment: Experiment, dataset: Dataset) -> Dataset:
-    """If the experiment has a schema, returns the data set without its label, so that the holdout is not stratified.
+def _holds_out_blindly(experiment: Experiment) -> bool:
+    """Returns whether the class and the gaps of one row must not affect which other rows are held out."""
+    return is_blind(experiment) or _has_schema(experiment)
 
-    The class of one row then cannot affect which other rows are held out.
-    """
-    return replace(dataset, label=None) if _has_schema(experiment) else dataset
+
+def _unstratified(experiment: Experiment, dataset: Dataset) -> Dataset:
+    """Returns the data set without its label if its splits must not be stratified."""
+    return replace(dataset, label=None) if _holds_out_blindly(experiment) else dataset
 
 
 def _noisy(experiment: Experiment, dataset: Dataset, options: dict[str, Any]) -> Dataset:
@@ -369,7 +392,7 @@ def load_tests(experiment: Experiment, players: Sequence[Hashable]) -> Sequence[
         tests = dataset if section.test is not None else _split_off_tests(experiment, dataset)[1]
         if tests.gaps is not None:
             tests = tests.select(np.flatnonzero(tests.classed))
-        test_sets |= dict.fromkeys(members, tests)
+        test_sets |= dict.fromkeys(members, tests if len(tests) or len(groups) == 1 else None)
     return [test_sets[k] for k in range(len(players))]
 
 
@@ -392,6 +415,9 @@ def _separate_tests(experiment: Experiment, groups: Sequence[dict[str, Any]]) ->
             tests = tests_like(experiment, tests, None if like is None else like.select(np.arange(0)))
         elif like is not None and section.test_share and like.classed.any():
             tests = _split_off_tests(experiment, like)[1]
+            if not tests.classed.any():  # An unstratified split can miss a few labelled rows.
+                found.append(None)
+                continue
         else:
             found.append(None)
             continue
@@ -442,10 +468,10 @@ def _tests_in_files(experiment: Experiment, groups: Sequence[dict[str, Any]], te
 def _split_off_tests(experiment: Experiment, dataset: Dataset) -> tuple[Dataset, Dataset]:
     """Splits a data set, and returns the rows for the players and the test rows.
 
-    The test rows are the fraction `data.test_share` of each class.
+    The test rows are the fraction `data.test_share` of each class, or of all rows if the split is not stratified.
     """
     share = experiment.data.test_share
-    if share == 0 or (dataset.label is not None and not dataset.classed.any()):
+    if share == 0 or lacks_labels(experiment, dataset):
         return dataset, dataset
     strata = _unstratified(experiment, dataset).strata
     kept, tests = holdout(np.arange(len(dataset)), share, spawned_rng(experiment, Purpose.TESTS), strata)

@@ -12,6 +12,7 @@ from .....games.data.splits import Shard
 from .....games.families.registry import synthetic_data, synthetic_family
 from .....topology import require_name
 from ...experiment import Experiment, ExperimentError
+from .blind import lacks_labels
 from .loading import Part, Purpose, entries_of, naming_options, spawned_rng
 
 PrivateRows: TypeAlias = Batch | tuple[Batch, ...]
@@ -115,7 +116,7 @@ def private_rows(
         key, observed = all_observed[k]
         _require_modelled(key, observed or (), players[k], space)
         visible = available if observed is None else observed
-        if part.dataset.label is not None and not part.dataset.classed.any():
+        if lacks_labels(experiment, part.dataset):
             visible = [name for name in visible if name != part.dataset.label]
         held = tuple(v for v in space if v.name in available and (v.gap_of or v.name) in visible)
         if not held:

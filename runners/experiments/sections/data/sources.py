@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from .....games import Dataset, load_dataset
-from .....games.data.classes import renamed, without_class, without_label
+from .....games.data.classes import renamed, without_label
 from .....games.data.images import load_images
 from .....games.data.media.encoders import Encoder
 from .....games.data.media.folders import load_folder
@@ -23,6 +23,7 @@ from .....games.data.tables.table import TABLE_SUFFIXES, load_table
 from .....games.data.texts import load_texts
 from .....topology import UnknownNameError, require_name
 from ...experiment import Experiment, ExperimentError
+from .blind import without_placeholder
 from .encoders import encoders_of
 from .keys import DECLARABLE, OWN_FILES, PLAYER_KEYS
 
@@ -82,7 +83,7 @@ def read_source(experiment: Experiment, own: Mapping[str, Any]) -> Dataset:
     if hidden:
         dataset = without_label(dataset)
     if own.get("unlabelled") is not None:
-        dataset = without_class(dataset, str(own["unlabelled"]))
+        dataset = without_placeholder(experiment, dataset, str(own["unlabelled"]))
     if variable is not None and variable not in dataset.batch.space:
         others = [name for name in dataset.batch.space.names if name != dataset.label]
         if len(others) != 1:
@@ -212,4 +213,4 @@ def _read_file(
             raise
         # Any other unknown name is reported again by this call.
         dataset = load(**{key: value for key, value in arguments.items() if key != "classes"})
-    return without_class(dataset, _NO_CLASS)
+    return without_placeholder(experiment, dataset, _NO_CLASS)

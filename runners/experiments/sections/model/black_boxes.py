@@ -29,6 +29,7 @@ from .....topology import named, require_name
 from .....topology._support.extras import missing_extra
 from ...experiment import ExperimentError
 from ..data.loading import unbounded
+from .bounds import public_bounds
 
 
 def black_box(
@@ -114,7 +115,7 @@ def black_box(
             )
         arguments.update(private)
         if "bounds" in accepted and isinstance(given := arguments.get("bounds") or {}, Mapping):
-            arguments["bounds"] = {**_declared_bounds(dataset, space), **given}
+            arguments["bounds"] = public_bounds(dataset, space, given, clipped=private["privacy"].clip is not None)
     if lacking := [name for name in chosen.required() if name not in arguments]:
         raise ExperimentError(
             f"model {kind!r} needs {' and '.join(f'{key}.{name}' for name in lacking)}, which "
@@ -136,12 +137,6 @@ def device_of(kind: str, options: Mapping[str, Any]) -> str | None:
     parameter = _parameters(chosen.load() if isinstance(chosen, _Kind) else chosen).get("device")
     device = options.get("device", None if parameter is None else parameter.default)
     return device if isinstance(device, str) else None
-
-
-def _declared_bounds(dataset: Dataset, space: Space) -> dict[str, tuple[float, float]]:
-    """Returns the bounds that the data set declares for the variables of a model, whose own space has none."""
-    real = (v for v in dataset.batch.space if v.kind == "real" and v.name in space)
-    return {v.name: v.bounds for v in real if v.low is not None and v.high is not None}
 
 
 def _step_size(step: Any, kind: str) -> StepSize:

@@ -102,10 +102,10 @@ class ModelSection(Section):
             NOT_WITH_FAMILY.error,
         ),
     )
-    publish: list[str] | None = key(
+    publish: list[str] | Literal["observed"] | None = key(
         None,
-        "For black boxes: the [variables that players send](spaces.md). By default a player sends those that its rows "
-        "have, and the label.",
+        "For black boxes: the [variables that players send](spaces.md#what-players-model-and-send). `observed` "
+        "means those that a player's rows have, and the label. It is the default unless `variables` lists others.",
         NOT_WITH_FAMILY,
         Conflict(lambda s, e: s.rules_version == 1, means_nothing("model.rules_version 1")),
     )

@@ -1,12 +1,18 @@
 """Chooses the variables that each player models, publishes, and must learn before it sends anything."""
 
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Collection, Hashable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
+import numpy as np
+
 from .....games import Dataset, Space, Variable
+from .....games.data.errors import abridged
+from .....games.privacy import PrivacyWarning
 from .....topology import require_name
+from .....topology._support.ignored import warn_caller
 from ...experiment import Experiment, ExperimentError
+from ..data.blind import is_blind
 from ..data.loading import Part, entries_of
 from ..player_names import by_player
 
@@ -17,19 +23,21 @@ class Offer:
 
     Arguments:
         dataset: a data set without rows. Its variables state whether the player publishes them.
-        unseen: the names of the published variables that no private row has.
+        awaited: the names of the published variables that the player lacks, and must learn before it sends anything.
     """
 
     dataset: Dataset
-    unseen: tuple[str, ...] = ()
+    awaited: tuple[str, ...] = ()
 
 
-def offers_of(experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part]) -> dict[int, Offer]:
-    """Returns the `Offer` of each player in `parts`, by position.
+def offers_of(
+    experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part], private: Collection[Hashable]
+) -> dict[int, Offer]:
+    """Returns the `Offer` of each player in `parts`, by position. `private` holds the players with a privacy budget.
 
     By default a player models and publishes the variables that it has, and the label. With `data.pool` it models all
     variables of its data set, since labels reach its own variables only through them. The default model of arrays then
-    also takes those of other data sets.
+    also takes those of other data sets. Players that average the parameters of their generators need one joint model.
 
     Raises:
         ValueError: `publish` is not a list of variables of the data.
@@ -39,44 +47,122 @@ def offers_of(experiment: Experiment, players: Sequence[Hashable], parts: Mappin
         return {k: Offer(part.dataset) for k, part in parts.items()}
     overrides = by_player(model.players, players, "model.players")
     everyone = {v.name: v for part in parts.values() for v in part.dataset.batch.space}
-    observed = entries_of("data.observed", experiment.data.observed, players)
-    missing = entries_of("data.missing", experiment.data.missing, players)
-    holdings = {k: _held(part, observed[k][1], missing[k][1] or {}) for k, part in parts.items()}
+    if len(parts) == len(players):  # Otherwise the list may name variables of the players that are not loaded.
+        _require_names("model.publish", model.publish, list(everyone))
+    holdings = _holdings(experiment, players, parts, private if is_blind(experiment) else ())
+    sends_listed = _sends_listed_variables(experiment, players, parts, holdings)
     offers = {}
     for k, part in parts.items():
-        own, label, variables = overrides.get(players[k], {}), part.dataset.label, list(part.dataset.batch.space)
+        own = overrides.get(players[k], {})
+        space = part.dataset.batch.space
+        _require_names(f"model.players.{players[k]}.publish", own.get("publish"), space.names)
+        variables = list(space)
+        # Other kinds may take only one image or one text.
+        if experiment.data.pool and own.get("kind", model.kind) == "low-rank-mixture":
+            variables += [v for name, v in everyone.items() if name not in space]
         held = holdings[k]
-        if experiment.data.pool:
-            if own.get("kind", model.kind) == "low-rank-mixture":  # Other kinds may take only one image or one text.
-                variables += [v for name, v in everyone.items() if name not in part.dataset.batch.space]
-            held = set[str]().union(*holdings.values())
-        if held - {label} and not _names_variables(model.options, own.get("options")):
+        label = part.dataset.label
+        if _lists_variables(model.options, own.get("options")):
+            if sends_listed:  # These are not awaited, because players that lack each other's variables would deadlock.
+                held = held | {v.name for v in variables if v.name != label}
+        elif held - {label}:
             variables = [v for v in variables if _name(v) in held or v.name == label]
-        published = own.get("publish", model.publish)
-        if published is None:
-            published = [*held, label]
-        elif "publish" in own:
-            _require_names(f"model.players.{players[k]}.publish", published, part.dataset.batch.space.names)
-        elif len(parts) == len(players):  # Otherwise the list may name variables of the players that are not loaded.
-            _require_names("model.publish", published, list(everyone))
-        space = Space(tuple(v if _name(v) in published else replace(v, publish=False) for v in variables))
-        unseen = tuple(v.name for v in space if v.publish and _name(v) not in held)
-        offers[k] = Offer(Dataset(part.dataset.name, space.empty(), label), unseen)
+        offers[k] = _offer(part.dataset, variables, held, own.get("publish", model.publish))
     return offers
 
 
-def _held(part: Part, observed: Sequence[str] | None, missing: Mapping[str, float]) -> set[str]:
-    """Returns the names of the variables that a player has.
+def _offer(dataset: Dataset, variables: Sequence[Variable], held: Collection[str], published: Any) -> Offer:
+    if published in (None, "observed"):
+        published = [*held, dataset.label]
+    space = Space(tuple(v if _name(v) in published else replace(v, publish=False) for v in variables))
+    awaited = tuple(v.name for v in space if v.publish and _name(v) not in held)
+    empty = Dataset(dataset.name, space.empty(), dataset.label, columns=dataset.columns, origins=dataset.origins)
+    return Offer(empty, awaited)
 
-    A table column still counts if it is empty at this player, because its gaps are part of the player's data.
+
+def _holdings(
+    experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part], blind: Collection[Hashable]
+) -> dict[int, set[str]]:
+    """Returns the names of the variables that count as each player's own. The rows of `blind` players are not used."""
+    if _averages_generators(experiment):
+        return _joint_holdings(experiment, players, parts)
+    holdings = {}
+    undeclared = []
+    for k, part in parts.items():
+        holdings[k] = {v.name for v in part.dataset.batch.space if v.gap_of is None and part.observes(v)}
+        empty = holdings[k] & _empty_variables(part)
+        if players[k] in blind:
+            undeclared += [f"{name} at player {players[k]}" for name in sorted(empty)]
+        else:
+            holdings[k] -= empty
+    if undeclared:
+        warn_caller(
+            f"no training row has {abridged(undeclared, 4)}, but a privacy budget must hide this, so uninformed values "
+            "are sent; if it is public, list each player's variables in data.observed. This warning depends on the "
+            "private rows, so do not share it",
+            PrivacyWarning,
+        )
+    if experiment.data.pool:
+        return dict.fromkeys(parts, set[str]().union(*holdings.values()))
+    return holdings
+
+
+def _joint_holdings(
+    experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part]
+) -> dict[int, set[str]]:
+    """Returns the variables of each player's data set that the settings give to any player."""
+    joint = set[str]().union(*_allowed_by_settings(experiment, players, parts))
+    return {k: joint.intersection(part.dataset.batch.space.names) for k, part in parts.items()}
+
+
+def _allowed_by_settings(
+    experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part]
+) -> list[set[str]]:
+    """Returns the variables that `data.observed` and `data.missing` leave to each player, loaded or not."""
+    observed = entries_of("data.observed", experiment.data.observed, players)
+    missing = entries_of("data.missing", experiment.data.missing, players)
+    names = {name for part in parts.values() for name in part.dataset.batch.space.names}
+    allowed = []
+    for (_, listed), (_, shares) in zip(observed, missing, strict=True):
+        visible = names if listed is None else listed
+        allowed.append({name for name in visible if (shares or {}).get(name) != 1})
+    return allowed
+
+
+def _empty_variables(part: Part) -> set[str]:
+    """Returns the names of the arrays and of the label if none of a player's training rows has them.
+
+    A table column is never among them, because its gaps are part of the player's data.
     """
-    dataset, gaps = part.dataset, part.shard.gaps
-    held = set()
-    for j, v in enumerate(dataset.batch.space):
-        empty = gaps is not None and len(gaps) and gaps[:, j].all() and (v.shape or v.name == dataset.label)
-        if not empty and v.gap_of is None and (observed is None or v.name in observed) and missing.get(v.name) != 1:
-            held.add(v.name)
-    return held
+    gaps = part.shard.gaps
+    if gaps is None or not len(gaps):
+        return set()
+    variables = part.dataset.batch.space.variables
+    empty = [variables[j] for j in np.flatnonzero(gaps.all(axis=0))]
+    return {v.name for v in empty if v.shape or v.name == part.dataset.label}
+
+
+def _averages_generators(experiment: Experiment) -> bool:
+    return experiment.play.exchange != "data" and experiment.model.personal.kind in (None, "same")
+
+
+def _sends_listed_variables(
+    experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part], holdings: Mapping[int, set[str]]
+) -> bool:
+    """Returns whether players send all variables in their option `variables`, even those that their rows lack.
+
+    They do not if any `publish` is set, or if the uninformed values of their first messages would do lasting harm. A
+    mixture fits clusters to such values, and a player without labels would infer its classes from them.
+    """
+    model = experiment.model
+    for entry in ({"kind": model.kind, "publish": model.publish}, *model.players.values()):
+        if entry.get("publish") is not None or entry.get("kind") == "low-rank-mixture":
+            return False
+    known = _allowed_by_settings(experiment, players, parts)
+    if experiment.data.where == "driver":  # Otherwise processes that load different players would disagree.
+        known += holdings.values()
+    labels = {part.dataset.label for part in parts.values()} - {None}
+    return all(labels <= names for names in known)
 
 
 def _name(variable: Variable) -> str:
@@ -84,11 +170,13 @@ def _name(variable: Variable) -> str:
     return variable.gap_of or variable.name
 
 
-def _names_variables(*options: Any) -> bool:
+def _lists_variables(*options: Any) -> bool:
     return any(isinstance(one, Mapping) and one.get("variables") is not None for one in options)
 
 
 def _require_names(key: str, names: Any, known: Sequence[str]) -> None:
+    if names in (None, "observed"):
+        return
     if not isinstance(names, list) or not all(isinstance(name, str) for name in names):
         raise ExperimentError(f"{key} is {names!r}, expected a list of names of variables")
     for name in names:

@@ -13,6 +13,7 @@ from .....games.data.tables.schema import Schema
 from .....topology import self_weights
 from ...conditions import require_budgets
 from ...experiment import Experiment, ExperimentError
+from ..data.blind import is_blind
 from ..data.loading import Purpose
 from ..data.sources import is_declared, reads_own_census
 from ..player_names import by_player
@@ -63,6 +64,7 @@ def private_learning(
     first = [(1.0, 1)] if experiment.model.start != "reference" else []
     public_gaps = experiment.data.sources <= DATA_SETS.keys()  # the gaps of built-in data sets are not private
     public_gaps &= not (reads_own_census(experiment) and is_declared(experiment))
+    public_gaps &= not is_blind(experiment)
     arguments = {}
     for k in learners:
         weight = float(weights[players[k]]) if experiment.play.exchange == "data" else 1.0

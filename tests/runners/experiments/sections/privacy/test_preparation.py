@@ -1,0 +1,95 @@
+"""How a privacy budget changes the preparation of a user's data: bounds, splits and declared variables."""
+
+import warnings
+
+import numpy as np
+import pandas as pd
+import pytest
+
+from nashgossip.games.privacy import PrivacyWarning
+from nashgossip.runners import generate, load_experiment
+from nashgossip.runners._compat.stored_settings import with_stored_split
+from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.topology._support.ignored import IgnoredSettingWarning
+
+N = 4000
+TABLE = {"source": "table", "file": "rows.csv", "label": "illness", "holdout": 0}
+ARRAYS = {"source": "npz", "file": "rows.npz", "label": "y", "holdout": 0}
+
+
+def prepared(data, settings=None):
+    content = {
+        "topology": {"generator": "complete", "arguments": {"n": 2}},
+        "data": data,
+        "model": {"kind": "low-rank-mixture"},
+        "privacy": {"epsilon": 4.0},
+        "play": {"runner": "rounds", "moves": 1, "samples": 500, "measure": 0},
+    }
+    return prepare(load_experiment(content, settings))
+
+
+def generated(run):
+    steps = run.playthrough(keep_states=True)
+    list(steps)
+    return generate(steps.outcome(), 0, rows=2000)
+
+
+@pytest.mark.parametrize(
+    ("kind", "settings", "warning"),
+    [
+        ("real", {}, None),
+        ("log", {}, None),
+        ("real", {"model.kind": "naive-bayes"}, None),
+        ("real", {"model.options.bounds": {"weight": [30, 200]}}, None),
+        ("real", {"model.options.bounds": {"weight": [-1, 1]}}, "no effect on weight, which the schema bounds"),
+        ("real", {"privacy.clip": 200}, "privacy.clip applies only to variables without bounds"),
+        (None, {"model.options.bounds": {"weight": [30, 200]}}, None),
+        (None, {"model.options.bounds": {"weight": [0, 200]}, "data.options.kinds": {"weight": "log"}}, None),
+        (None, {"model.options.bounds": {"weight": [-5, 5]}}, "so they are read as standard deviations"),
+    ],
+)
+def test_generated_patients_have_the_weight_of_real_ones_however_it_is_bounded(kind, settings, warning):
+    rng = np.random.default_rng(0)
+    weights = rng.normal(80, 10, N).round(1)
+    pd.DataFrame({"illness": rng.choice(["cold", "flu"], N), "weight": weights}).to_csv("rows.csv", index=False)
+    schema = kind and {"columns": {"weight": {"kind": kind, "bounds": [30, 200], "decimals": 1}}}
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        found = generated(prepared({**TABLE, "schema": schema}, settings)).table()["weight"].astype(float)
+    ignored = {str(one.message) for one in caught if one.category is IgnoredSettingWarning}
+    assert [warning in message for message in ignored] == ([] if warning is None else [True])
+    error = 10 / np.sqrt(500)  # of a message, which is the smallest sample on the way
+    assert abs(found.mean() - 80) < 5 * error
+    assert abs(found.std() - 10) < 5 * error
+
+
+def test_images_of_bytes_need_no_bounds_and_accept_those_of_bytes():
+    np.savez("rows.npz", x=np.random.default_rng(0).integers(256, size=(600, 3, 3), dtype=np.uint8), y=[0, 1] * 300)
+    options = [{}, {"bounds": {"x": [0, 1]}}, {"bounds": {"x": [0, 255]}}]
+    results = [generated(prepared(ARRAYS, {"model.options": one})) for one in options]
+    assert len({batch.digest() for result in results for batch in result.batches.values()}) == 1
+
+
+def test_a_private_player_waits_for_labels_only_if_their_absence_is_public():
+    x = np.random.default_rng(0).random((400, 2)) > 0.5
+    np.savez("rows.npz", x=x, y=np.r_[[np.nan] * 200, [0, 1] * 100], site=np.arange(400) // 200)
+    np.savez("unlabelled.npz", x=x)
+    by_site = {**ARRAYS, "player": "site"}
+    with pytest.warns(PrivacyWarning, match=r"no training row has y at player 0, .* in data\.observed"):
+        assert prepared(by_site).game.specs[0].awaits == ()
+    assert prepared({**by_site, "observed": {"0": ["x"]}}).game.specs[0].awaits == ("y",)
+    assert prepared(by_site, {"privacy": {"players": {"1": {"epsilon": 1}}}}).game.specs[0].awaits == ("y",)
+    np.savez("rows.npz", x=x, y=[0, 1] * 200)
+    assert prepared({**ARRAYS, "players": {"0": {"file": "unlabelled.npz"}}}).game.specs[0].awaits == ("y",)
+
+
+def test_stored_runs_keep_their_split_and_a_run_without_a_budget_can_take_the_blind_one():
+    rng = np.random.default_rng(0)
+    np.savez("rows.npz", x=rng.random((400, 8)) > 0.5, y=rng.integers(2, size=400))
+    data = {**ARRAYS, "test_share": 0.2, "holdout": 0.2}
+
+    def rows(data, **settings):
+        return prepared(data, settings).game.specs[0].parts[0].digest()
+
+    assert rows(with_stored_split({"data": data})["data"]) == rows(data, privacy={})
+    assert rows(data) == rows({**data, "blind": True}, privacy={}) != rows(data, privacy={})

@@ -180,3 +180,20 @@ def test_a_file_in_the_place_of_the_folder_is_a_graph_file_error(tmp_path):
     (tmp_path / "notes").write_text("no folder")
     with pytest.raises(GraphFileError, match="check that its folder exists"):
         write_graph(nx.path_graph(2), tmp_path / "notes" / "g.graphml")
+
+
+@pytest.mark.parametrize(
+    ("values", "expected"),
+    [([2, 2.5], [2.0, 2.5]), ([2.5, 2], [2.5, 2.0]), ([True, 0], [1, 0]), ([2, "25 ms"], ["2", "25 ms"])],
+)
+def test_an_attribute_with_values_of_several_types_is_declared_once(tmp_path, values, expected):
+    G = nx.DiGraph([("a", "b"), ("b", "a")])
+    nx.set_node_attributes(G, dict(zip(G.nodes, values, strict=True)), "delay")
+    nx.set_edge_attributes(G, dict(zip(G.edges, values, strict=True)), "delay")
+    file = tmp_path / "mixed.graphml"
+    write_graph(G, file)
+    for scope in ("node", "edge"):
+        assert file.read_text("utf-8").count(f'for="{scope}" attr.name="delay"') == 1
+    written = nx.read_graphml(file)
+    assert list(nx.get_node_attributes(written, "delay").values()) == expected
+    assert list(nx.get_edge_attributes(written, "delay").values()) == expected

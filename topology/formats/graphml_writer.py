@@ -2,7 +2,7 @@
 
 import io
 import logging
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from numbers import Integral, Real
 from typing import Any
 from xml.sax.saxutils import escape, quoteattr
@@ -18,20 +18,31 @@ _HEAD = (
     f'xsi:schemaLocation="{_NAMESPACE} {_NAMESPACE}/1.0/graphml.xsd">\n'
 )
 
+_TYPES = ("boolean", "long", "double", "string")
+"""The types of GraphML. Each can express the values of those before it."""
+
 
 def graphml_of(G: AnyGraph, attributes: Mapping[Any, Any]) -> bytes:
     """Returns the GraphML of G, with `attributes` in place of `G.graph`. Only strings, numbers and booleans are kept.
 
+    Each attribute is declared once, with the narrowest type that holds all of its values.
+
     Raises:
         ValueError: the name of an attribute has characters that XML forbids.
     """
-    keys: dict[tuple[str, str, str], int] = {}
+    types = {
+        **_attribute_types("graph", [attributes]),
+        **_attribute_types("node", G.nodes.values()),
+        **_attribute_types("edge", (values for *_, values in G.edges(data=True))),
+    }
+    numbers = {key: number for number, key in enumerate(types)}
 
     def data(scope: str, values: Mapping[Any, Any]) -> str:
         text = ""
         for name, value in values.items():
-            if (typed := _typed(name, value)) is not None:
-                text += f'<data key="d{keys.setdefault((scope, str(name), typed[0]), len(keys))}">{typed[1]}</data>'
+            if _type_of(name, value) is not None:
+                key = (scope, str(name))
+                text += f'<data key="d{numbers[key]}">{_text_of(value, types[key])}</data>'
         return text
 
     ids, body = {player: quoteattr(str(player)) for player in G}, io.BytesIO()
@@ -43,24 +54,47 @@ def graphml_of(G: AnyGraph, attributes: Mapping[Any, Any]) -> bytes:
         body.write(f"    <edge source={ids[j]} target={ids[i]}>{data('edge', values)}</edge>\n".encode())
     body.write(b"  </graph>\n</graphml>\n")
     head = _HEAD
-    for (scope, name, kind), number in keys.items():
+    for number, ((scope, name), kind) in enumerate(types.items()):
         if NOT_IN_XML.search(name):
             raise ValueError(f"control characters are in {name!r}")
         head += f'  <key id="d{number}" for="{scope}" attr.name={quoteattr(name)} attr.type="{kind}" />\n'
     return head.encode() + body.getbuffer()
 
 
-def _typed(name: Any, value: Any) -> tuple[str, str] | None:
-    """Returns the GraphML type and the text of a value, at full precision, or None if GraphML cannot store it."""
+def _attribute_types(scope: str, elements: Iterable[Mapping[Any, Any]]) -> dict[tuple[str, str], str]:
+    """Returns the type of each attribute of some elements, keyed by `scope` and the attribute's name."""
+    types: dict[tuple[str, str], str] = {}
+    for values in elements:
+        for name, value in values.items():
+            key = (scope, str(name))
+            kind = _type_of(name, value)
+            if kind is not None and kind != types.get(key):
+                types[key] = max(kind, types.get(key, kind), key=_TYPES.index)
+    return types
+
+
+def _type_of(name: Any, value: Any) -> str | None:
+    """Returns the GraphML type of a value, or None if GraphML cannot store it."""
     if isinstance(value, float):
-        return "double", repr(float(value))
+        return "double"
     if isinstance(value, str):
-        if NOT_IN_XML.search(value):
-            logging.getLogger(__name__).warning("GraphML holds the control characters of %r as escapes", value[:40])
-        # Parsers turn a literal carriage return into a line feed.
-        return "string", escape(escaped(value, NOT_IN_XML), {"\r": "&#13;"})
+        return "string"
     if isinstance(value, bool):
-        return "boolean", str(value).lower()
+        return "boolean"
     if isinstance(value, Integral) and name != "alpha":
-        return "long", str(int(value))
-    return ("double", repr(float(value))) if isinstance(value, Real) else None
+        return "long"
+    return "double" if isinstance(value, Real) else None
+
+
+def _text_of(value: Any, kind: str) -> str:
+    """Returns the text of a value in an attribute of the type `kind`."""
+    if kind == "double":
+        return repr(float(value))
+    if kind == "long":
+        return str(int(value))
+    if not isinstance(value, str):
+        return str(value).lower()
+    if NOT_IN_XML.search(value):
+        logging.getLogger(__name__).warning("GraphML holds the control characters of %r as escapes", value[:40])
+    # Parsers turn a literal carriage return into a line feed.
+    return escape(escaped(value, NOT_IN_XML), {"\r": "&#13;"})

@@ -25,6 +25,7 @@ def classify(
     Prints the three most probable classes of each file or row. A personal model is used if the player has one.
     """
     from ...runs.classify import classify as probabilities_of
+    from ...storage.export import write_table
 
     with terminal() as term:
         with term.request():
@@ -33,7 +34,8 @@ def classify(
             frame = probabilities_of(directory, files, player=player, variable=variable)
             if out is not None:
                 frame.insert(0, "class", frame.idxmax(axis=1), allow_duplicates=True)
-                frame.to_csv(out, index_label="row")
+                frame.insert(0, "row", frame.index, allow_duplicates=True)
+                write_table(out, [frame])
         term.say(f"classified by the {frame.attrs['model']} of player {player}")
         if out is not None:
             term.say(f"{len(frame):,} rows: {out}")

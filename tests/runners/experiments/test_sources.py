@@ -121,6 +121,19 @@ def test_a_new_table_gets_the_scale_of_the_private_rows_and_the_personal_model()
     assert runners.classify("run", "new.csv", player="a").idxmax(axis=1).tolist() == ["flu", "no"]
 
 
+def test_classified_labels_are_not_written_as_formulas():
+    labels = np.arange(60) % 3
+    x = np.random.default_rng(0).normal(10 * labels)
+    np.savez("rows.npz", x=x, label=np.array(["=1+1", "class", "row"])[labels])
+    np.savez("@new.npz", x=x[:1])
+    runners.run_experiment(content({"a": {}, "b": {}}, source="npz", file="rows.npz", label="label"), out="run")
+    result = CliRunner().invoke(app, ["classify", "run", "--player", "a", "@new.npz", "--out", "labels.csv"])
+    assert result.exit_code == 0
+    header, row = Path("labels.csv").read_text("utf-8").splitlines()
+    assert header == "row,class,'=1+1,class,row"
+    assert row.startswith("'@new.npz:1,'=1+1,")
+
+
 def test_classes_match_by_name_and_labels_may_be_missing():
     pd.DataFrame({"speech": ["sounds/low0.wav"] * 3, "kind": ["low", None, "deep"]}).to_csv("t.csv", index=False)
     game = specs(

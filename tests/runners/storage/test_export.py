@@ -1,7 +1,9 @@
 """The table writer keeps text as text, respects the limits of Excel, and writes a file whole or not at all."""
 
 import csv
+import re
 import zipfile
+from pathlib import Path
 from xml.etree import ElementTree
 
 import numpy as np
@@ -138,3 +140,11 @@ def test_no_text_is_a_latex_command(tmp_path, caplog):
         r"a\textbackslash n\textbackslash nb\textbackslash x01",
     ]
     assert caplog.messages == [r"t.tex: control characters became escapes, as in 'a\n\nb\x01'"]
+
+
+def test_no_other_module_writes_files_for_spreadsheets():
+    root = Path(__file__).parents[3]
+    writer = re.compile(r"\b(to_csv|to_excel|write_csv|savetxt|csv\.writer|DictWriter|CSVWriter|writerows?)\(")
+    files = [file for layer in ("topology", "games", "agents", "runners") for file in (root / layer).rglob("*.py")]
+    writing = [file.relative_to(root).as_posix() for file in files if writer.search(file.read_text("utf-8"))]
+    assert writing == ["runners/storage/export.py"]

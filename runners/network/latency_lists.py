@@ -13,8 +13,8 @@ from ...topology.formats.assembly import is_number
 from ...topology.formats.player_columns import checked_ends, named_ends, overlap
 from .time_column import cell_text, parse_durations
 
-_MOST_SITES = 5_000
-"""The limit on the number of sites in a list, from which a dense matrix is built."""
+MOST_SITES = 5_000
+"""The limit on the number of sites in a list or an incomplete matrix, from which a dense matrix is built."""
 
 _WIDEST = 10
 """A wider table in which no column is named like a site is a damaged matrix rather than a list."""
@@ -30,7 +30,7 @@ class LatencyTable(NamedTuple):
 
     Arguments:
         names: the names of the sites, or None.
-        values: the latencies, `[sites, sites]`. Entry (i, j) is the latency from site i to site j, and is NaN if a list
+        values: the latencies, `[sites, sites]`. Entry (i, j) is the latency from site i to site j, and is NaN if a file
             has no measurement for it.
         timed: a boolean matrix, `[sites, sites]`, that marks the cells that were written with a unit. The values of
             these cells are in seconds.
@@ -106,8 +106,8 @@ def read_list(source: str, table: Table, header: Sequence[str], places: Places, 
     if not (valid := times[codes] >= 0).any():
         raise ValueError(f"{source} holds no latencies, expected one of at least 0 for each pair of sites")
     ends, sites = pd.factorize(np.column_stack([senders[valid], receivers[valid]]).ravel())
-    if (n := len(sites)) > _MOST_SITES:
-        raise ValueError(f"{source} has {n:,} sites, expected at most {_MOST_SITES:,}; use a part of it")
+    if (n := len(sites)) > MOST_SITES:
+        raise ValueError(f"{source} has {n:,} sites, expected at most {MOST_SITES:,}; use a part of it")
     medians = pd.Series(times[codes[valid]]).groupby(ends[::2] * n + ends[1::2]).median()
     values = np.where(np.eye(n, dtype=np.bool_), 0.0, np.nan)
     values.flat[medians.index.to_numpy()] = medians.to_numpy()

@@ -10,13 +10,14 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ...games.data.errors import abridged
 from ...games.data.tables.columns import Table, is_gap, number_in
 from ...games.data.tables.table import parse_cells
 from ...topology._support.bounded_files import read_bounded
 from ...topology._support.delimited import find_separator
 from ...topology._support.roles import LATENCY_ROLES, Roles, name_words
 from ...topology._support.units import Timed, is_quantity, quantity, seconds_in
-from .latency_lists import LatencyTable, list_columns, read_list
+from .latency_lists import MOST_SITES, LatencyTable, list_columns, read_list
 
 _LARGEST_FILE, _MOST_LINES = 1 << 29, 10_000_000
 _HEAD = 1 << 20
@@ -26,9 +27,10 @@ _END_WORDS = ({"from", "source", "src", "sender", "origin"}, {"to", "destination
 
 
 def read_latencies(file: Path, roles: Roles | None = None) -> LatencyTable:
-    """Reads a square matrix of latencies, or a list with two sites and a latency in each line.
+    """Reads a matrix of latencies, or a list with two sites and a latency in each line.
 
-    The names of a matrix's sites may be in a header row, in the first column, or in both. The diagonal may be empty.
+    The names of a matrix's sites may be in a header row, in the first column, or in both. If they are in both, a
+    site may lack its row or its column. An empty cell off the diagonal is a latency that was not measured.
 
     Raises:
         ValueError: the file cannot be read or is too large, its layout is unclear, or a latency is invalid.
@@ -49,6 +51,8 @@ def _parse(source: str, data: bytes, settings: str) -> LatencyTable:
     table, header = _cells(source, data, roles)
     if not table.frame.size:
         raise ValueError(f"{source} holds no latencies, expected a square matrix or a list of pairs")
+    if not roles.columns and _columns_are_sites(table, header):
+        return _matrix(source, table, header, roles)
     rows, columns = table.frame.shape
     ends = [{k for k, name in enumerate(header) if words.intersection(name_words(name))} for words in _END_WORDS]
     named = bool(roles.columns) or (all(ends) and ends[0] != ends[1] and not roles.legacy)
@@ -60,6 +64,11 @@ def _parse(source: str, data: bytes, settings: str) -> LatencyTable:
     if rows > columns + 1:
         raise _not_square(source, str(rows), columns, roles)
     return _matrix(source, table, header or None, roles)
+
+
+def _columns_are_sites(table: Table, header: Sequence[str]) -> bool:
+    """Returns whether the columns after the first are named after rows, which marks a matrix of any height."""
+    return len(header) > 2 and set(header[1:]) <= set(table.frame.iloc[:, 0].unique())
 
 
 def _not_square(source: str, rows: str, columns: int, roles: Roles) -> ValueError:
@@ -87,23 +96,44 @@ def _cells(source: str, data: bytes, roles: Roles) -> tuple[Table, list[str]]:
 
 
 def _matrix(source: str, table: Table, above: list[str] | None, roles: Roles) -> LatencyTable:
-    cells = np.char.strip(table.frame.astype(object).fillna("").to_numpy().astype(str))
+    # The cells stay objects, because an array of strings pads every cell to the length of the longest.
+    stripped = np.vectorize(lambda cell: str(cell).strip(), otypes=[object])
+    cells = stripped(table.frame.astype(object).fillna("").to_numpy())
     if above is None and _begins_with_numbered_sites(cells):
         above, cells = cells[0].tolist(), cells[1:]
     left = None
     if _are_names(cells[:, 0].tolist()) or (above is not None and cells.shape[1] == len(cells) + 1):
         left, cells, above = cells[:, 0].tolist(), cells[:, 1:], above and above[1:]
-    if len(cells) != cells.shape[1]:
+    if len(cells) != cells.shape[1] and set(left or ()).isdisjoint(above or ()):
         raise _not_square(source, str(len(cells)), cells.shape[1], roles)
     names = left or above
     if twice := [name for name, count in Counter(names or ()).items() if count > 1]:
-        raise ValueError(f"{source} has two rows for the site {twice[0]!r}, expected one")
+        raise ValueError(f"{source} has two rows for the site {twice[0]!r:.60}, expected one")
+    notes = table.notes
     if left and above:
-        if lacking := [name for name in left if name not in above]:
-            raise ValueError(f"{source} has a row but no column for the site {lacking[0]!r}, expected the same names")
-        cells = cells[:, [above.index(name) for name in left]]
+        names, cells = _squared(source, cells, left, above)
+        if partial := sorted(set(left) ^ set(above)):
+            notes = (*notes, f"{source} has only a row or only a column for the sites {abridged(partial, 6)}")
     labels = names or [f"site {k}" for k in range(len(cells))]
-    return LatencyTable(tuple(names) if names else None, *_times(cells, labels, source), table.notes)
+    return LatencyTable(tuple(names) if names else None, *_times(cells, labels, source), notes)
+
+
+def _squared(source: str, cells: NDArray[Any], left: list[str], above: list[str]) -> tuple[list[str], NDArray[Any]]:
+    """Returns the names of all sites, and a matrix with a row and a column for each. Added cells are empty."""
+    only_rows = sorted(set(left) - set(above))
+    only_columns = sorted(set(above) - set(left))
+    if only_rows and only_columns:  # The two may be spellings of one site.
+        raise ValueError(
+            f"{source} has a row but no column for the site {only_rows[0]!r:.60}, and a column but no row for "
+            f"{only_columns[0]!r:.60}; spell them alike, or add an empty row if they are different sites"
+        )
+    names = max(left, above, key=len)
+    if len(left) != len(above) and len(names) > MOST_SITES:
+        raise ValueError(f"{source} has {len(names):,} sites, expected at most {MOST_SITES:,}; use a part of it")
+    index = {name: k for k, name in enumerate(names)}
+    square = np.full((len(names), len(names)), "", object)
+    square[np.ix_([index[name] for name in left], [index[name] for name in above])] = cells
+    return names, square
 
 
 def _are_names(cells: Sequence[str]) -> bool:
@@ -128,27 +158,32 @@ def _times(cells: NDArray[Any], names: Sequence[str], source: str) -> tuple[NDAr
     """Parses the cells of a latency matrix.
 
     It returns the matrix of latencies, and a boolean matrix that marks the cells that were written with a unit.
+    A missing latency is NaN, or 0 on the diagonal.
     """
     import pandas as pd
 
     def place(i: int, j: int) -> str:
-        return f"the latency from {names[i]} to {names[j]} in {source}"
+        return f"the latency from {names[i]:.60} to {names[j]:.60} in {source}"
 
-    values = np.array(pd.to_numeric(cells.ravel().astype(object), errors="coerce"), np.float64).reshape(cells.shape)
+    values = np.array(pd.to_numeric(cells.ravel(), errors="coerce"), np.float64).reshape(cells.shape)
     timed, commas = np.zeros(cells.shape, np.bool_), dict[tuple[int, int], bool]()
-    for i, j in np.argwhere(np.isnan(values)).tolist():
-        text = str(cells[i, j])
-        if is_gap(text) and i != j:
-            raise ValueError(f"{place(i, j)} is missing, expected a time; write 0 where none was measured")
+    missing = cells == ""
+    for i, j in np.argwhere(np.isnan(values) & ~missing).tolist():
+        text = cells[i, j]
+        if is_gap(text):
+            missing[i, j] = True
+            continue
         if "," in text and (spelled := number_in(text)) is not None:
             commas[i, j], text = spelled.thousands is not None, f"{spelled.value} {spelled.unit}"
-        time = 0.0 if is_gap(text) else quantity(text, "time", place(i, j))
+        time = quantity(text, "time", place(i, j))
         values[i, j], timed[i, j] = time, isinstance(time, Timed)
     if commas and all(commas.values()):
         i, j = next(iter(commas))
         raise ValueError(f"{place(i, j)} is {cells[i, j]}, whose comma may be a decimal mark or not; write it without")
-    for i, j in np.argwhere(~np.isfinite(values) | (values < 0))[:1].tolist():
+    for i, j in np.argwhere(~(np.isfinite(values) | missing) | (values < 0))[:1].tolist():
         raise ValueError(
-            f"{place(i, j)} is {cells[i, j]}, expected a finite time of at least 0; write 0 where none was measured"
+            f"{place(i, j)} is {cells[i, j]:.60}, expected a finite time of at least 0; leave the cell empty if none "
+            "was measured"
         )
+    np.fill_diagonal(values, np.nan_to_num(values.diagonal()))
     return values, timed

@@ -120,14 +120,15 @@ def _of_table(source: str, table: "LatencyTable", options: SiteOptions) -> Sites
         unit = 1.0 if options.unit is None else quantity(f"1 {options.unit}", "time", "unit")
     except ValueError:
         raise ValueError(f"the unit of {source} is {options.unit!r}, expected ns, us, ms, s, min or h") from None
-    if options.unit is None and table.timed.any() and table.values[~table.timed].any():
+    if options.unit is None and table.timed.any() and (table.values[~table.timed] > 0).any():
         raise ValueError(f"only some latencies in {source} have a unit; give all of them one, or set the option unit")
     latency = table.values * np.where(table.timed, 1.0, unit) / (2 if options.round_trip else 1)
     in_seconds = options.unit is not None or bool(table.timed.any())
     read = "round-trip times, which are halved" if options.round_trip else "one-way latencies"
     notes = [*table.notes, f"{source} is read as {read}" + (f", in {options.unit}" if options.unit else "")]
     if (unlisted := np.isnan(latency)).any():
-        notes.append(_fill_unlisted(latency, unlisted, source, table.names or (), keep_zeros=not options.fill_zeros))
+        names = table.names or tuple(f"site {k}" for k in range(len(latency)))
+        notes.append(_fill_unlisted(latency, unlisted, source, names, keep_zeros=not options.fill_zeros))
     if options.fill_zeros:
         notes += _fill_zeros(latency, source, table.names)
     return Sites(source, table.names, latency, None, in_seconds, tuple(notes))
@@ -136,7 +137,7 @@ def _of_table(source: str, table: "LatencyTable", options: SiteOptions) -> Sites
 def _fill_unlisted(
     latency: NDArray[np.float64], unlisted: NDArray[np.bool_], source: str, names: tuple[str, ...], *, keep_zeros: bool
 ) -> str:
-    """Estimates the latencies of the pairs that a list omits, in place, and returns a note for the user."""
+    """Estimates the latencies of the pairs that a file omits, in place, and returns a note for the user."""
     from scipy.sparse.csgraph import csgraph_from_dense, dijkstra
 
     latency[unlisted] = latency.T[unlisted]

@@ -65,7 +65,7 @@ def test_zeros_are_filled_from_the_opposite_direction_or_the_shortest_path(read)
         ("0,1\n1,0\n", {}, "has 2 sites, expected one for each of the 3 players; set the assignment to even"),
         (NAMED, {"players": [0, 1]}, "set the assignment to sample or order"),
         (NAMED.replace("4", "-4"), {}, "the latency from b to c in .* is -4, expected a finite time of at least 0"),
-        (NAMED.replace("4", ""), {}, "the latency from b to c in .* is missing"),
+        ("0,1,-\n1,0,-\n-,-,0\n", {}, "has no latency from site 0 to site 2, also through other sites"),
         (NAMED.replace("4", "slow"), {}, "the latency from b to c in .* is 'slow', expected one number and a unit"),
         (NAMED.replace("4", "4 ms"), {}, "only some latencies in .* have a unit"),
         (NAMED.replace("\nc", "\nd"), {}, "has a row but no column for the site 'd'"),
@@ -84,6 +84,30 @@ def test_zeros_are_filled_from_the_opposite_direction_or_the_shortest_path(read)
 def test_invalid_input_is_refused(read, text, options, message):
     with pytest.raises(ValueError, match=message):
         read(text, **options)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "Source,a,b,c\na,,1,\nb,1,,2\nc,N/A,-,\n",
+        "Source,a,b\na,,1\nb,1,\nc,3,2\n",
+        "Source,a,b,c\na,,1,3\nc,3,2,\n",
+        "Source,a,b,c\na,,,\nb,1 s,,\nc,3 s,2 s,\n",
+        "0,1,3\n,0,2\n,,0\n",
+    ],
+)
+@pytest.mark.parametrize("fill_zeros", [True, False])
+def test_missing_cells_rows_and_columns_are_estimated(read, text, fill_zeros):
+    assert read(text, fill_zeros=fill_zeros).latency.tolist() == [[0, 1, 3], [1, 0, 2], [3, 2, 0]]
+
+
+def test_a_matrix_may_have_many_more_rows_than_columns(read):
+    text = "Source,a,b\na,,1\nb,1,\nc,2,3\nd,4,5\ne,6,7\n"
+    routes = read(text, "abcde")
+    assert routes.latency[2].tolist() == [2, 3, 0, 6, 8]
+    assert any(note.endswith("only a row or only a column for the sites c, d, e") for note in routes.notes)
+    with pytest.raises(ValueError, match="has 5,005 sites, expected at most 5,000"):
+        read(text + "".join(f"s{k},1,2\n" for k in range(5000)))
 
 
 def test_assignments(read):

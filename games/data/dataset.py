@@ -17,6 +17,7 @@ from numpy.typing import NDArray
 from ...topology import require_name
 from ..space import Batch, Space, Variable, describe_variables
 from .errors import DatasetCorrupt, DatasetOptionError, abridged, require_option
+from .strings import array_of_cells
 from .tables.columns import (
     Column,
     Conventions,
@@ -685,7 +686,8 @@ def _row_owners(table: Table, column: Any) -> tuple[NDArray[np.str_], list[str]]
         common.setdefault(key_of(words.words[k]), words.words[k])
     named = [word if len(word) == 1 else common[key_of(word)] for word in words.words]
     merged = [f"{word!r} is read as {name!r}" for word, name in zip(words.words, named, strict=True) if word != name]
-    return np.array(named)[words.rows], merged
+    owners = [named[k] for k in words.rows.tolist()]
+    return array_of_cells(owners, f"column {column.name!r} of {table.name}"), merged
 
 
 def _convert(

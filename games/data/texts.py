@@ -24,6 +24,7 @@ from ..space import is_text as is_text  # a released version had it here
 from .dataset import Dataset, label_column
 from .errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option, unreadable
 from .images import check_media, media_type, name_files
+from .strings import array_of_cells
 from .tables.columns import Table, words_of
 from .tables.table import TABLE_SUFFIXES, read_cells
 
@@ -124,7 +125,7 @@ def load_texts(
         rows = np.where(classes.rows < 0, len(classes.words), classes.rows)
         words[0] = replace(classes, rows=rows, words=(*classes.words, no_class))
     whole = np.logical_and.reduce([frame[column].notna(), *(w.rows >= 0 for w in words if w is not None)])
-    kinds, owners = (None if w is None else np.array([*w.words, ""])[w.rows[whole]].tolist() for w in words)
+    kinds, owners = (None if w is None else [w.words[k] for k in w.rows[whole]] for w in words)
     notes = table.notes
     if lacking := len(frame) - int(whole.sum()):
         needed = ", ".join(name for name in (column, label, player) if name is not None)
@@ -400,10 +401,10 @@ def _text_dataset(
     longest = "" if by == "length" else f"; {longer:,} {by}s were longer and were {long}"
     note = f"text: {len(rows):,} rows of at most {length} bytes{longest}"
     variable, encoded = text_variable(length), encode_texts(rows, length)
-    row_owners = None if owners is None else np.array([owners[k] for k in sources])
+    row_owners = None if owners is None else array_of_cells([owners[k] for k in sources], f"an owner in {name}")
     if kinds is None:
         return Dataset(name, Space((variable,)).batch({"text": encoded}), owners=row_owners, notes=(note,))
-    words, labels = np.unique(kinds, return_inverse=True)
+    words, labels = np.unique(np.array(kinds, object), return_inverse=True)
     column = label_column(words.tolist(), "kinds")
     space = Space((Variable("label", "categorical", categories=max(len(words), 2)), variable))
     batch = space.batch({"label": labels[sources], "text": encoded})

@@ -10,6 +10,7 @@ import numpy as np
 
 from ....games.data.dataset import cache_folder, has_items
 from ....games.data.items import arrays_of_items
+from ....games.data.strings import array_of_cells
 from ..experiment import ExperimentError
 
 
@@ -52,7 +53,7 @@ def _arrays_in(value: Any) -> dict[str, Any]:
         if array.dtype == object:  # pandas holds strings in this way
             if not all(isinstance(one, str) for one in array.flat):
                 raise ExperimentError(f"the array {name!r} of the data holds objects, expected only numbers or strings")
-            arrays[name] = array.astype(str)
+            arrays[name] = array_of_cells(list(array.flat), f"the array {name!r} of the data").reshape(array.shape)
     return arrays
 
 

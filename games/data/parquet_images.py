@@ -13,6 +13,7 @@ from ...topology._support.json_text import parse_json
 from .dataset import Dataset, label_column, owner_names
 from .errors import DatasetCorrupt, DatasetOptionError, is_whole, require_option, unreadable
 from .images import check_image_options, image_dataset, read_pictures
+from .strings import array_of_cells
 
 
 def load_parquet_images(
@@ -54,7 +55,9 @@ def load_parquet_images(
     labels, words = _classes(path, table, label)
     needed = len(words) or int(labels.max()) + 1
     require_option("classes", classes, classes is None or is_whole(classes, needed), f"at least {needed}")
-    owners = None if player is None else owner_names(path, player, np.array(_cells(path, table, player)))
+    owners = None
+    if player is not None:
+        owners = owner_names(path, player, array_of_cells(_cells(path, table, player), f"column {player!r} of {path}"))
     images = [cell["bytes"] if isinstance(cell, dict) else cell for cell in _cells(path, table, column)]
     if None in images:
         raise DatasetCorrupt(
@@ -124,7 +127,7 @@ def _classes(path: Path, table: Any, name: str) -> tuple[NDArray[Any], list[str]
     """Returns the class of each row, and the names of the classes, which are empty if the file has none."""
     cells = _cells(path, table, name)
     if isinstance(cells[0], str):
-        distinct, labels = np.unique(cells, return_inverse=True)
+        distinct, labels = np.unique(np.array(cells, object), return_inverse=True)
         return labels, distinct.tolist()
     words: list[str] = []
     with suppress(LookupError, TypeError, ValueError):  # only a `ClassLabel` has names

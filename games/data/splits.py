@@ -17,6 +17,7 @@ from ...topology.graph import name_some
 from ..space import Batch
 from .dataset import Dataset
 from .index_lists import read_index_lists
+from .strings import array_of_cells
 from .tables.columns import Column, key_of
 
 Rows = NDArray[np.int64]  # indices of rows, sorted
@@ -646,8 +647,8 @@ def _lists_in_order(where: str, lists: Any, names: Sequence[str]) -> list[Any]:
 def _checked_indices(whose: str, listed: Any, n: int) -> Rows:
     """Returns one player's indices in sorted order, after checking that they are distinct rows out of `n`."""
     try:
-        rows = np.asarray(listed)
-    except ValueError:  # lists of different lengths
+        rows = array_of_cells(listed, whose) if isinstance(listed, list) else np.asarray(listed)
+    except ValueError:  # lists of different lengths, or a very long text
         rows = np.asarray(None)
     if not rows.size:
         raise SplitError(f"{whose} has no rows, expected at least one; give it rows, or take fewer players")

@@ -107,6 +107,9 @@ def _matrix(source: str, table: Table, above: list[str] | None, roles: Roles) ->
     if len(cells) != cells.shape[1] and set(left or ()).isdisjoint(above or ()):
         raise _not_square(source, str(len(cells)), cells.shape[1], roles)
     names = left or above
+    lost_names = above and not left and len(cells) > 1 and (cells[:, 0] == "").all()
+    if lost_names or (above and "" in (left or ())):
+        raise ValueError(f"{source} has a row without the name of its site; name it in the first column, or remove it")
     if twice := [name for name, count in Counter(names or ()).items() if count > 1]:
         raise ValueError(f"{source} has two rows for the site {twice[0]!r:.60}, expected one")
     notes = table.notes

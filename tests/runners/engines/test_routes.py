@@ -70,6 +70,8 @@ def test_zeros_are_filled_from_the_opposite_direction_or_the_shortest_path(read)
         (NAMED.replace("4", "4 ms"), {}, "only some latencies in .* have a unit"),
         (NAMED.replace("\nc", "\nd"), {}, "has a row but no column for the site 'd'"),
         (NAMED.replace("\nc", "\nb"), {}, "has two rows for the site 'b'"),
+        (NAMED + ",1,2,3\n", {}, "has a row without the name of its site"),
+        ("site,a,b\n,0,1\n,1,0\n,2,3\n", {}, "has a row without the name of its site"),
         ("0;1,200\n7;0\n", {}, "whose comma may be a decimal mark or not"),
         ("0,1,0\n1,0,0\n0,0,0\n", {}, "has only zeros between site 0 and site 2"),
         ("", {}, "holds no latencies"),

@@ -64,4 +64,4 @@ def test_a_long_text_in_an_array_of_objects_is_refused():
 def test_a_long_text_in_an_index_list_is_refused():
     rows = Dataset.of({"x": [0.5, 1.5]})
     with pytest.raises(ValueError, match="expected a list of integers"):
-        split_dataset(rows, 1, np.random.default_rng(0), kind="indices", lists=[[*range(1000), LONG]])
+        split_dataset(rows, 1, np.random.default_rng(0), kind="indices", indices=[[*range(1000), LONG]])

@@ -1,49 +1,128 @@
-"""Opens, reports and resumes every run and study in archives of released versions.
+"""Opens, reports and resumes every run and study in archives of released versions, and runs their programs.
 
-    python tests/tools/archives.py ARCHIVE...
+    python tests/tools/archives.py [--only PATTERN] PATH...
 
-Each run is resumed for three moves beyond its last record. The exit status is 1 if anything fails.
+A path is an archive, or a folder that is searched for `runs.tar.*`. Each run is resumed for three moves beyond its last
+record. These files beside an archive are checked too:
+
+- `expected.json` has the number of records or trials in each folder, and the summary of each run. A killed run is first
+  played to its planned end. Its counts must stay. Other differences are printed, as a correction may explain them.
+- `programs/NAME.py` must print `programs/NAME.txt` in a fresh copy of the archive.
+
+The exit status is 1 if anything fails.
 """
 
+import argparse
 import contextlib
+import json
+import subprocess
 import sys
 import tarfile
 import tempfile
 from pathlib import Path
 
+import pytest
 from typer.testing import CliRunner
 
 from nashgossip import read_run, read_study
 from nashgossip.runners.cli.main import app
 
+COUNTS = ("moves", "messages", "personal_models")
+
 
 def main():
-    failed = False
-    for archive in sys.argv[1:]:
-        with tempfile.TemporaryDirectory() as folder, tarfile.open(archive) as stored, contextlib.chdir(folder):
-            stored.extractall(filter="data")
-            for path in sorted(Path().iterdir()):
-                try:
-                    result = check(path)
-                except Exception as error:
-                    result, failed = f"FAILED: {error!r}", True
-                print(Path(archive).parent.name, path, result, flush=True)
-    sys.exit(failed)
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("paths", nargs="+", type=Path)
+    parser.add_argument("--only", default="*", help="a pattern for the names of runs, studies and programs")
+    arguments = parser.parse_args()
+    passed = []
+    for path in arguments.paths:
+        archives = [path] if path.is_file() else sorted(path.rglob("runs.tar.*"))
+        if not archives:
+            parser.error(f"there is no archive at {path}")
+        for archive in archives:
+            passed += check_release(archive.resolve(), arguments.only)
+    print(f"{sum(passed)} of {len(passed)} checks passed")
+    sys.exit(not passed or not all(passed))
 
 
-def check(path):
+def check_release(archive, pattern):
+    """Yields whether each run, study and program of a release passes."""
+    release = archive.parent
+    file = release / "expected.json"
+    expected = json.loads(file.read_text("utf-8")) if file.is_file() else {}
+    with unpacked(archive):
+        for path in sorted({*Path().iterdir(), *map(Path, expected)}):
+            if path.match(pattern):
+                check = check_study if (path / "trials").is_dir() else check_run
+                yield passes(release, check, path, expected.get(path.name, {}))
+    for program in sorted(release.glob("programs/*.py")):
+        if program.match(pattern):
+            with unpacked(archive):
+                yield passes(release, check_program, program)
+
+
+@contextlib.contextmanager
+def unpacked(archive):
+    with tempfile.TemporaryDirectory() as folder, tarfile.open(archive) as stored, contextlib.chdir(folder):
+        stored.extractall(filter="data")
+        yield
+
+
+def passes(release, check, path, *arguments):
+    try:
+        print(release.name, path.name, check(path, *arguments), flush=True)
+    except Exception as error:
+        print(release.name, path.name, f"FAILED: {error!r}", flush=True)
+        return False
+    return True
+
+
+def check_study(path, expected):
     command("report", path, "--out", "report.html")
-    if (path / "trials").is_dir():
-        before = len(read_study(path).table)
-        command("study", path, "--jobs", 1)
-        assert len(read_study(path).table) >= before > 0
-        return f"{before} trials"
+    before = len(read_study(path).table)
+    assert before == expected.get("trials", before), f"{before} trials, expected {expected['trials']}"
+    command("study", path, "--jobs", 1)
+    assert len(read_study(path).table) >= before > 0
+    return f"{before} trials"
+
+
+def check_run(path, expected):
+    command("report", path, "--out", "report.html")
+    records = len(read_run(path).times)
+    assert records == expected.get("records", records), f"{records} records, expected {expected['records']}"
+    changed = {}
+    if "summary" in expected:
+        changed = differences(path, expected["summary"])
+        assert not changed, changed
+    if "after_resume" in expected:
+        command("resume", path)
+        changed = differences(path, expected["after_resume"])
+        assert changed.keys().isdisjoint(COUNTS), changed
     before = max(read_run(path).times, default=0)  # a run can be killed before its first record
     command("resume", path, "--moves", int(before) + 3)
     after = read_run(path)
     assert after.ended
     assert after.times[-1] > before
-    return f"resumed from {before:g} to {after.times[-1]:g}"
+    return "; CHANGED: ".join([f"resumed from {before:g} to {after.times[-1]:g}", *changed.values()])
+
+
+def differences(path, expected):
+    """Describes each entry of a run's summary that differs from `expected` by more than rounding."""
+    summary = read_run(path).summary
+    return {
+        key: f"{key} is {summary.get(key)}, and was {value}"
+        for key, value in expected.items()
+        if summary.get(key) != pytest.approx(value)
+    }
+
+
+def check_program(program):
+    result = subprocess.run([sys.executable, program], capture_output=True, text=True, timeout=900, check=False)
+    assert result.returncode == 0, result.stderr[-2000:]
+    expected = program.with_suffix(".txt").read_text("utf-8")
+    assert result.stdout == expected, f"printed {result.stdout!r}, expected {expected!r}"
+    return "prints what it printed"
 
 
 def command(*words):

@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 
 from ...topology import require_name
 from ..space import BatchError, Variable
+from .coding import WHITE, Coding, Scale
 from .dataset import Dataset, Values, batch_with_gaps, numbered, owner_names
 from .errors import DatasetCorrupt, DatasetOptionError, is_whole, require_option
 from .images import check_binarize
@@ -65,6 +66,7 @@ def dataset_of_arrays(
             )
         arrays |= {name: (arrays[name] / white[name] > binarize).astype(np.uint8) for name in white}
     parts, words = [], {}
+    divided = set()
     for name, array in arrays.items():
         values, missing, words[name] = _values(array)
         if missing.size and missing.all():
@@ -81,7 +83,8 @@ def dataset_of_arrays(
             variable = replace(variable, categories=classes)
         values = values[rows]
         if variable.kind == "count" and values.dtype == np.uint8 and values.ndim >= _IMAGE:
-            variable, values = replace(variable, kind="real"), np.divide(values, 255, order="C")
+            variable, values = replace(variable, kind="real"), np.divide(values, WHITE, order="C")
+            divided.add(name)
             values.flags.writeable = False  # lets the batch use the array without a copy
         parts.append(Values(variable, values, missing[rows]))
     try:
@@ -98,7 +101,9 @@ def dataset_of_arrays(
         notes.append(_note(v, batch[v.name], words[v.name], missing) + moved)
         if categories := words[v.name]:
             columns.append(Column(v.name, v.name, "categorical", categories, gaps=int(missing.sum()), note=notes[-1]))
-    return Dataset(path.stem, batch, label, gaps, owners, tuple(notes), tuple(columns))
+    measured = [v.name for v in batch.space if v.shape and v.kind in ("real", "count")]
+    coding = Coding(scales={name: Scale.of(batch[name], intensities=name in divided) for name in measured})
+    return Dataset(path.stem, batch, label, gaps, owners, tuple(notes), tuple(columns), coding=coding)
 
 
 def _channels_first(array: NDArray[Any]) -> NDArray[Any]:

@@ -104,7 +104,8 @@ def without_label(dataset: Dataset) -> Dataset:
     batch, gaps = batch_with_gaps(parts)
     notes = tuple(note for note in dataset.notes if not note.startswith(f"{label}: "))
     columns = tuple(column for column in dataset.columns if column.variable != label)
-    return replace(dataset, batch=batch, label=None, gaps=gaps, notes=notes, columns=columns)
+    coding = replace(dataset.coding, classes={})
+    return replace(dataset, batch=batch, label=None, gaps=gaps, notes=notes, columns=columns, coding=coding)
 
 
 def without_class(dataset: Dataset, name: str) -> Dataset:
@@ -143,6 +144,7 @@ def renamed(dataset: Dataset, old: str, new: str) -> Dataset:
             replace(c, name=new, variable=new, note=noted(c.note)) if c.variable == old else c for c in dataset.columns
         ),
         encoders={name_of(name): identity for name, identity in dataset.encoders.items()},
+        coding=replace(dataset.coding, scales={name_of(name): one for name, one in dataset.coding.scales.items()}),
     )
 
 

@@ -16,6 +16,7 @@ from numpy.typing import NDArray
 
 from ...topology import require_name
 from ..space import Batch, Space, Variable, describe_variables
+from .coding import Coding
 from .errors import DatasetCorrupt, DatasetOptionError, abridged, require_option
 from .strings import array_of_cells
 from .tables.columns import (
@@ -61,6 +62,7 @@ class Dataset:
             convert values back to cells.
         held_out: a mask of the rows that a published split holds out, `[n]`; None if held-out rows are drawn at random.
         encoders: a short text that identifies the encoder of each variable that holds features, by variable name.
+        coding: the loader's record of class names and scales, with which experiments compare several sources.
 
     Raises:
         DatasetOptionError: `label` is not a scalar categorical variable of the batch.
@@ -75,9 +77,10 @@ class Dataset:
     columns: tuple[Column, ...] = ()
     held_out: NDArray[np.bool_] | None = None
     encoders: Mapping[str, str] = field(default_factory=dict)
+    coding: Coding = field(default_factory=Coding, compare=False)
 
     def __setstate__(self, state: dict[str, Any]) -> None:
-        vars(self).update({"encoders": {}, **state})  # pickles of released versions lack this field
+        vars(self).update({"encoders": {}, "coding": Coding(), **state})  # older pickles lack these fields
 
     def __post_init__(self) -> None:
         if self.label is None:

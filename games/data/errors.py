@@ -6,6 +6,8 @@ from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
+from ...topology._support.ignored import warn_caller
+
 
 class DatasetError(ValueError):
     """The base class of all data set errors. It is never raised directly.
@@ -34,6 +36,18 @@ class DatasetCorrupt(DatasetError):
 
     It differs from `DatasetNotFound`: the file exists.
     """
+
+
+class DatasetWarning(UserWarning):
+    """Data was read, but perhaps not as the user intends. The message names the remedy.
+
+    It differs from `DatasetCorrupt`: the data may be meant as it was read.
+    """
+
+
+def warn_misread(message: str) -> None:
+    """Issues a `DatasetWarning`, attributed to the nearest caller outside this package."""
+    warn_caller(message, DatasetWarning)
 
 
 def require_option(name: str, value: object, valid: bool, expected: str) -> None:

@@ -4,15 +4,18 @@ import io
 import mimetypes
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from itertools import islice
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 import numpy as np
 from numpy.typing import NDArray
 
 from ..space import Space, Variable
+from .coding import INTENSITIES, Coding
 from .dataset import Dataset, label_column
 from .errors import DatasetCorrupt, DatasetNotFound, abridged, is_whole, refuse_pickle, require_option
+from .folder_parts import warn_of_parts
 
 _FORMATS = ("PNG", "JPEG", "MPO", "BMP", "DIB", "GIF", "TIFF", "WEBP", "PPM", "JPEG2000", "AVIF")
 """The image formats that may be read. Pillow identifies them by their first bytes and starts no external program."""
@@ -49,6 +52,7 @@ def load_images(
         raise DatasetNotFound(
             f"{where} is not a folder, expected a folder with a subfolder for each class, or a Parquet file"
         )
+    warn_of_parts(where)
     entries = _visible(where)
     classes = [folder for folder in entries if folder.is_dir()]
     if not classes:
@@ -214,7 +218,8 @@ def image_dataset(
     variable = Variable(image, "binary", shape) if bits else Variable(image, "real", shape, low=0.0, high=1.0)
     pixels.flags.writeable = False  # lets the batch use the array without a copy
     space = Space((Variable(label, "categorical", categories=classes), variable))
-    return Dataset(name, space.batch({label: labels, image: pixels}), label)
+    coding = Coding(scales={} if bits else {image: INTENSITIES})
+    return Dataset(name, space.batch({label: labels, image: pixels}), label, coding=coding)
 
 
 def shades(levels: NDArray[Any], white: int, binarize: float | None) -> NDArray[Any]:
@@ -257,6 +262,17 @@ def media_type(file: Path) -> str:
     """Returns a file's media type by its suffix, such as `image`, `audio`, `video` or `text`; empty if unknown."""
     suffix = file.suffix.lower()
     return next((kind for kind, ends in _OTHERS.items() if suffix in ends), _TYPES.get(suffix, "").partition("/")[0])
+
+
+def medium_of_paths(column: Any) -> Literal["audio", "image"] | None:
+    """Returns the medium of the files that most cells of a pandas column name, judging by the first 200 suffixes."""
+    cells = (str(cell).strip() for cell in column.dropna())
+    types = [media_type(Path(cell)) for cell in islice(filter(None, cells), 200)]
+    if types.count("audio") > len(types) / 2:
+        return "audio"
+    if types.count("image") > len(types) / 2:
+        return "image"
+    return None
 
 
 def check_media(files: Sequence[Path], expected: str) -> None:

@@ -1,7 +1,9 @@
 """Reads the items of a torch `Dataset`, or of any object with its protocol, without importing torch."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from itertools import islice
+from numbers import Integral
 from pathlib import Path
 from typing import Any
 
@@ -9,8 +11,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .arrays import dataset_of_arrays
+from .coding import numbered_alike
 from .dataset import Dataset
-from .errors import DatasetCorrupt
+from .errors import DatasetCorrupt, abridged, warn_misread
 
 
 def dataset_of_items(
@@ -28,7 +31,10 @@ def dataset_of_items(
     arrays = arrays_of_items(items)
     label = "label" if label is None and "label" in arrays else label
     path = Path(type(items).__name__)
-    return dataset_of_arrays(path, arrays, label, player=player, classes=classes, binarize=binarize)
+    dataset = dataset_of_arrays(path, arrays, label, player=player, classes=classes, binarize=binarize)
+    if label is None:
+        return dataset
+    return replace(dataset, coding=replace(dataset.coding, classes=class_numbers(items, arrays[label])))
 
 
 def arrays_of_items(items: Any) -> dict[str, NDArray[Any]]:
@@ -63,6 +69,59 @@ def arrays_of_items(items: Any) -> dict[str, NDArray[Any]]:
         for key, value in row.items():
             columns.setdefault(key, []).append(value)
     return {key: np.stack(values) for key, values in columns.items()}
+
+
+def class_numbers(items: Any, labels: NDArray[Any]) -> dict[str, int]:
+    """Returns the label of each class name that a data set publishes in `class_to_idx` or `classes`.
+
+    The result is empty if there are no names, or if they do not describe `labels`, the labels of the items.
+    """
+    numbering = _published(items)
+    described = labels.dtype.kind in "iu" and np.isin(labels, list(numbering.values())).all()
+    return numbering if described and numbered_alike([numbering]) else {}
+
+
+def warn_of_numberings(
+    holders: str, numberings: Sequence[Mapping[str, int]], remedy: str = "give them the same classes"
+) -> None:
+    """Warns if a label stands for different class names in some data sets, or a name has different labels."""
+    if numbered_alike(numberings):
+        return
+    named = [numbering.items() for numbering in numberings if numbering]
+    differences = []
+    for pairs in named:
+        own = [f"{label} {name}" for name, label in pairs if any((name, label) not in other for other in named)]
+        differences.append(f"({abridged(own, 4)})")
+    warn_misread(
+        f"{holders} number their classes differently: {abridged(differences, 3)}; the numbers are used as they are, so "
+        f"if they mean different classes, {remedy}"
+    )
+
+
+def _published(items: Any) -> dict[str, int]:
+    """Returns the numbering of classes that a data set has, or that the data sets inside it have."""
+    if getattr(items, "target_transform", None) is not None:  # The labels are no longer the published ones.
+        return {}
+    numbering = getattr(items, "class_to_idx", None)
+    if isinstance(numbering, Mapping) and all(isinstance(label, Integral) for label in numbering.values()):
+        return {str(name): int(label) for name, label in numbering.items()}
+    names = getattr(items, "classes", None)
+    if isinstance(names, list | tuple | np.ndarray) and all(isinstance(name, str) for name in names):
+        return {str(name): label for label, name in enumerate(names)}
+    inner = [_published(part) for part in _wrapped(items)]
+    warn_of_numberings(f"the parts of a {type(items).__name__}", inner)
+    if not all(inner) or not numbered_alike(inner):
+        return {}
+    return {name: label for part in inner for name, label in part.items()}
+
+
+def _wrapped(items: Any) -> list[Any]:
+    """Returns the data sets inside torch's `Subset` or `ConcatDataset`. Other wrappers may change the labels."""
+    if type(items).__module__ != "torch.utils.data.dataset":
+        return []
+    if type(items).__name__ == "Subset":
+        return [items.dataset]
+    return list(items.datasets) if type(items).__name__ == "ConcatDataset" else []
 
 
 def _by_name(item: Any) -> dict[str, Any]:

@@ -23,6 +23,7 @@ from ..space import TEXT_BYTES, Space, Variable
 from ..space import is_text as is_text  # a released version had it here
 from .dataset import Dataset, label_column
 from .errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option, unreadable
+from .folder_parts import warn_of_parts
 from .images import check_media, media_type, name_files
 from .strings import array_of_cells
 from .tables.columns import Table, words_of
@@ -175,6 +176,7 @@ def _read_folder(where: Path, encoding: str | None, corrected: bool) -> Table:
     """Reads the text files in a folder and its subfolders as a table with the columns `text`, `folder` and `file`."""
     import pandas as pd
 
+    warn_of_parts(where)
     parts = {file: file.relative_to(where).parts for file in where.rglob("*") if file.is_file()}
     files = sorted(file for file in parts if not any(part[0] == "." for part in parts[file]))
     check_media(files, "texts")

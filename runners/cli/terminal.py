@@ -38,11 +38,12 @@ def _showing_ignored(term: "Terminal") -> Iterator[None]:
     show_other = warnings.showwarning
 
     def show(message: Warning | str, category: type[Warning], *where: Any, **more: Any) -> None:
+        from ...games.data.errors import DatasetWarning
         from ...games.privacy import PrivacyWarning
         from ...games.rounding_warning import RoundingWarning
         from ..storage.credentials import without_credentials
 
-        if not issubclass(category, IgnoredSettingWarning | RoundingWarning | PrivacyWarning):
+        if not issubclass(category, IgnoredSettingWarning | RoundingWarning | PrivacyWarning | DatasetWarning):
             show_other(message, category, *where, **more)
         elif str(message) not in shown:
             shown.add(str(message))

@@ -10,7 +10,9 @@ import numpy as np
 from ...agents import HasClasses
 from ...games import Space
 from ...games.data.classes import class_names
+from ...games.data.coding import Scale
 from ...games.data.dataset import batch_with_gaps
+from ...games.data.errors import warn_misread
 from ...games.data.media.encoders import Encoder, EncoderError, load_encoder
 from ...topology import require_name
 from ...topology.graph import first_names
@@ -23,7 +25,10 @@ from ..storage.stored import Stored
 from .new_rows import NewRows, Rows
 from .personal import load_personal
 from .run import Run
-from .stored_models import stored_players
+from .stored_models import StoredPlayer, stored_players
+
+_COMPARED_ROWS = 16
+"""The number of generated rows from which the scale of a player's data is estimated."""
 
 
 def classify(
@@ -82,6 +87,7 @@ def classify(
     encoders = _encoders(plan, [own, *entries], identities)
     reader = NewRows(inputs, columns, encoders, options_of(plan, own), variable, own.get("variable"))
     groups = reader.read(paths)
+    _warn_of_scales(chosen, groups, encoders)
     count = space[label].categories or 0
     words = class_names(columns, space[label])
     classes = list(map(str, range(count)) if isinstance(words, int) else words)
@@ -104,6 +110,25 @@ def _encoders(
                 f"the run encoded {name} with {identity}, but that is now {encoder.identity}; restore it"
             )
     return encoders
+
+
+def _warn_of_scales(player: StoredPlayer, groups: Sequence[Rows], encoders: Mapping[str, Encoder]) -> None:
+    """Warns of arrays on another scale than the player's generated rows, which stand in for its private rows."""
+    arrays = [part for _, parts in groups for part in parts if part.variable.kind == "real" and part.variable.shape]
+    arrays = [part for part in arrays if part.variable.name not in encoders]
+    if not arrays or player.state is None:
+        return
+    generated = player.model().generate(_COMPARED_ROWS, np.random.default_rng(0))
+    for variable, values, _ in arrays:
+        if variable.name not in generated.space:
+            continue
+        new = Scale.of(values)
+        learned = Scale.of(generated[variable.name])
+        if new.differs(learned):
+            warn_misread(
+                f"{variable.name} has {new} in the new files, but player {player.title} generates {learned}; if their "
+                "scales differ, rescale the new files (images of bytes are divided by 255, and floats are not)"
+            )
 
 
 def _probabilities(model: HasClasses, rows: Rows, classes: int) -> Any:

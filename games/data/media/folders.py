@@ -7,8 +7,10 @@ from typing import Any, Literal
 import numpy as np
 
 from ...space import Variable
+from ..coding import INTENSITIES, Coding
 from ..dataset import Dataset, Values, batch_with_gaps, label_column
 from ..errors import DatasetCorrupt, DatasetNotFound
+from ..folder_parts import warn_of_parts
 from ..images import check_image_options, is_picture, media_type, name_files
 from .encoders import Encoder
 from .values import RawValues
@@ -43,6 +45,7 @@ def load_folder(
     where, noun = Path(file), "recording" if medium == "audio" else "image"
     if not where.is_dir():
         raise DatasetNotFound(f"{where} is not a folder, expected a folder of {noun}s, or of one subfolder per class")
+    warn_of_parts(where)
     found = files_in(where)
     files = [path for path in found if (is_picture(path) if medium == "image" else media_type(path) == "audio")]
     classes = sorted(path.name for path in where.iterdir() if path.is_dir() and not path.name.startswith("."))
@@ -63,7 +66,10 @@ def load_folder(
         notes.append(f"left out, as not {noun}s: {name_files(others, where)}")
     batch, gaps = batch_with_gaps(parts)
     label_name = "label" if classes else None
-    return Dataset(where.name, batch, label_name, gaps, None, tuple(notes), tuple(columns), encoders=identities)
+    coding = Coding(scales={variable: INTENSITIES} if medium == "image" and binarize is None else {})
+    return Dataset(
+        where.name, batch, label_name, gaps, None, tuple(notes), tuple(columns), encoders=identities, coding=coding
+    )
 
 
 def files_in(folder: Path, above: tuple[Path, ...] = ()) -> list[Path]:

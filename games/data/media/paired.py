@@ -9,9 +9,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...space import Variable
+from ..coding import INTENSITIES, Coding
 from ..dataset import Dataset, Values, batch_with_gaps, dataset_of, values_of
 from ..errors import DatasetCorrupt, is_whole, require_option
-from ..images import check_image_options, media_type
+from ..images import check_image_options, medium_of_paths
 from ..tables.columns import Table, key_of
 from ..tables.gap_variables import with_units
 from ..tables.table import read_cells, reading_options
@@ -78,20 +79,20 @@ def load_paired_table(
         raise DatasetCorrupt(f"{table.name} has no column to learn from: {'; '.join(notes)}")
     batch, gaps = batch_with_gaps(parts)
     described = tuple(column for column in dataset.columns if column.name != _FILLER)
-    return replace(dataset, batch=batch, gaps=gaps, notes=tuple(notes), columns=described, encoders=identities)
+    coding = Coding(scales={name: INTENSITIES for name in media if media[name] == "image" and binarize is None})
+    return replace(
+        dataset, batch=batch, gaps=gaps, notes=tuple(notes), columns=described, encoders=identities, coding=coding
+    )
 
 
 def media_columns(table: Table, names: Collection[str], encoders: Mapping[str, Encoder | None]) -> dict[str, Medium]:
     """Returns the medium of each column among `names` that holds paths, or that has an entry in `encoders`."""
     media: dict[str, Medium] = {}
     for name in names:
-        cells = [text for cell in table.frame[name].dropna() if (text := str(cell).strip())]
-        types = [media_type(Path(cell)) for cell in cells[:200]]
-        if types.count("audio") > len(types) / 2:
-            media[name] = "audio"
-        elif types.count("image") > len(types) / 2:
-            media[name] = "image"
-        elif cells and name in encoders:
+        column = table.frame[name]
+        if medium := medium_of_paths(column):
+            media[name] = medium
+        elif name in encoders and any(str(cell).strip() for cell in column.dropna()):
             takes = getattr(encoders[name], "takes", None)
             media[name] = "audio" if takes == "audio" else "image" if takes == "image" else "text"
     return media

@@ -31,7 +31,8 @@ from ....topology._support.delimited import (
 from ....topology._support.encodings import encoding_of
 from ....topology._support.json_text import parse_json
 from ..dataset import Dataset, dataset_of, distinct, require_few_columns, with_lacking_columns
-from ..errors import DatasetCorrupt, DatasetError, DatasetOptionError, abridged, refuse_pickle, unreadable
+from ..errors import DatasetCorrupt, DatasetError, DatasetOptionError, abridged, refuse_pickle, unreadable, warn_misread
+from ..images import medium_of_paths
 from .columns import Table, are_codes, clean, is_gap, key_of, number_in
 from .identifiers import is_saved_index
 from .quotes import split_records
@@ -72,7 +73,9 @@ def load_table(
     """
     wide = options.get("columns") is not None or bool(options.get("drop"))
     cells = read_cells(file, header=header, encoding=encoding, sheet=sheet, wide=wide, **reading_options(options))
-    return dataset_of(cells, label, **options)
+    dataset = dataset_of(cells, label, **options)
+    _warn_of_paths(cells, dataset)
+    return dataset
 
 
 _OF_FILES = ("file", "header", "encoding", "sheet")
@@ -128,9 +131,22 @@ def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
     index = frozenset(name for table in tables for name in table.index)
     joined = Table(", ".join(file_names), frame, None, notes, units, codes, types, index)
     dataset = dataset_of(joined, files[0].get("label"), player=files[0].get("player"), **options[0])
+    _warn_of_paths(joined, dataset)
     parts = np.split(np.arange(len(frame)), np.cumsum([len(table.frame) for table in tables[:-1]]))
     dataset = with_lacking_columns(dataset, parts)
     return [replace(dataset.select(rows), name=table.name) for table, rows in zip(tables, parts, strict=True)]
+
+
+def _warn_of_paths(table: Table, dataset: Dataset) -> None:
+    """Warns of each column that names images or recordings, unless the user has dropped or declared it."""
+    for column in dataset.columns:
+        if column.public or column.name == dataset.label or column.kind not in ("identifier", "categorical"):
+            continue
+        if medium := medium_of_paths(table.frame[column.name]):
+            warn_misread(
+                f"column {column.name!r} of {table.name} names {medium} files, which are not opened; to learn from "
+                f"them, set data.encoders={{{column.name!r}: null}}, or else list the column in data.drop"
+            )
 
 
 def reading_options(options: Mapping[str, Any]) -> dict[str, Any]:

@@ -8,8 +8,9 @@ from typing import Any
 
 import numpy as np
 
+from ....games.data.coding import numbered_alike, renumbered
 from ....games.data.dataset import cache_folder, has_items
-from ....games.data.items import arrays_of_items
+from ....games.data.items import arrays_of_items, class_numbers, warn_of_numberings
 from ....games.data.strings import array_of_cells
 from ..experiment import ExperimentError
 
@@ -28,15 +29,30 @@ def with_item_files(content: Mapping[str, Any]) -> dict[str, Any]:
 def _with_files(keys: Mapping[str, Any], prefix: str, *, labelled: bool) -> dict[str, Any]:
     """Replaces the objects under the keys `source` and `test`, whose names begin with `prefix`."""
     keys, source, test = dict(keys), f"{prefix}source", f"{prefix}test"
+    label = str(keys.get(f"{prefix}label", "label"))
+    classes: dict[str, int] = {}
     if arrays := _arrays_in(keys.get(source)):
+        if label in arrays:
+            classes = class_numbers(keys[source], arrays[label])
         keys |= {source: "npz", f"{prefix}file": _saved(keys[source], arrays)}
         if "label" in arrays and not labelled:
             keys.setdefault(f"{prefix}label", "label")
     if arrays := _arrays_in(keys.get(test)):
         if keys.get(source) != "npz":
             raise ExperimentError("data.test is a set of arrays or a torch Dataset, so data.source must be one too")
+        if label in arrays:
+            arrays[label] = _test_labels(keys[test], arrays[label], classes)
         keys[test] = {"file": _saved(keys[test], arrays)}
     return keys
+
+
+def _test_labels(tests: Any, labels: Any, classes: Mapping[str, int]) -> Any:
+    """Returns the labels of a test set in the numbering `classes` of the training set, if both name their classes."""
+    own = class_numbers(tests, labels)
+    if own.keys() <= classes.keys() and not numbered_alike([classes, own]):
+        return renumbered(labels, own, classes)
+    warn_of_numberings("data.source and data.test", [classes, own])
+    return labels
 
 
 def _arrays_in(value: Any) -> dict[str, Any]:

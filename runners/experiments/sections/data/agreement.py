@@ -13,6 +13,8 @@ from .....games.data.tables.columns import Column
 from .....games.player_spec import row_spaces
 from .....topology import require_name
 from ...experiment import Experiment, ExperimentError
+from .class_numbers import named_like, numbered_like, with_same_numbers
+from .pixel_scales import scaled_like, with_same_scales
 from .sources import label_name
 
 _UNKNOWN = 2
@@ -34,6 +36,7 @@ _TEXT_SETS = ("python-texts", "sib200")
 def in_agreement(experiment: Experiment, datasets: Sequence[Dataset]) -> list[Dataset]:
     """Returns the data sets with one label, one list of classes, and the same categories in shared columns."""
     section, label = experiment.data, label_name(experiment)
+    datasets = with_same_coding(experiment, datasets)
     found = {one.name: class_names(one.columns, one.batch.space[label]) for one in datasets if one.label is not None}
     for k, one in enumerate(datasets):  # files of different players may have one name
         if one.label is not None and found[one.name] != (own := class_names(one.columns, one.batch.space[label])):
@@ -59,6 +62,18 @@ def in_agreement(experiment: Experiment, datasets: Sequence[Dataset]) -> list[Da
     return datasets
 
 
+def with_same_coding(experiment: Experiment, datasets: Sequence[Dataset]) -> list[Dataset]:
+    """Returns the players' data sets with one numbering of classes and one scale of pixels, or warns of differences."""
+    return with_same_scales(experiment, with_same_numbers(experiment, datasets))
+
+
+def custom_tests_like(experiment: Experiment, tests: Dataset, private: Dataset) -> Dataset:
+    """Returns test rows from a user's loader with the labels and pixel scale of the private rows, or warns."""
+    tests = numbered_like(experiment, tests, private)
+    tests = named_like(experiment, tests, private)
+    return scaled_like(experiment, tests, private)
+
+
 def tests_like(experiment: Experiment, tests: Dataset, private: Dataset | None) -> Dataset:
     """Returns test rows with the classes of the game, and with those of their variables that the private rows have.
 
@@ -67,6 +82,7 @@ def tests_like(experiment: Experiment, tests: Dataset, private: Dataset | None) 
     label = label_name(experiment)
     if tests.label is None:
         raise ExperimentError(f"the test rows of {tests.name} have no {label}; give them labels")
+    tests = scaled_like(experiment, numbered_like(experiment, tests, private), private)
     if private is None:
         if loose := [c.name for c in tests.columns if c.words and not c.public and c.variable != label]:
             raise ExperimentError(

@@ -11,6 +11,7 @@ from typing import Any
 
 from .....games import Dataset, load_dataset
 from .....games.data.classes import renamed, without_class, without_label
+from .....games.data.folder_parts import training_folder
 from .....games.data.images import load_images
 from .....games.data.media.encoders import Encoder
 from .....games.data.media.folders import load_folder
@@ -52,6 +53,9 @@ _OF_NUMBERS = ("conditional-gaussian", "flow", "gaussian-mixture", "kernel-densi
 
 For these kinds and for exponential families, a table column of numeric codes is read as numbers, not as categories.
 """
+
+_LOADER_RULES = 3
+"""The last `data.rules_version` that changed how a loader reads a single file."""
 
 _NO_CLASS = "\x01"
 """The class that texts without a label have while they are read."""
@@ -109,6 +113,20 @@ def is_declared(experiment: Experiment) -> bool:
     if experiment.data.declared is not None:
         return experiment.data.declared
     return experiment.privacy.has_budget
+
+
+def compares_sources(experiment: Experiment) -> bool:
+    """Returns whether class names, pixel scales and parts of folders are matched, which older stored runs did not."""
+    return experiment.data.rules_version > _LOADER_RULES
+
+
+def may_adapt(experiment: Experiment) -> bool:
+    """Returns whether the content of one file may decide how another is read.
+
+    Under a privacy budget, one row must not change other rows. With `data.where: players`, each player must get the
+    same rows when it reads only its own file.
+    """
+    return compares_sources(experiment) and experiment.data.where == "driver" and not experiment.privacy.has_budget
 
 
 def reads_own_census(experiment: Experiment) -> bool:
@@ -176,7 +194,9 @@ def file_options(
     if source == "table" and (experiment.model.family is not None or any(kind in _OF_NUMBERS for kind in kinds)):
         arguments["simple_kinds"] = "rules_version" not in arguments
     if source in ("table", "text", "npz"):
-        arguments.setdefault("rules_version", section.rules_version)
+        arguments.setdefault("rules_version", min(section.rules_version, _LOADER_RULES))
+    if source in ("audio", "images", "text") and arguments.get("file") and compares_sources(experiment):
+        arguments["file"] = training_folder(Path(arguments["file"]))
     if source == "npz":
         arguments.setdefault("channels_first", arguments["rules_version"] == 3)
     return source, arguments

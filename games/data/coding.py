@@ -1,0 +1,99 @@
+"""What the numbers in a source stood for, so that several sources can be compared after they were read."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+WHITE = 255
+"""The value of a white pixel in an image of bytes."""
+
+_FAR = 50
+"""The ratio of typical values above which two arrays are taken to be on different scales."""
+
+_OVERSHOOT = 0.5
+"""The distance by which interpolation or noise may move intensities out of [0, 1]."""
+
+
+@dataclass(frozen=True)
+class Scale:
+    """The size of the values of an array variable, before noise or an encoder is applied.
+
+    Arguments:
+        low, high: the least and the greatest value.
+        typical: the median over the rows of the greatest absolute value in a row.
+        intensities: whether the values are pixels that the loader scaled to [0, 1].
+    """
+
+    low: float
+    high: float
+    typical: float
+    intensities: bool = False
+
+    @staticmethod
+    def of(values: NDArray[Any], *, intensities: bool = False) -> "Scale":
+        """Measures an array, `[n, *shape]`. Rows of zeros, which also stand for missing values, are not typical."""
+        within_rows = tuple(range(1, values.ndim))
+        lows = values.min(axis=within_rows).astype(float)
+        highs = values.max(axis=within_rows).astype(float)
+        peaks = np.maximum(highs, -lows)
+        typical = float(np.median(peaks[peaks > 0])) if peaks.any() else 0.0
+        return Scale(float(lows.min()), float(highs.max()), typical, intensities)
+
+    def is_unscaled(self, other: "Scale") -> bool:
+        """Returns whether `other` describes intensities, and these values are closer to them if divided by 255."""
+        if self.intensities or not other.intensities:
+            return False
+        fits_bytes = self.low >= 0 and 1 < self.high <= WHITE
+        return fits_bytes and self.typical**2 > WHITE * other.typical**2
+
+    def differs(self, other: "Scale") -> bool:
+        """Returns whether two arrays appear to be on different scales."""
+        if self.intensities or other.intensities:
+            return min(self.low, other.low) < -_OVERSHOOT or max(self.high, other.high) > 1 + _OVERSHOOT
+        smaller, larger = sorted((self.typical, other.typical))
+        return 0 < _FAR * smaller < larger
+
+    def __str__(self) -> str:
+        if self.intensities:
+            return "pixels that were scaled to [0, 1]"
+        return f"values from {self.low:.3g} to {self.high:.3g}"
+
+
+INTENSITIES = Scale(0.0, 1.0, 1.0, intensities=True)
+"""The scale of decoded image files."""
+
+
+@dataclass(frozen=True)
+class Coding:
+    """How a source expressed its data in numbers. It depends on private rows, so it is neither sent nor stored.
+
+    Arguments:
+        classes: the label of each class name, if the source has numeric labels and publishes their names.
+        scales: the scale of each array variable, by name.
+    """
+
+    classes: Mapping[str, int] = field(default_factory=dict)
+    scales: Mapping[str, Scale] = field(default_factory=dict)
+
+
+def numbered_alike(numberings: Sequence[Mapping[str, int]]) -> bool:
+    """Returns whether each class name has one label in all numberings, and each label one name."""
+    pairs = {pair for numbering in numberings for pair in numbering.items()}
+    names = {name for name, _ in pairs}
+    labels = {label for _, label in pairs}
+    return len(pairs) == len(names) == len(labels)
+
+
+def renumbered(labels: NDArray[Any], old: Mapping[str, int], new: Mapping[str, int]) -> NDArray[np.int64]:
+    """Translates labels to another numbering, which must have all class names of `old`.
+
+    >>> renumbered(np.array([1, 0]), {"ash": 0, "oak": 1}, {"ash": 0, "elm": 1, "oak": 2}).tolist()
+    [2, 0]
+    """
+    result = np.zeros(labels.shape, np.int64)
+    for name, label in old.items():
+        result[labels == label] = new[name]
+    return result

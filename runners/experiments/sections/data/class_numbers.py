@@ -1,0 +1,110 @@
+"""Matches by name the classes of sources that number their own, as torch data sets with `class_to_idx` do."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+from .....games import Dataset, Space
+from .....games.data.classes import class_names, with_classes
+from .....games.data.coding import numbered_alike, renumbered
+from .....games.data.items import warn_of_numberings
+from .....games.data.tables.columns import Column
+from ...experiment import Experiment
+from .sources import compares_sources, may_adapt
+
+
+def with_same_numbers(experiment: Experiment, datasets: Sequence[Dataset]) -> list[Dataset]:
+    """Returns the players' data sets with one label for each class name, or warns that their labels differ."""
+    datasets = [_as_listed(experiment, dataset) for dataset in datasets]
+    numberings = [one.coding.classes for one in datasets if one.label is not None]
+    if all(numbering == numberings[0] for numbering in numberings):
+        return datasets
+    if may_adapt(experiment) and _share_names(numberings):
+        common = _union(numberings)
+        return [_renumbered(dataset, common) for dataset in datasets]
+    warn_of_numberings("the players' data sets", numberings, "list all names in data.classes to match them by name")
+    return datasets
+
+
+def numbered_like(experiment: Experiment, tests: Dataset, private: Dataset | None) -> Dataset:
+    """Returns test rows with the labels of the private rows, which are None if they stay with the players."""
+    tests = _as_listed(experiment, tests)
+    if private is None or not tests.coding.classes:
+        return tests
+    own = tests.coding.classes
+    wanted = private.coding.classes or _words(private)
+    if compares_sources(experiment) and own.keys() <= wanted.keys():
+        if private.coding.classes:
+            return _renumbered(tests, wanted, private.classes)
+        return _named(tests, list(wanted))
+    warn_of_numberings("the private rows and the test rows", [wanted, own])
+    return tests
+
+
+def named_like(experiment: Experiment, tests: Dataset, private: Dataset) -> Dataset:
+    """Returns test rows whose labels are names with the classes of the private rows, or warns that they differ."""
+    own = _words(tests)
+    wanted = _words(private)
+    if not own or own == wanted:
+        return tests
+    if compares_sources(experiment) and own.keys() <= wanted.keys():
+        return with_classes(tests, str(tests.label), list(wanted))
+    warn_of_numberings("the private rows and the test rows", [wanted, own])
+    return tests
+
+
+def _as_listed(experiment: Experiment, dataset: Dataset) -> Dataset:
+    """Returns a data set with the classes of `data.classes`, if that lists all names that its source publishes."""
+    listed = experiment.data.classes
+    own = dataset.coding.classes
+    if not own or not isinstance(listed, list) or not compares_sources(experiment):
+        return dataset
+    return _named(dataset, listed) if own.keys() <= set(listed) else dataset
+
+
+def _share_names(numberings: Sequence[Mapping[str, int]]) -> bool:
+    """Returns whether each set of class names overlaps another. One that does not may only spell them differently."""
+    sets = {frozenset(numbering) for numbering in numberings}
+    return len(sets) == 1 or all(any(own & other for other in sets - {own}) for own in sets)
+
+
+def _union(numberings: Sequence[Mapping[str, int]]) -> Mapping[str, int]:
+    """Returns a numbering of all classes. It is alphabetical only if no given numbering can be kept."""
+    merged = {name: label for numbering in numberings for name, label in numbering.items()}
+    if numbered_alike(numberings):
+        return merged
+    longest = max(numberings, key=len)
+    return longest if len(longest) == len(merged) else _by_position(sorted(merged))
+
+
+def _renumbered(dataset: Dataset, numbering: Mapping[str, int], categories: int | None = None) -> Dataset:
+    """Returns a data set with other labels, and with at least `categories` classes (by default, all that are named)."""
+    label = dataset.label
+    if label is None:
+        return dataset
+    labels = renumbered(dataset.batch[label], dataset.coding.classes, numbering)
+    if categories is None:
+        categories = max(max(numbering.values()) + 1, dataset.classes or 0)
+    variables = {v.name: v for v in dataset.batch.space}
+    variables[label] = replace(variables[label], categories=max(categories, int(labels.max()) + 1))
+    batch = Space(tuple(variables.values())).batch({**dataset.batch.arrays, label: labels})
+    notes = tuple(note for note in dataset.notes if not note.startswith(f"{label}: "))
+    return replace(dataset, batch=batch, notes=notes, coding=replace(dataset.coding, classes=numbering))
+
+
+def _named(dataset: Dataset, names: Sequence[str]) -> Dataset:
+    """Returns a data set whose label has these public names in place of the source's numbers."""
+    dataset = _renumbered(dataset, _by_position(names), len(names))
+    column = Column(str(dataset.label), dataset.label, "categorical", tuple(names), public=True)
+    return replace(dataset, columns=(column, *dataset.columns), coding=replace(dataset.coding, classes={}))
+
+
+def _words(dataset: Dataset) -> dict[str, int]:
+    """Returns the label of each class of a data set whose labels are names, and otherwise nothing."""
+    if dataset.label is None:
+        return {}
+    names = class_names(dataset.columns, dataset.batch.space[dataset.label])
+    return {} if isinstance(names, int) else _by_position(names)
+
+
+def _by_position(names: Sequence[str]) -> dict[str, int]:
+    return {name: k for k, name in enumerate(names)}

@@ -1,0 +1,87 @@
+"""Brings the pixels of several sources to one scale, and warns of scales that still differ.
+
+Loaders divide images of bytes by 255, but keep other arrays as they are, even if these hold the same numbers.
+"""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from .....games import Dataset, Space, Variable
+from .....games.data.coding import INTENSITIES, WHITE, Scale
+from .....games.data.errors import warn_misread
+from ...experiment import Experiment
+from .sources import may_adapt
+
+
+def with_same_scales(experiment: Experiment, datasets: Sequence[Dataset]) -> list[Dataset]:
+    """Returns the players' data sets with pixels in [0, 1], if the loader of any of them scaled its pixels."""
+    references: dict[str, Dataset] = {}
+    for dataset in datasets:
+        for name, scale in dataset.coding.scales.items():
+            if name not in references or scale.intensities:
+                references[name] = dataset
+    matched = []
+    for dataset in datasets:
+        _warn_if_uncompared(experiment, dataset)
+        for name in dataset.coding.scales:
+            dataset = _matched(experiment, dataset, references[name], name, dataset.name)
+        matched.append(dataset)
+    return matched
+
+
+def scaled_like(experiment: Experiment, tests: Dataset, private: Dataset | None) -> Dataset:
+    """Returns test rows with pixels on the scale of the private rows, which are None if they stay with the players."""
+    if private is None:
+        _warn_if_uncompared(experiment, tests)
+        return tests
+    for name in tests.coding.scales:
+        if name in private.coding.scales:
+            tests = _matched(experiment, tests, private, name, f"the test rows of {tests.name}")
+    return tests
+
+
+def _matched(experiment: Experiment, dataset: Dataset, reference: Dataset, name: str, title: str) -> Dataset:
+    """Returns a data set with the variable `name` on the scale of `reference`, or warns if that is not possible."""
+    own = dataset.coding.scales[name]
+    wanted = reference.coding.scales[name]
+    transformed = name in dataset.encoders or experiment.data.noise > 0
+    if may_adapt(experiment) and not transformed:
+        if own.is_unscaled(wanted):
+            return _rescaled(dataset, name, to_intensities=True)
+        if wanted.is_unscaled(own):
+            return _rescaled(dataset, name, to_intensities=False)
+    if own.differs(wanted):
+        warn_misread(
+            f"{name} has {own} in {title}, but {wanted} in {reference.name}; if their scales differ, save both alike, "
+            "for example images as bytes (uint8)"
+        )
+    return dataset
+
+
+def _rescaled(dataset: Dataset, name: str, *, to_intensities: bool) -> Dataset:
+    """Converts the pixels of a variable from [0, 255] to [0, 1], or back."""
+    old = dataset.batch[name]
+    values = old / WHITE if to_intensities else old * WHITE
+    scale = Scale.of(values, intensities=to_intensities)
+    variables = {v.name: v for v in dataset.batch.space}
+    variables[name] = Variable(name, "real", values.shape[1:])
+    notes = [note for note in dataset.notes if not note.startswith(f"{name}: ")]
+    return replace(
+        dataset,
+        batch=Space(tuple(variables.values())).batch({**dataset.batch.arrays, name: values}),
+        notes=(*notes, f"{name}: {scale} in {dataset.name}, to match the other files"),
+        coding=replace(dataset.coding, scales={**dataset.coding.scales, name: scale}),
+    )
+
+
+def _warn_if_uncompared(experiment: Experiment, dataset: Dataset) -> None:
+    """Warns of unscaled images in a file that no process reads together with the other files."""
+    section = experiment.data
+    if section.where != "players" or not (section.players or section.tested):
+        return
+    for name, scale in dataset.coding.scales.items():
+        if scale.is_unscaled(INTENSITIES) and len(dataset.batch.space[name].shape) > 1:
+            warn_misread(
+                f"{name} keeps its {scale} in {dataset.name}, whereas images of bytes are scaled to [0, 1]; files are "
+                "not compared with data.where=players, so save all of them alike"
+            )

@@ -34,7 +34,7 @@ def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
         data = {**data, "options": {"rules_version": 1, **(data.get("options") or {})}}
     if data["source"] in ("table", "text", "npz", "images"):
         data = {"rules_version": 2, **data}
-    return {**content, "data": {"holdout_gaps": False, "declared": False, **data}}
+    return {**content, "data": {"rules_version": 3, "holdout_gaps": False, "declared": False, **data}}
 
 
 def with_stored_roles(content: dict[str, Any], varied: Any = None) -> dict[str, Any]:

@@ -198,11 +198,11 @@ class DataSection(_WithSchema):
     holdout: float = key(0.2, "The fraction of rows held out.", label="held-out fraction of the rows", ge=0, lt=1)
     holdout_gaps: bool = key(True, "Whether rows with missing values can be held out.")
     rules_version: int = key(
-        3,
-        "The version of the [rules for reading tables](data.md#column-kinds), texts and arrays. "
+        4,
+        "The version of the [rules for reading tables](data.md#column-kinds), texts, arrays and folders. "
         "A stored run keeps its own.",
         ge=1,
-        le=3,
+        le=4,
     )
     declared: bool | None = key(
         None,

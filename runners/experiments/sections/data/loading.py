@@ -24,8 +24,9 @@ from .....topology import UnknownNameError
 from ...experiment import Experiment, ExperimentError, inputs_of
 from ..player_names import by_player
 from ..section import given, require_unused
-from .agreement import in_agreement, require_encoded, tests_like
+from .agreement import custom_tests_like, in_agreement, require_encoded, tests_like, with_same_coding
 from .keys import NO_DATA_SET, OWN_FILES, SizeRange
+from .pixel_scales import scaled_like
 from .sources import (
     LOADERS,
     file_options,
@@ -246,7 +247,7 @@ def _read(experiment: Experiment, own: dict[str, Any]) -> Dataset:
 def _load_alike(experiment: Experiment, groups: Sequence[dict[str, Any]]) -> list[Dataset]:
     """Loads data sets of one source. Tables are read as one, so that they share their categories and scales."""
     if len(groups) < 2 or not all(is_table(experiment, options) for options in groups):
-        datasets = [load_data(experiment, **options) for options in groups]
+        datasets = with_same_coding(experiment, [load_data(experiment, **options) for options in groups])
         source = experiment.data.source
         numbered = source == "images" and len({tuple(c.words for c in one.columns) for one in datasets}) == 1
         if not _has_schema(experiment) and not numbered:  # declared words keep their order, and so do numbered classes
@@ -357,6 +358,8 @@ def load_tests(experiment: Experiment, players: Sequence[Hashable]) -> Sequence[
     test_sets: dict[int, Dataset | None] = {}
     if section.source in _ARRAYS and section.test is not None:
         loaded = _tests_in_files(experiment, [own for own, _ in groups], section.test)
+    elif ":" in section.source and section.test is not None:
+        loaded = _tests_of_loader(experiment, [own for own, _ in groups], section.test)
     else:
         loaded = load_groups(experiment, [{**own, **(section.test or {})} for own, _ in groups])
     for dataset, (_, members) in zip(loaded, groups, strict=True):
@@ -425,8 +428,6 @@ def _test_options(experiment: Experiment, own: dict[str, Any], test: Any) -> dic
 
 def _tests_in_files(experiment: Experiment, groups: Sequence[dict[str, Any]], test: dict[str, Any]) -> list[Dataset]:
     """Loads the test rows of each group from a user's files, with the categories of the group's private rows."""
-    if len(groups) == 1 and "file" not in test:  # the parts of one file have the same space
-        return load_groups(experiment, [{**groups[0], **test}])
     no_rows = np.arange(0)
     private = [dataset.select(no_rows) for dataset in load_groups(experiment, groups)]
     tests: dict[str, Dataset] = {}
@@ -435,8 +436,15 @@ def _tests_in_files(experiment: Experiment, groups: Sequence[dict[str, Any]], te
         options = {**own, **({"player": None} if "file" in test and like.owners is not None else {}), **test}
         keys.append(repr((sorted(options.items()), like.batch.space)))
         if keys[-1] not in tests:
-            tests[keys[-1]] = coded_like(load_data(experiment, **options), like)
+            tests[keys[-1]] = coded_like(scaled_like(experiment, load_data(experiment, **options), like), like)
     return [tests[key] for key in keys]
+
+
+def _tests_of_loader(experiment: Experiment, groups: Sequence[dict[str, Any]], test: dict[str, Any]) -> list[Dataset]:
+    """Loads the test rows of each group with a user's loader, and matches them to the group's private rows."""
+    private = [dataset.select(np.arange(0)) for dataset in load_groups(experiment, groups)]
+    tests = load_groups(experiment, [{**own, **test} for own in groups])
+    return [custom_tests_like(experiment, rows, like) for rows, like in zip(tests, private, strict=True)]
 
 
 def _split_off_tests(experiment: Experiment, dataset: Dataset) -> tuple[Dataset, Dataset]:

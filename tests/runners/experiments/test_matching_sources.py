@@ -1,0 +1,278 @@
+"""The same rows mean the same in every container, as a player's rows and as test rows, or a warning says otherwise."""
+
+import sys
+from itertools import permutations
+from pathlib import Path
+from types import SimpleNamespace
+
+import numpy as np
+import pandas as pd
+import pytest
+from PIL import Image
+
+from nashgossip import run_experiment
+from nashgossip.games import load_dataset
+from nashgossip.games.data.errors import DatasetWarning
+from nashgossip.runners import classify
+from nashgossip.runners.experiments.files.item_files import with_item_files
+from nashgossip.runners.experiments.files.loading import experiment_of
+from nashgossip.runners.experiments.sections.data.loading import groups_of, load_data, load_groups, load_tests
+from nashgossip.topology import trust
+
+pytestmark = pytest.mark.filterwarnings("error::nashgossip.games.data.errors.DatasetWarning")
+
+LABELS = np.repeat([0, 1, 2], 10)
+PIXELS = (80 * LABELS[:, None, None] + np.random.default_rng(0).integers(2, 60, (30, 4, 4))).astype(np.uint8)
+TREES = ["ash", "elm", "fir", "oak"]
+BUDGET = {"privacy": {"epsilon": 1}}
+
+CONTAINERS = {
+    "bytes": {"source": "npz", "file": "uint8.npz"},
+    "floats": {"source": "npz", "file": "float32.npz"},
+    "folder": {"source": "images", "file": "images"},
+    "paths": {"source": "table", "file": "paths.csv"},
+    "parquet": {"source": "images", "file": "images.parquet"},
+    "items": {"source": "own_sets:Pixels"},
+}
+
+
+class Pixels:
+    def __init__(self, dtype="float32"):
+        self.x = PIXELS.astype(dtype)
+
+    def __len__(self):
+        return len(self.x)
+
+    def __getitem__(self, k):
+        return self.x[k], LABELS[k]
+
+
+class Trees:
+    """Numbers its own classes. The value of a row is the position of its class in `TREES`."""
+
+    def __init__(self, names=TREES, style="classes"):
+        self.names = names
+        self.labels = names if style == "strings" else range(len(names))
+        setattr(self, style, names if style == "classes" else {name: k for k, name in enumerate(names)})
+
+    def __len__(self):
+        return len(self.names)
+
+    def __getitem__(self, k):
+        return float(TREES.index(self.names[k].lower())), self.labels[k]
+
+
+def flat(images):
+    return np.reshape(images, (len(images), -1))
+
+
+@pytest.fixture(scope="module", autouse=True)
+def files(tmp_path_factory):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.chdir(tmp_path_factory.mktemp("sources"))
+        patch.setenv("XDG_CACHE_HOME", str(Path("cache").resolve()))
+        patch.setitem(sys.modules, "own_sets", SimpleNamespace(Pixels=Pixels, Trees=Trees, flat=flat))
+        for dtype in ("uint8", "float32", "int64"):
+            np.savez(f"{dtype}.npz", x=PIXELS.astype(dtype), label=LABELS)
+        paths = [Path(f"images/{label}/{k:02}.png") for k, label in enumerate(LABELS)]
+        for path, pixels in zip(paths, PIXELS, strict=True):
+            path.parent.mkdir(parents=True, exist_ok=True)
+            Image.fromarray(pixels).save(path)
+        pd.DataFrame({"x": paths, "label": LABELS}).to_csv("paths.csv", index=False)
+        pd.DataFrame({"x": [path.read_bytes() for path in paths], "label": LABELS}).to_parquet("images.parquet")
+        yield
+
+
+@pytest.fixture(autouse=True)
+def trusted():
+    trust("own_sets")
+
+
+def plan(data, **sections):
+    content = {
+        "name": "own",
+        "topology": {"generator": "complete", "arguments": {"n": 2}},
+        "data": data,
+        "model": {"kind": "low-rank-mixture"},
+        "play": {"runner": "rounds", "moves": 1, "measure": 20},
+    }
+    return experiment_of(with_item_files(content | sections))
+
+
+def private_sets(data, **sections):
+    experiment = plan(data, **sections)
+    return load_groups(experiment, [own for own, _ in groups_of(experiment, [0, 1])])
+
+
+def evaluation_set(data, **sections):
+    return load_tests(plan(data, **sections), [0, 1])[0]
+
+
+def two_files(first, second):
+    return {"source": "npz", "label": "label", "players": {"0": {"file": first}, "1": {"file": second}}}
+
+
+def two_sets(first, second):
+    return {"source": "own_sets:Trees", "players": {"0": {"names": first}, "1": {"names": second}}}
+
+
+@pytest.mark.parametrize(("first", "second"), list(permutations(CONTAINERS, 2)))
+def test_pixels_get_one_scale_in_all_containers(first, second):
+    one, other = private_sets({"players": {"0": CONTAINERS[first], "1": CONTAINERS[second]}})
+    np.testing.assert_allclose(one.batch["x"], other.batch["x"])
+    data = {"players": {"default": {**CONTAINERS[first], "test": CONTAINERS[second]}}}
+    np.testing.assert_allclose(evaluation_set(data).batch["x"], private_sets(data)[0].batch["x"])
+
+
+@pytest.mark.parametrize(("first", "second"), [("uint8", "float32"), ("uint8", "int64"), ("float32", "uint8")])
+def test_pixels_get_one_scale_within_one_source(first, second):
+    for dataset in private_sets(two_files(f"{first}.npz", f"{second}.npz")):
+        np.testing.assert_allclose(dataset.batch["x"], PIXELS / 255)
+    for data in (
+        {"source": (PIXELS.astype(first), LABELS), "test": (PIXELS.astype(second), LABELS)},
+        {"source": Pixels(first), "test": Pixels(second)},
+        {"source": "own_sets:Pixels", "options": {"dtype": first}, "test": {"dtype": second}},
+    ):
+        np.testing.assert_allclose(evaluation_set(data).batch["x"], private_sets(data)[0].batch["x"])
+
+
+@pytest.mark.parametrize(("first", "second"), [(PIXELS, PIXELS / 255), (PIXELS / 2, PIXELS / 1)])
+def test_floats_on_the_right_scale_are_kept(first, second):
+    assert (evaluation_set({"source": (first, LABELS), "test": (second, LABELS)}).batch["x"] == second).all()
+
+
+@pytest.mark.parametrize(
+    ("keys", "sections"),
+    [({"rules_version": 3}, {}), ({}, BUDGET), ({"noise": 1e-9}, {}), ({"encoders": {"x": "own_sets:flat"}}, {})],
+)
+def test_pixels_that_must_not_be_rescaled_give_a_warning(keys, sections):
+    with pytest.warns(DatasetWarning, match=r"x has values from 2 to 219 in float32, but pixels that were scaled to"):
+        floats = private_sets(two_files("uint8.npz", "float32.npz") | keys, **sections)[1]
+    np.testing.assert_allclose(flat(floats.batch["x"]), flat(PIXELS))
+
+
+def test_other_differences_of_scale_give_a_warning():
+    np.savez("parts.npz", x_train=flat(PIXELS) / 255, y_train=LABELS, x_test=flat(PIXELS) / 1, y_test=LABELS)
+    outlier = np.concatenate([PIXELS[:-1] / 255, PIXELS[-1:]])
+    for data in (
+        {"source": "npz", "file": "parts.npz", "label": "y", "test": {"part": "test"}},
+        {"source": (PIXELS, LABELS), "test": (PIXELS / 127.5 - 1, LABELS)},
+        {"source": (PIXELS, LABELS), "test": (outlier, LABELS)},
+    ):
+        with pytest.warns(DatasetWarning, match="in the test rows of .* if their scales differ, save both alike"):
+            evaluation_set(data)
+
+
+def test_a_player_that_reads_its_own_unscaled_images_is_warned():
+    experiment = plan(two_files("uint8.npz", "float32.npz") | {"where": "players"}, play={"runner": "ray"})
+    load_groups(experiment, [{"file": "uint8.npz"}])
+    with pytest.warns(DatasetWarning, match=r"files are not compared with data\.where=players"):
+        load_groups(experiment, [{"file": "float32.npz"}])
+
+
+@pytest.mark.parametrize("style", ["classes", "class_to_idx", "strings"])
+@pytest.mark.parametrize("names", [["ash", "fir", "oak"], ["oak", "fir", "elm", "ash"], ["ash", "elm"]])
+def test_classes_of_test_rows_match_by_name(style, names):
+    for data in (
+        {"source": Trees(TREES, style), "test": Trees(names, style)},
+        {"source": "own_sets:Trees", "options": {"style": style}, "test": {"names": names}},
+        {"players": {"default": {"source": "own_sets:Trees", "style": style, "test": {"names": names}}}},
+    ):
+        tests = evaluation_set(data)
+        assert tests.labels.tolist() == tests.batch["x"].tolist()
+        assert tests.classes == 4
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "keys", "sections"),
+    [
+        (["elm", "oak"], TREES, {}, {}),
+        (["ash", "fir", "oak"], ["elm", "oak"], {}, {}),
+        (["ash", "elm"], ["fir", "oak"], {"classes": TREES}, BUDGET),
+    ],
+)
+def test_classes_of_players_match_by_name(first, second, keys, sections):
+    data = two_sets(first, second) | {"test": {"names": ["fir"]}} | keys
+    for dataset in (*private_sets(data, **sections), evaluation_set(data, **sections)):
+        assert dataset.labels.tolist() == dataset.batch["x"].tolist()
+        assert dataset.classes == 4
+
+
+@pytest.mark.parametrize(
+    ("names", "keys", "sections"),
+    [(["Ash", "Elm"], {}, {}), (["ash", "oak"], {"rules_version": 3}, {}), (["ash", "oak"], {}, BUDGET)],
+)
+def test_classes_that_must_not_be_renumbered_give_a_warning(names, keys, sections):
+    with pytest.warns(DatasetWarning, match=r"number their classes differently: .* list all names in data\.classes"):
+        assert private_sets(two_sets(TREES, names) | keys, **sections)[1].labels.tolist() == [0, 1]
+
+
+def test_an_unknown_class_of_the_test_rows_gives_a_warning():
+    with pytest.warns(DatasetWarning, match=r"data\.test number their classes differently: \(1 elm\), \(1 oak\)"):
+        plan({"source": Trees(["ash", "elm"]), "test": Trees(["ash", "oak"])})
+
+
+def test_labels_that_the_user_has_translated_are_kept():
+    tests = Trees(["elm", "oak"])
+    tests.labels = [1, 3]
+    assert evaluation_set({"source": Trees(), "test": tests}).labels.tolist() == [1, 3]
+
+
+@pytest.mark.slow
+def test_class_names_are_found_inside_the_wrappers_of_torch():
+    data = pytest.importorskip("torch.utils.data")
+    tests = data.Subset(Trees(["ash", "oak"]), [1])
+    assert evaluation_set({"source": data.ConcatDataset([Trees(), Trees()]), "test": tests}).labels.tolist() == [3]
+    with pytest.warns(DatasetWarning, match="the parts of a ConcatDataset number their classes differently"):
+        load_dataset(data.ConcatDataset([Trees(), tests]))
+
+
+def fill(root, source, folders):
+    for name in folders:
+        (root / name).mkdir(parents=True)
+        if source == "images":
+            Image.fromarray(PIXELS[0]).save(root / name / "0.png")
+        elif source == "audio":
+            pytest.importorskip("soundfile").write(root / name / "0.wav", np.sin(np.arange(3000)) / 2, 16000)
+        else:
+            (root / name / "0.txt").write_text("A sentence.")
+    return {"source": source, "file": str(root)}
+
+
+@pytest.mark.parametrize("source", ["images", "audio", "text"])
+@pytest.mark.parametrize(("train", "test"), [("train", "test"), ("Training", "val"), ("seg_train", "seg_test")])
+def test_only_the_training_part_of_a_folder_is_read(tmp_path, source, train, test):
+    entry = fill(tmp_path, source, [f"{train}/ash", f"{train}/elm", f"{test}/ash", f"{test}/elm"])
+    for data in (entry, {"players": {"default": entry}}):
+        with pytest.warns(DatasetWarning, match=rf"so only .*{train} is read; .* data\.test={{file: .*{test}}}"):
+            [dataset] = private_sets(data)
+        assert (len(dataset), dataset.columns[0].words) == (2, ("ash", "elm"))
+    advised = {"source": source, "file": str(tmp_path / train), "test": {"file": str(tmp_path / test)}}
+    assert evaluation_set({"players": {"default": advised}}).labels.tolist() == [0, 1]
+    with pytest.warns(DatasetWarning, match="are all read, like folders of classes"):
+        [stored] = private_sets({"players": {"default": entry}, "rules_version": 3})
+    assert set(stored.columns[0].words) == {train, test}
+
+
+@pytest.mark.parametrize("source", ["images", "audio", "text"])
+def test_a_class_may_be_called_train(tmp_path, source):
+    assert load_data(plan(fill(tmp_path, source, ["bus", "train"]))).classes == 2
+    with pytest.warns(DatasetWarning, match="the subfolders train, test of .* are all read"):
+        assert load_data(plan(fill(tmp_path, source, ["test"]))).classes == 3
+
+
+def test_a_table_of_paths_gives_a_warning_whose_advice_works():
+    data = {"source": "table", "file": "paths.csv", "label": "label"}
+    for tables in (data, data | {"players": {"0": {"file": "./paths.csv"}}}):
+        with pytest.warns(DatasetWarning, match=r"names image files, .* set data\.encoders={'x': null}"):
+            private_sets(tables)
+    assert load_data(plan(data | {"drop": ["x"]})).batch.space.names == ("label",)
+    run = run_experiment(plan(data | {"encoders": {"x": None}, "test_share": 0.2}, model={}), out="run")
+    assert run.summary["accuracy"]["mean"] == 1
+
+
+def test_new_files_on_another_scale_give_a_warning(tmp_path):
+    run = run_experiment(plan(two_files("uint8.npz", "float32.npz")), out=tmp_path / "run")
+    assert classify(run, "uint8.npz", player=1).to_numpy().argmax(axis=1).tolist() == LABELS.tolist()
+    with pytest.warns(DatasetWarning, match="x has values from 2 to 219 in the new files, but player 1 generates"):
+        classify(run, "float32.npz", player=1)

@@ -16,8 +16,10 @@ from numpy.typing import NDArray
 
 from ...topology import require_name
 from ..space import Batch, Space, Variable, describe_variables
+from .coding import Coding
 from .errors import DatasetCorrupt, DatasetOptionError, abridged, require_option
 from .origin import Origin
+from .strings import array_of_cells
 from .tables.columns import (
     Column,
     Conventions,
@@ -62,6 +64,7 @@ class Dataset:
         held_out: a mask of the rows that a published split holds out, `[n]`; None if held-out rows are drawn at random.
         encoders: a short text that identifies the encoder of each variable that holds features, by variable name.
         origins: how the file stores each variable, by variable name. Loaders set it, for privacy budgets.
+        coding: the loader's record of class names and scales, with which experiments compare several sources.
 
     Raises:
         DatasetOptionError: `label` is not a scalar categorical variable of the batch.
@@ -77,9 +80,10 @@ class Dataset:
     held_out: NDArray[np.bool_] | None = None
     encoders: Mapping[str, str] = field(default_factory=dict)
     origins: Mapping[str, Origin] = field(default_factory=dict, kw_only=True, repr=False, compare=False)
+    coding: Coding = field(default_factory=Coding, kw_only=True, repr=False, compare=False)
 
     def __setstate__(self, state: dict[str, Any]) -> None:
-        vars(self).update({"encoders": {}, "origins": {}, **state})  # pickles of released versions lack these fields
+        vars(self).update({"encoders": {}, "origins": {}, "coding": Coding(), **state})  # older pickles lack these
 
     def __post_init__(self) -> None:
         if self.label is None:
@@ -692,7 +696,8 @@ def _row_owners(table: Table, column: Any) -> tuple[NDArray[np.str_], list[str]]
         common.setdefault(key_of(words.words[k]), words.words[k])
     named = [word if len(word) == 1 else common[key_of(word)] for word in words.words]
     merged = [f"{word!r} is read as {name!r}" for word, name in zip(words.words, named, strict=True) if word != name]
-    return np.array(named)[words.rows], merged
+    owners = [named[k] for k in words.rows.tolist()]
+    return array_of_cells(owners, f"column {column.name!r} of {table.name}"), merged
 
 
 def _convert(

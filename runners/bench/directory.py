@@ -32,6 +32,8 @@ def open_directory(folder: Path, suite: int, entry: Entry | None) -> Results | N
     """
     method = None if entry is None else [entry.name, entry.checksum]
     identity = {"suite version": suite, "nashgossip version": version("nashgossip"), "method": method}
+    if entry is not None:
+        identity["code"] = entry.digest
     marker = folder / STUDIES / _MARKER
     if _is_unused(folder) or is_vacant(folder):
         marker.parent.mkdir(parents=True, exist_ok=True)
@@ -50,6 +52,8 @@ def open_directory(folder: Path, suite: int, entry: Entry | None) -> Results | N
             folder,
             begun,
         )
+    if entry is not None:
+        _drop_outdated_results(folder, stored, entry)
     return read_results(folder, suite) if (folder / "results.json").exists() else None
 
 
@@ -57,6 +61,17 @@ def stored_version(folder: Path) -> int | None:
     """Returns the version of the suite whose trials a directory holds, or None if it holds none."""
     stored = _identity(folder).get("suite version")
     return stored if isinstance(stored, int) and not _is_unused(folder) else None
+
+
+def _drop_outdated_results(folder: Path, stored: dict[str, Any], entry: Entry) -> None:
+    """Removes the table if code outside the method's own files has changed. The study of each task keeps its trials."""
+    if stored.get("code", entry.digest) != entry.digest:
+        logging.getLogger(__name__).warning(
+            "code or values that %s uses may have changed, so the table holds only the tasks of this command",
+            entry.name,
+        )
+        (folder / "results.json").unlink(missing_ok=True)
+    write_whole(folder / STUDIES / _MARKER, json.dumps(stored | {"code": entry.digest}).encode())
 
 
 def _identity(folder: Path) -> dict[str, Any]:

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from ...topology import trust
+from ...topology._support.user_code.identity import identify
 from ..experiments.files.overrides import put_key
 from ..experiments.files.python_values import plain_content
 from ..experiments.prepare import prepare
@@ -35,11 +36,14 @@ class Entry:
         name: the name of the file without `.py`.
         settings: the file's dictionary `METHOD`, with functions and classes replaced by their names.
         checksum: one SHA-256 checksum that covers the file and the modules that the file imports from its own folder.
+            It labels the published results and their directory.
+        digest: the identity of `METHOD`, which decides whether earlier results are reused.
     """
 
     name: str
     settings: Settings
     checksum: str
+    digest: str = ""
 
     def on(self, task: LoadedTask) -> Settings:
         """Returns the method's settings for a task.
@@ -111,7 +115,8 @@ def entered(file: Path, further_keys: Sequence[str] = ()) -> Iterator[Entry]:
         trust(file.stem)
         settings = _checked(file, getattr(module, "METHOD", None), [*_ALLOWED, *further_keys])
         sources = [file, *_local_modules(file, set(sys.modules) - before)]
-        yield Entry(file.stem, settings, hashlib.sha256(b"".join(map(Path.read_bytes, sources))).hexdigest())
+        checksum = hashlib.sha256(b"".join(map(Path.read_bytes, sources))).hexdigest()
+        yield Entry(file.stem, settings, checksum, identify(module.METHOD).digest)
 
 
 def _local_modules(file: Path, names: set[str]) -> Iterator[Path]:

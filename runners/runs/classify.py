@@ -15,6 +15,7 @@ from ...games.data.media.encoders import Encoder, EncoderError, load_encoder
 from ...topology import require_name
 from ...topology.graph import first_names
 from ..experiments.experiment import Experiment
+from ..experiments.files.encoder_record import without_recorded_options
 from ..experiments.sections.data.encoders import encoders_of
 from ..experiments.sections.data.loading import entries_of
 from ..experiments.sections.data.sources import options_of
@@ -52,6 +53,7 @@ def classify(
     Raises:
         UnknownNameError: the player or the variable is unknown.
         DatasetError: a file is missing or damaged, or does not fit the model.
+        ExperimentError: an encoder has changed since the run was played.
         ValueError: the run holds no model of this player that classifies.
     """
     import pandas as pd
@@ -59,7 +61,8 @@ def classify(
     paths = [Path(file) for file in ([files] if isinstance(files, str | PathLike) else files)]
     if not paths:
         raise ValueError("files is empty, expected at least one file or folder")
-    plan, players, columns, _ = stored_players(Run.existing(run), needs=("model.", "data.encoders."))
+    needs = ("model.", "data.encoders.", "data.players.*.encoders.")
+    plan, players, columns, _ = stored_players(Run.existing(run), needs)
     names = [one.name for one in players]
     titles = {one.title: one for one in players} | {one.name: one for one in players}
     chosen = titles[require_name("player", str(player), titles)]
@@ -99,7 +102,7 @@ def _encoders(
     for name, identity in identities.items():
         own = next((entry for entry in entries if name in entry.get("encoders", {})), {})
         encoder = encoders[name] = encoders_of(plan, own).get(name) or load_encoder("log-mel")
-        if encoder.identity != identity:
+        if without_recorded_options(encoder.identity) != without_recorded_options(identity):
             raise EncoderError(
                 f"the run encoded {name} with {identity}, but that is now {encoder.identity}; restore it"
             )

@@ -29,7 +29,7 @@ REORDERED = "reordered"
 """The optional key that marks a trial whose varied keys were applied in another order than the study file lists."""
 
 METRIC_CODE = "metric_code"
-"""The optional key under which a trial's result holds the `code_digest` of each of the user's metrics."""
+"""The optional key under which a trial's result holds the digest of each of the user's metrics."""
 
 TUNING_FOLDER = "tuning"
 """The folder of a study that holds the trials on validation rows."""

@@ -10,6 +10,8 @@ from typing import Any, TypeAlias
 
 from ...topology._support.ignored import warn_ignored
 from ...topology._support.plugins import Reference
+from .._compat.pooling import pooling_note
+from .._compat.study_code import upgrade_digests
 from ..experiments.conditions import warnings_of
 from ..experiments.files.input_record import record_inputs
 from ..experiments.files.inputs import SEARCH
@@ -24,7 +26,7 @@ from .checks.extras import extras_warnings
 from .columns.column_checks import require_figures, require_objective
 from .columns.measures import user_metrics
 from .columns.metric_references import metric_entries, stored_entries
-from .columns.metrics import StudyMetric, load_metric, metric_code
+from .columns.metrics import StudyMetric, load_metric, loaded_metrics
 from .directory import (
     METRIC_CODE,
     REORDERED,
@@ -47,7 +49,7 @@ from .overwrites import applying_order, overwrite_warnings
 from .plans import Plans
 from .results import FAILED, Result, Study, failure_note
 from .reuse.matching import EarlierTrials
-from .reuse.revisions import changed_sources, continued, retire, revised_keys
+from .reuse.revisions import changed_sources, continued, earlier_revisions, retire, revised_keys
 from .reuse.sources import SOURCES, Sources
 from .scheduling import joins_cluster, play_all
 from .single_trial import STOP, play_trial
@@ -65,6 +67,8 @@ _OTHER_SEEDS = (
     "settings that have moved keep their seeds, so a new directory would give other seeds; study.yaml records these "
     "as seed_streams, and with paired: true no seed depends on the position"
 )
+
+_UNSEEDED = "if you have not edited this code, look for a global value that varies, such as an unseeded network"
 
 _Metric: TypeAlias = StudyMetric | Reference
 
@@ -170,7 +174,8 @@ def study(
     _warn(*empty_column_warnings(file, plans.trials, plans.obstacles))
 
     with lock_study(out, file.name) as where:
-        code = metric_code(user_metrics(measures), plans.player_references)
+        code = sources.metric_digests(loaded_metrics(user_metrics(measures), plans.player_references))
+        upgrade_digests([where, *earlier_revisions(where)], sources.code)
         revised, notes = revised_keys(where, file), list[str]()  # Another process may have held the lock.
         changes = revised or changed_sources(where, plans, candidates)
         if changed_input is not None and len(rows) < planned and not revised and (resumed or not changes):
@@ -182,6 +187,8 @@ def study(
             )
         elif changes and (kept := retire(where)) is not None:
             _warn(f"the study has changed ({', '.join(changes)}); its previous results are kept in {kept}")
+            if any((SOURCES, name) in sources.code for name in changes):
+                _warn(_UNSEEDED)
         earlier = EarlierTrials(where, plans, code)
         if revised and file.seed_streams is None and (streams := earlier.seed_streams()) is not None:
             file = file.model_copy(update={"seed_streams": streams})
@@ -283,6 +290,7 @@ class _Session:
             _warn(f"{len(reused)} of the {len(plans.trials)} trials in {folder} are unchanged and are reused")
         for result in reused:
             keep(result)
+        _warn(pooling_note(finished, plans.digests))
         if self.on_start is not None:
             self.on_start(folder, len(finished), len(pending()))
         display = optional_display(wanted=self.on_trial is None and in_notebook())

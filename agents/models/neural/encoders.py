@@ -7,17 +7,19 @@ import numpy as np
 import torch
 from numpy.typing import NDArray
 
-from .pretrained import loading, without_progress
+from .pooling import SentencePooling, image_features
+from .pretrained import PretrainedError, loading, without_progress
 
 
 @final
 class SentenceNetwork:
-    """Encodes each text as the mean of a network's token embeddings, scaled to a root mean square of 1.
+    """Encodes each text with a network and its own pooling, scaled to a root mean square of 1.
 
     Arguments:
         name: a name on the Hugging Face Hub, or a folder written by `save_pretrained`.
         revision: the commit or tag on the Hub; None for the newest.
         tokens: the number of tokens after which a text is cut.
+        pooling: `cls` for the first token or `mean` for the mean token, in place of the network's own pooling.
 
     Raises:
         PretrainedError: the network cannot be loaded.
@@ -25,7 +27,7 @@ class SentenceNetwork:
     Source: Reimers & Gurevych, *Sentence-BERT: Sentence Embeddings using Siamese BERT-Networks*, 2019.
     """
 
-    def __init__(self, name: str, revision: str | None, tokens: int) -> None:
+    def __init__(self, name: str, revision: str | None, tokens: int, pooling: str | None = None) -> None:
         with loading("the sentence encoder", name, "language-models"), without_progress():
             import transformers
 
@@ -33,6 +35,13 @@ class SentenceNetwork:
             self._tokenizer = library.AutoTokenizer.from_pretrained(name, revision=revision)
             self._network = library.AutoModel.from_pretrained(name, revision=revision).float().eval()
         self._tokens = min(tokens, self._tokenizer.model_max_length)
+        try:
+            self._pooling = SentencePooling(name, revision, pooling)
+        except Exception as error:  # The readers of damaged weights raise their own errors.
+            raise PretrainedError(
+                f"the pooling of the sentence encoder {name!r} cannot be loaded ({error!s:.200}); to do without it, "
+                "set the encoder's option `pooling` to mean or cls"
+            ) from error
 
     def __call__(self, texts: Sequence[str]) -> NDArray[np.float32]:
         """Returns the features of texts, `[n, d]`."""
@@ -41,23 +50,23 @@ class SentenceNetwork:
         )
         with torch.inference_mode():
             tokens = self._network(**batch).last_hidden_state
-            return _of_order_one((tokens * batch["attention_mask"][..., None]).sum(1))
+            return _of_order_one(self._pooling(tokens, batch["attention_mask"]))
 
 
 @final
 class ImageNetwork:
     """Encodes each image with a network and its own preprocessing, scaled to a root mean square of 1.
 
-    The features are the class token of a transformer, or the mean of the last feature map of a convolutional network.
+    `image_features` describes the pooling.
 
     Arguments:
-        name, revision: see `SentenceNetwork`.
+        name, revision, pooling: see `SentenceNetwork`.
 
     Raises:
         PretrainedError: the network cannot be loaded.
     """
 
-    def __init__(self, name: str, revision: str | None) -> None:
+    def __init__(self, name: str, revision: str | None, pooling: str | None = None) -> None:
         with loading("the image encoder", name, "language-models"), without_progress():
             from transformers import AutoModel
             from transformers.models.auto import image_processing_auto
@@ -66,6 +75,7 @@ class ImageNetwork:
             self._processor = processors.from_pretrained(name, revision=revision, backend="pil")
             network: Any = AutoModel.from_pretrained(name, revision=revision)
         self._network = getattr(network, "vision_model", network).float().eval()
+        self._pooling = pooling
 
     def __call__(self, images: Sequence[NDArray[Any]]) -> NDArray[np.float32]:
         """Returns the features of images, `[n, d]`. Each is `[rows, columns]` or `[3, rows, columns]`, in [0, 1]."""
@@ -79,8 +89,7 @@ class ImageNetwork:
             pictures.append(Image.fromarray(np.moveaxis(levels, 0, 2) if image.ndim == 3 else levels).convert("RGB"))
         pixels = self._processor(images=pictures, return_tensors="pt")["pixel_values"]
         with torch.inference_mode():
-            last = self._network(pixel_values=pixels).last_hidden_state
-            return _of_order_one(last[:, 0] if last.dim() == 3 else last.mean((2, 3)))
+            return _of_order_one(image_features(self._network, pixels, self._pooling))
 
 
 def _of_order_one(features: torch.Tensor) -> NDArray[np.float32]:

@@ -11,6 +11,7 @@ from numpy.typing import ArrayLike, NDArray
 from torch import nn
 
 from ....topology._support.extras import missing_extra
+from .pooling import image_features
 from .steps import MemoryLimitError
 
 
@@ -76,6 +77,8 @@ _MEAN, _DEVIATION = (0.485, 0.456, 0.406), (0.229, 0.224, 0.225)
 class PretrainedFeatures:
     """An image feature extractor that returns the class token of a pretrained vision transformer.
 
+    A network without a class token gives its pooled output, or the mean of its last layer.
+
     Arguments:
         model: a name on the Hugging Face Hub, or a folder written by `save_pretrained`.
         size: the height and width to which images are resized.
@@ -109,5 +112,5 @@ class PretrainedFeatures:
         with torch.no_grad():
             for part in torch.split(pixels, self._chunk):
                 large = nn.functional.interpolate(part, (self._size, self._size), mode="bilinear", antialias=True)
-                features.append(self._network(pixel_values=(large - mean) / deviation).last_hidden_state[:, 0])
+                features.append(image_features(self._network, (large - mean) / deviation))
         return np.asarray(torch.cat(features).numpy(), np.float32)

@@ -1,19 +1,18 @@
 """Encoders: frozen public functions that turn recordings, images, texts or arrays into features."""
 
-import hashlib
-import inspect
 import json
+import logging
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, fields, is_dataclass
-from pathlib import Path
+from importlib.metadata import version
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from ....topology import UnknownNameError, named
+from ....topology import UnknownNameError
 from ....topology._support.plugins import Reference, load_plugin, split_reference
+from ....topology._support.user_code.identity import CodeIdentity, accept_side_effects, identify
 from ..errors import DatasetError
 from .feature_cache import FeatureCache
 from .log_mel import LogMel
@@ -41,17 +40,22 @@ class Encoder:
         identity: its name and options. Features are comparable only if their encoders have the same identity.
         function: takes a list of n decoded values, and returns their features, `[n, *shape]`. Its optional attribute
             `takes` names the only medium that it accepts, and `version` is a further key of its cache.
-        code: a checksum of the module that defines the function, so that an edit invalidates the cached features.
+        code: the identity of the function when it was loaded, so that an edit invalidates the cached features.
     """
 
     identity: str
     function: Callable[[list[Any]], Any]
-    code: str = ""
+    code: CodeIdentity
 
     @property
     def takes(self) -> str | None:
         """The medium that the encoder accepts; None if it does not say."""
         return getattr(self.function, "takes", None)
+
+    @property
+    def is_users(self) -> bool:
+        """Whether the encoder is not a built-in one."""
+        return type(self.function).__module__.partition(".")[0] != __name__.partition(".")[0]
 
     def encode(self, variable: str, values: RawValues) -> NDArray[np.float64]:
         """Returns the features of a variable's values, `[n, *shape]`. Only values that are not cached are decoded.
@@ -67,7 +71,7 @@ class Encoder:
                 f"{_PLURALS[values.medium]}, such as {values.place(0)}; choose another encoder"
             )
         digests = [values.digest(k) for k in range(len(values.items))]
-        cache = FeatureCache(repr((self.identity, self.code, getattr(self.function, "version", None))))
+        cache = FeatureCache(self._cache_key())
         features = cache.read(digests)
         waiting = list({digest: k for k, digest in enumerate(digests) if digest not in features}.values())
         if values.medium == "text":
@@ -81,6 +85,8 @@ class Encoder:
                     cache.write(new)
                     features |= new
                     report(done := done + len(rows))
+            if self.is_users:
+                accept_side_effects(self.function, self.code)
         for k, digest in enumerate(digests):
             if features[digest].shape != features[digests[0]].shape:
                 raise EncoderError(
@@ -88,6 +94,19 @@ class Encoder:
                     f"{features[digests[0]].shape} for {values.place(0)}; it must give one shape for all rows"
                 )
         return np.array([features[digest] for digest in digests], np.float64)
+
+    def _cache_key(self) -> str | None:
+        if self.code.doubt is not None:
+            logging.getLogger(__name__).warning(
+                "the encoder %s cannot be checked for edits (%s), so its features are not cached",
+                self.identity,
+                self.code.doubt,
+            )
+            return None
+        own_version = getattr(self.function, "version", None)
+        if self.is_users:
+            return repr((version("nashgossip"), self.identity, self.code.digest, self.code.source, own_version))
+        return repr((version("nashgossip"), own_version or self.identity))  # A network's version covers its options.
 
     def _features(self, decoded: list[Any], places: Sequence[str]) -> NDArray[np.float32]:
         where = places[0] if len(places) == 1 else f"{places[0]} and {len(places) - 1} more"
@@ -138,11 +157,7 @@ def load_encoder(given: Reference, known: Mapping[str, Any] | None = None) -> En
         options = {one.name: getattr(function, one.name) for one in fields(function) if one.init}
     texts = {name: json.dumps(value, sort_keys=True, default=str).strip('"') for name, value in options.items()}
     listed = ", ".join(f"{name}={texts[name]}" for name in sorted(texts) if options[name] is not None)
-    code, found = "", named("encoder", kind, kinds)
-    with suppress(OSError, TypeError):  # a compiled function has no source file
-        source = inspect.getfile(found if inspect.isroutine(found) or inspect.isclass(found) else type(found))
-        code = hashlib.sha256(Path(source).read_bytes()).hexdigest()
-    return Encoder(f"{kind}({listed})" if listed else kind, function, code)
+    return Encoder(f"{kind}({listed})" if listed else kind, function, identify(function))
 
 
 def require_same_encoders(holders: Mapping[Any, tuple[Sequence[str], Mapping[str, str]]]) -> None:

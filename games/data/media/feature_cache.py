@@ -3,9 +3,11 @@
 import hashlib
 import io
 import sqlite3
+import uuid
 import warnings
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
+from pathlib import Path
 from typing import final
 
 import numpy as np
@@ -22,15 +24,17 @@ class FeatureCache:
     warning is issued, and features are computed each time.
 
     Arguments:
-        key: a text that changes whenever the encoder's results may change.
+        key: a text that changes whenever the encoder's results may change. With None, nothing is cached.
     """
 
-    def __init__(self, key: str) -> None:
-        self._file = cache_folder("features") / f"{hashlib.sha256(key.encode()).hexdigest()[:32]}.sqlite"
-        self._usable = True
+    def __init__(self, key: str | None) -> None:
+        self._file = _file_of(str(key), ".sqlite")
+        self._usable = key is not None
 
     def read(self, digests: Sequence[bytes]) -> dict[bytes, NDArray[np.float32]]:
         """Returns the features of those values that are in the cache."""
+        if not self._usable:
+            return {}
         found = {}
         with self._warning_of_errors(), self._connection() as database:
             for digest in digests:
@@ -62,3 +66,23 @@ class FeatureCache:
             self._usable = False
             remedy = "delete it, or make its folder writable"
             warnings.warn(f"features cannot be cached in {self._file}: {error}; {remedy}", stacklevel=2)
+
+
+def store_version(encoder: str, version: str) -> None:
+    """Stores the version of an encoder, so that its cached features stay usable where its network is absent."""
+    file = _file_of(encoder, ".version")
+    with suppress(OSError):  # `FeatureCache` warns of a folder that cannot be used.
+        file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        file.write_text(version, "utf-8")
+
+
+def last_version(encoder: str) -> str:
+    """Returns the stored version of an encoder, or else a random one, which matches no features."""
+    with suppress(OSError, ValueError):
+        if stored := _file_of(encoder, ".version").read_text("utf-8"):
+            return stored
+    return uuid.uuid4().hex
+
+
+def _file_of(key: str, suffix: str) -> Path:
+    return cache_folder("features") / (hashlib.sha256(key.encode()).hexdigest()[:32] + suffix)

@@ -4,6 +4,7 @@ import copy
 import re
 import shlex
 from collections.abc import Mapping, Sequence
+from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Any
 
@@ -20,6 +21,7 @@ from ..experiment import Experiment, ExperimentError, bound_to_run, inputs_of
 from ..sections.cluster import ClusterSection
 from ..sections.observe import ObserveSection
 from .built_in import built_in_list, built_in_names, built_in_text
+from .encoder_record import with_recorded_encoders
 from .input_record import search_beside, verified_search
 from .inputs import SEARCH, Inputs, Search, locate, normalised
 from .overrides import override, put_key, unknown_key, with_settings
@@ -82,25 +84,31 @@ def load_experiment(
 def load_stored(
     directory: RunPath, settings: Sequence[str] = (), *, to_play: bool = False, needs: tuple[str, ...] = ("",)
 ) -> Experiment:
-    """Loads the experiment of a run, with the input files and the secret releases that the run was played with.
+    """Loads the experiment of a run, with the input files, encoders and secret releases that it was played with.
 
     Arguments:
         directory: the run.
         settings, to_play: see `load_experiment`.
-        needs: the prefixes of the keys whose inputs must be present and unchanged; by default all.
+        needs: the prefixes of the keys whose inputs must be present and unchanged; by default all. A star stands
+            for any name.
 
     Raises:
         ExperimentError: a needed input is missing or has changed; see also `load_experiment`.
     """
+
+    def is_needed(key: str) -> bool:
+        return any(fnmatchcase(key, f"{prefix}*") for prefix in needs)
+
     where = directory / "experiment.yaml"
     search = search_beside(where)
     experiment = _load_file(where, list(settings), search, to_play=to_play, source=str(where))
-    names = {normalised(one.name) for one in inputs_of(experiment).entries if one.key.startswith(needs)}
+    names = {normalised(one.name) for one in inputs_of(experiment).entries if is_needed(one.key)}
     search, problem = verified_search(directory, search, names)
     if problem is not None:
         raise ExperimentError(problem)
     if search.pinned:
         experiment = _load_file(where, list(settings), search, to_play=to_play, source=str(where))
+    experiment = with_recorded_encoders(experiment, directory, is_needed)
     return bound_to_run(experiment, directory)
 
 

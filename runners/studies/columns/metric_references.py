@@ -114,7 +114,7 @@ def _digest(metric: Any) -> str:
 
     The hash prevents a study from being resumed with a metric that holds other values.
 
-    The code is left out, because a study may resume after its metric has been corrected; see `code_digest`.
+    The code is left out, because a study may resume after its metric has been corrected; see `Sources`.
     """
     closure = [cell.cell_contents for cell in getattr(metric, "__closure__", None) or ()]
     values = [*getattr(metric, "__dict__", {}).values(), *getattr(metric, "keywords", {}).values(), *closure]

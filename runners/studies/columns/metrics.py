@@ -10,7 +10,6 @@ from ....agents.plugins import Plugin, describe_exception, is_number
 from ....topology._support.plugins import load_plugin, plugin_name
 from ...evaluation.outcome import Outcome
 from ..study import StudyError
-from .code_digest import code_digest
 from .metric_references import OBJECT, ROLE, column_name, reference_of
 
 
@@ -50,8 +49,8 @@ def load_metric(name: str, entry: Any) -> StudyMetric:
     return Plugin(ROLE, load_plugin(ROLE, entry)).function
 
 
-def metric_code(study_metrics: Mapping[str, Any], player_metrics: Iterable[Any]) -> dict[str, str]:
-    """Returns the `code_digest` of each of the user's metrics, by name.
+def loaded_metrics(study_metrics: Mapping[str, Any], player_metrics: Iterable[Any]) -> dict[str, Any]:
+    """Returns the user's metrics, by name.
 
     A metric that cannot be loaded is left out. A finished study does not need it, and a trial reports the error.
 
@@ -66,7 +65,7 @@ def metric_code(study_metrics: Mapping[str, Any], player_metrics: Iterable[Any])
         for name, reference in references.items():
             with suppress(Exception):  # Importing the user's module can raise anything.
                 loaded[name] = load_plugin(role, reference)
-    return {name: code_digest(metric) for name, metric in loaded.items()}
+    return loaded
 
 
 def metric_columns(name: str, entry: Any, outcome: Outcome, taken: Collection[str], trial: str) -> dict[str, Any]:

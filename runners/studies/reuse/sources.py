@@ -1,51 +1,46 @@
 """Notices changes in the user's code and files, which an experiment refers to only by name."""
 
 import hashlib
+import logging
 import os
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any, final
 
 from ....topology._support.names import named, trusted
+from ....topology._support.user_code.identity import CodeIdentity, accept_side_effects, identify
 from ...experiments.experiment import Experiment, inputs_of
 from ...experiments.files.input_record import verified_search
 from ...experiments.files.inputs import Input, Search, normalised
+from ...experiments.sections.data.encoders import encoder_references, pretrained_encoder
 from ...storage.paths import RunPath
-from ..columns.code_digest import code_digest
+from ..directory import METRIC_CODE
 from ..results import Result
 
 SOURCES = "sources"
 """The optional key under which a trial's result holds the `Sources.digests` of its experiment."""
 
-_BEFORE_PLAY: dict[str, str] = {}
-"""The digest that a plug-in had before this process played it, by its digest afterwards.
-
-Trials can change a plug-in's global variables, such as a cache. That is no edit, and it lasts as long as the process.
-"""
-
 
 @final
 class Sources:
-    """The state of the user's code and files during one call of `study`. Each of them is read once."""
+    """The state of the user's code and files during one call of `study`. Each of them is read once.
+
+    `code` holds each object with its identity, by the key and the name under which a trial's result holds its digest.
+    """
 
     def __init__(self) -> None:
-        self._code: dict[str, str] = {}
+        self.code: dict[tuple[str, str], tuple[Any, CodeIdentity]] = {}
         self._files: dict[str, str] = {}
         self._unchanged: dict[tuple[str, str, str], bool] = {}
 
     def digests(self, plan: Experiment) -> dict[str, str]:
-        """Returns a hash of each `module:Name` in an experiment, and of each file that `inputs.json` does not cover.
+        """Returns a hash of each `module:Name`, each network, and each file that `inputs.json` does not cover.
 
-        Metrics have their own digests; see `metric_code`. What cannot be loaded is left out, and fails in the trial.
+        Metrics have their own digests. What cannot be loaded is left out, and fails in the trial.
         """
-        digests, modules = {}, trusted()
-        for name in _texts(plan.model_dump(mode="json", exclude={"variants": True, "play": {"metrics"}})):
-            if ":" in name and name.partition(":")[0] in modules:
-                with suppress(Exception):  # Importing the user's module can raise anything.
-                    if name not in self._code:
-                        digest = _digest_of(name)
-                        self._code[name] = _BEFORE_PLAY.get(digest, digest)
-                    digests[name] = self._code[name]
+        digests = _network_commits(plan)
+        for name, code in _plug_ins(plan).items():
+            digests[name] = self._digest(SOURCES, name, code)
         for one in inputs_of(plan).entries:
             if one.role == "unchecked" and os.path.isfile(path := os.path.expanduser(one.path)):
                 with suppress(OSError), open(path, "rb") as file:
@@ -54,11 +49,14 @@ class Sources:
                     digests[f"the file of {one.key}"] = self._files[path]
         return digests
 
+    def metric_digests(self, metrics: Mapping[str, Any]) -> dict[str, str]:
+        """Returns a hash of each of the user's loaded metrics, by name."""
+        return {name: self._digest(METRIC_CODE, name, metric) for name, metric in metrics.items()}
+
     def accept_side_effects(self) -> None:
         """Lets the next study in this process ignore what the trials have changed in the state of the user's code."""
-        for name, digest in self._code.items():
-            with suppress(Exception):  # As in `digests`.
-                _BEFORE_PLAY[_digest_of(name)] = digest
+        for code, identity in self.code.values():
+            accept_side_effects(code, identity)
 
     def changed_inputs(self, directory: RunPath, inputs: Iterable[Input]) -> set[str]:
         """Returns the names of the inputs that exist, but differ from those that a study directory has recorded."""
@@ -71,14 +69,41 @@ class Sources:
                 changed.add(name)
         return changed
 
+    def _digest(self, key: str, name: str, code: Any) -> str:
+        if (key, name) not in self.code:
+            identity = identify(code)
+            self.code[key, name] = (code, identity)
+            if identity.doubt is not None:
+                logging.getLogger(__name__).warning(
+                    "%s cannot be checked for edits (%s), so it counts as changed whenever the study is run again",
+                    name,
+                    identity.doubt,
+                )
+        return self.code[key, name][1].digest
+
 
 def edited_sources(result: Result, digests: Mapping[str, str]) -> set[str]:
     """Returns the names whose `Sources.digests` differ from those of a finished trial, as far as both are known."""
-    return {name for name, old in result.get(SOURCES, {}).items() if digests.get(name, old) != old}
+    return {name for name, old in result.get(SOURCES, {}).items() if old and digests.get(name) not in (None, "", old)}
 
 
-def _digest_of(name: str) -> str:
-    return code_digest(named("plug-in", name, {}), plug_in=True)
+def _plug_ins(plan: Experiment) -> dict[str, Any]:
+    found: dict[str, Any] = {}
+    for name in _texts(plan.model_dump(mode="json", exclude={"variants": True, "play": {"metrics"}})):
+        if ":" in name and name.partition(":")[0] in trusted():
+            with suppress(Exception):  # Importing the user's module can raise anything.
+                found[name] = named("plug-in", name, {})
+    return found
+
+
+def _network_commits(plan: Experiment) -> dict[str, str]:
+    """Returns the commit of each pretrained encoder. It is empty for a folder, or if this machine cannot know it."""
+    commits = {}
+    for key, given in encoder_references(plan).items():
+        if (network := pretrained_encoder(given)) is not None:
+            options = {} if plan.data.where == "players" else network.resolved_options
+            commits[f"the network of {key}"] = " ".join(options.values())
+    return commits
 
 
 def _texts(value: Any) -> Iterator[str]:

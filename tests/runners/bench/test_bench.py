@@ -15,6 +15,7 @@ from nashgossip.agents import NaiveBayesModel, Source
 from nashgossip.agents.metrics.context import MetricContext
 from nashgossip.games import load_dataset
 from nashgossip.runners import read_study
+from nashgossip.runners.bench.directory import open_directory
 from nashgossip.runners.bench.method_file import entered
 from nashgossip.runners.bench.outputs import cells
 from nashgossip.runners.bench.quality import log_likelihood
@@ -164,6 +165,22 @@ def test_trials_are_not_reused_after_a_module_beside_the_method_is_edited(method
         with entered(file) as entry:
             checksums.append(entry.checksum)
     assert checksums[0] == checksums[1] != checksums[2]
+
+
+def test_the_table_is_not_reused_after_a_module_that_a_function_imports_is_edited(method, tmp_path, caplog):
+    method("OWN = 1", "lazy_weights")
+    file = method("def rule(_):\n  from lazy_weights import OWN\n  return OWN, {}\nMETHOD = {'alpha.rule': rule}")
+
+    def earlier_results():
+        with entered(file) as entry:
+            return open_directory(tmp_path / "out", 1, entry)
+
+    earlier_results()
+    (tmp_path / "out" / "results.json").write_text(read_results(None, 1).model_dump_json())
+    assert earlier_results() is not None
+    sys.modules["lazy_weights"].OWN = 2
+    assert earlier_results() is None
+    assert "entry uses may have changed, so the table holds only the tasks of this command" in caplog.text
 
 
 def test_density_over_fewer_variables_is_not_scored():

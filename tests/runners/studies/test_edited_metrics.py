@@ -7,28 +7,10 @@ from types import ModuleType
 import pytest
 
 from nashgossip.runners import read_study, study
-from nashgossip.runners.studies.columns.code_digest import code_digest
 from nashgossip.topology import trust
 
 SET = {"play.moves": 2, "play.samples": 20, "play.measure": 0, "play.baseline": False, "topology.arguments": {"n": 3}}
 TINY = {"experiment": "ring", "set": SET, "seeds": [1, 2, 3]}
-
-SOURCE = """
-import functools
-import numpy as np
-LIMIT, WEIGHTS, NAMES, UNUSED = 10, np.array([20]), {"a", "b"}, 30
-
-@functools.cache
-def helper(x):
-    return helper(x - 1) if x else 40
-
-class Scale:
-    def __call__(self, x):
-        return 50 * x
-
-def f(outcome, power=60):  # comment
-    return min(LIMIT, *(Scale()(w) + helper(w) for w in WEIGHTS)) ** power + len(NAMES) + 70
-"""
 
 
 @pytest.fixture
@@ -43,16 +25,6 @@ def define(monkeypatch):
         return module
 
     return defined
-
-
-@pytest.mark.parametrize("old", ["10", "20", "40", "50", "60", "70"])
-def test_the_digest_covers_what_a_metric_refers_to(define, old):
-    assert code_digest(define(SOURCE).f) != code_digest(define(SOURCE.replace(old, "99")).f)
-
-
-@pytest.mark.parametrize("edit", [("30", "99"), ("comment", "remark\n"), ('"a", "b"', '"b", "a"')])
-def test_the_digest_ignores_unrelated_edits(define, edit):
-    assert code_digest(define(SOURCE).f) == code_digest(define(SOURCE.replace(*edit)).f)
 
 
 @pytest.mark.slow_after(1)

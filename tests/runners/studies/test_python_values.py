@@ -9,7 +9,7 @@ import pytest
 
 from nashgossip import load_experiment, run_experiment, study
 from nashgossip.runners import ExperimentError, build_game, load_study
-from nashgossip.runners.studies.columns.code_digest import code_digest
+from nashgossip.topology._support.user_code.identity import identify
 
 X, LABELS = np.arange(120.0).reshape(40, 3), np.arange(40) % 2
 PAIR = {"topology": {"generator": "complete", "arguments": {"n": 2}}, "model": {"kind": "empirical"}}
@@ -74,9 +74,9 @@ def test_the_state_of_a_package_outside_the_environment_is_no_edit(folder, is_ed
     (tmp_path / folder / f"layers_{is_edit}.py").write_text("class Base:\n    calls = 0\n", "utf-8")
     monkeypatch.syspath_prepend(tmp_path / folder)
     net = type("Net", (base := import_module(f"layers_{is_edit}").Base,), {})
-    before = code_digest(net, plug_in=True)
+    before = identify(net)
     base.calls += 1
-    assert (code_digest(net, plug_in=True) != before) == is_edit
+    assert (identify(net) != before) == is_edit
 
 
 SCRIPT = """

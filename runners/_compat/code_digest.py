@@ -1,4 +1,4 @@
-"""A hash of the code of a user's function, by which a study notices that a metric was edited."""
+"""The hash of the user's code that studies stored up to version 0.5.0. Its values must not change."""
 
 import dis
 import hashlib
@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 import networkx as nx
 import numpy as np
 
-from ....topology._support.plugins import plugin_name
+from ...topology._support.plugins import plugin_name
 
 _INSTALLED = tuple(sysconfig.get_path(name) for name in ("stdlib", "purelib", "platlib"))
 

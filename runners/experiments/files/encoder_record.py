@@ -1,0 +1,109 @@
+"""The file `encoders.json`, by which later commands compute the features that a run's models were trained on."""
+
+import json
+import logging
+import re
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from ....games.data.media.encoders import EncoderError, load_encoder
+from ....topology import UnknownNameError
+from ....topology._support.json_text import load_json
+from ....topology._support.plugins import Reference, split_reference
+from ....topology._support.user_code.identity import CodeIdentity
+from ..._compat.pooling import options_of_unrecorded
+from ...storage.atomic import write_whole
+from ...storage.paths import RunPath
+from ..experiment import Experiment, ExperimentError
+from ..sections.data.encoders import encoder_references, pretrained_encoder, with_encoder_references
+
+_FILE = "encoders.json"
+
+
+def record_encoders(directory: RunPath, experiment: Experiment) -> None:
+    """Stores the identity of each of the user's encoders, and the commit of each network, in a new run.
+
+    With `data.where: players` the record is empty, because the driver loads no encoder.
+    """
+    references = encoder_references(experiment)
+    if not references:
+        return
+    record = {}
+    if experiment.data.where != "players":
+        record = {key: _entry(given) for key, given in references.items()}
+    write_whole(directory / _FILE, (json.dumps(record, indent=2) + "\n").encode())
+
+
+def with_recorded_encoders(experiment: Experiment, directory: RunPath, is_needed: Callable[[str], bool]) -> Experiment:
+    """Returns a run's experiment, with the commits and the pooling that its pretrained encoders had.
+
+    The user's encoders cannot be restored, so they are checked. `is_needed` selects encoders by their dotted keys.
+
+    Raises:
+        ExperimentError: an encoder has been edited, or the record is damaged.
+    """
+    file = directory / _FILE
+
+    def restored(key: str, given: Reference) -> Reference:
+        if not is_needed(key):
+            return given
+        kind, options = split_reference("encoder", given)
+        entry = _read(file).get(key, {}) if file.is_file() else options_of_unrecorded(directory, kind)
+        if "digest" in entry:
+            _check_code(key, given, entry, file)
+        elif entry:
+            return {"kind": kind, "options": options | entry}
+        return given
+
+    return with_encoder_references(experiment, restored)
+
+
+def without_recorded_options(identity: str) -> str:
+    """Returns the identity of an encoder without the options that `with_recorded_encoders` may add."""
+    if not identity.startswith(("image(", "sentence(")):
+        return identity
+    return re.sub(r", (pooling|revision)=[^,)]*", "", identity)
+
+
+def _entry(given: Reference) -> dict[str, str]:
+    if (network := pretrained_encoder(given)) is not None:
+        return network.resolved_options
+    if (code := _users_code(given)) is not None:
+        return {"digest": code.digest, "source": code.source}
+    return {}
+
+
+def _users_code(given: Reference) -> CodeIdentity | None:
+    if split_reference("encoder", given)[0] == "log-mel":
+        return None
+    try:
+        return load_encoder(given).code
+    except (EncoderError, UnknownNameError):  # The error is reported if the encoder is used.
+        return None
+
+
+def _check_code(key: str, given: Reference, entry: Mapping[str, str], file: RunPath) -> None:
+    """Refuses an edited encoder. If its source files are the same, a difference may be harmless, and only warns."""
+    code = _users_code(given)
+    if code is None or code.digest == entry["digest"]:
+        return
+    encoder = f"the encoder {split_reference('encoder', given)[0]} of {key}"
+    if code.doubt is not None:
+        problem = f"is not checked for having changed since {file.parent} was played ({code.doubt})"
+    elif code.source == entry.get("source"):
+        problem = f"differs in its bytecode or its values from what {file.parent} was played with"
+    else:
+        raise ExperimentError(
+            f"{encoder} has changed since {file.parent} was played; restore the original, or delete its entry in "
+            f"{file} to accept the change"
+        )
+    logging.getLogger(__name__).warning("%s %s; if it gives other features, the results are wrong", encoder, problem)
+
+
+def _read(file: RunPath) -> dict[str, dict[str, Any]]:
+    try:
+        return {key: dict(entry) for key, entry in load_json(file, dict).items()}
+    except (ValueError, TypeError) as error:
+        raise ExperimentError(
+            f"{file} is damaged ({error}); replace its content by {{}} to continue without checking the encoders"
+        ) from None

@@ -25,6 +25,7 @@ from ..evaluation.reference.prediction import simulate_run
 from ..evaluation.trace import Record
 from ..experiments.data_view import data_lines
 from ..experiments.experiment import Experiment, inputs_of, releases_folder
+from ..experiments.files.encoder_record import record_encoders
 from ..experiments.files.input_record import record_inputs
 from ..experiments.files.loading import (
     dump_experiment,
@@ -109,6 +110,7 @@ def new_run(ready: Prepared, out: RunPath | str | None) -> Iterator[Run]:
             text, ready.game, ready.plan.seed, ignored=list(ready.ignored.values()), clock=Clock.of(ready.engine)
         )
         try:
+            record_encoders(run.folder, ready.plan)
             _record_inputs(run, ready.plan)
             yield run
         except BaseException:

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Mapping, Sequence
 
 import numpy as np
+from numpy.typing import NDArray
 
 from .context import Vector
 
@@ -23,7 +24,8 @@ def geometric_median(points: Sequence[Vector], weights: Sequence[float]) -> Vect
     Points that hold less than half of the weight cannot move the result arbitrarily far. The result is a convex
     combination of the points, so it is a valid mean parameter of an exponential family if they are.
 
-    Source: Pillutla, Kakade & Harchaoui, *Robust Aggregation for Federated Learning*, 2022.
+    Sources: Pillutla, Kakade & Harchaoui, *Robust Aggregation for Federated Learning*, 2022; Vardi & Zhang, *The
+    Multivariate L1-Median and Associated Data Depth*, 2000.
 
     >>> geometric_median([np.array([0.0]), np.array([1.0]), np.array([1e9])], [1.0, 1.0, 1.0]).round(3)
     array([1.])
@@ -31,15 +33,39 @@ def geometric_median(points: Sequence[Vector], weights: Sequence[float]) -> Vect
     w = np.array(weights, np.float64)
     x, w = np.array(points, np.float64)[w > 0], w[w > 0]
     scale = max(float(np.abs(x).max()), 1.0)  # Squares of an attacker's huge values must not overflow.
-    median = np.median(x, axis=0)  # The mean would start as far away as an attacker wishes.
+    median = _weighted_median(x, w)  # The mean would start as far away as an attacker wishes.
     for _ in range(_ITERATIONS):
         distances = np.hypot.reduce(x - median, axis=1) if scale > 1e150 else np.linalg.norm(x - median, axis=1)
-        least = max(_TOLERANCE * float(np.median(distances)), 1e-150)
-        pull = w / np.maximum(distances, least)
-        before, median = median, (pull / pull.sum()) @ x
+        least = max(_TOLERANCE * float(_weighted_median(distances, w)), 1e-150)
+        before = median
+        median = _weiszfeld_step(x, w, distances, distances <= least)
         if np.abs(median - before).max() <= least / np.sqrt(median.size):
             break
     return np.asarray(median, points[0].dtype)
+
+
+def _weighted_median(values: Vector, weights: Vector) -> Vector:
+    """Returns the weighted median along the first axis, and the midpoint if two values halve the weight."""
+    order = np.argsort(values, axis=0)
+    shares = np.cumsum(weights[order], axis=0) / weights.sum()
+    ranks = np.stack([(shares < 0.5 - 1e-12).sum(axis=0), (shares <= 0.5 + 1e-12).sum(axis=0)])
+    lower, upper = np.take_along_axis(values, np.take_along_axis(order, ranks, axis=0), axis=0)
+    return np.asarray(lower / 2 + upper / 2)
+
+
+def _weiszfeld_step(x: Vector, w: Vector, distances: Vector, reached: NDArray[np.bool_]) -> Vector:
+    """Returns the next estimate. It leaves the points that it has `reached` only if the others pull harder."""
+    if not reached.any():
+        pull = w / distances
+        return np.asarray((pull / pull.sum()) @ x)
+    held = w[reached].sum()
+    here: Vector = (w[reached] / held) @ x[reached]
+    pull = w[~reached] / distances[~reached]
+    force = pull @ (x[~reached] - here)
+    strength = np.linalg.norm(force)
+    if strength <= held:
+        return here
+    return np.asarray(here + (1 - held / strength) * force / pull.sum())
 
 
 AGGREGATIONS: Mapping[str, Callable[[Sequence[Vector], Sequence[float]], Vector]] = {

@@ -17,6 +17,8 @@ from .games import classifiers, gaussians, private_means
 DIRECTED = nx.DiGraph([(0, 1), (1, 2), (2, 3), (3, 4), (4, 5), (5, 0), (0, 2), (0, 3), (0, 4), (2, 0)])
 LOSSY = Network(Duration("exponential", 1.0), link=Link(Duration("exponential", 2.0), loss=0.3, duplication=0.2))
 
+pytestmark = pytest.mark.filterwarnings("ignore:the push-sum weight")  # Most of it is in transit on `LOSSY`.
+
 
 def last_means(game, moves, network=None, **options):
     *_, last = virtual(game, seed=0, moves=moves, network=network, every=moves, **options)
@@ -125,6 +127,21 @@ def test_geometric_median_minimises_the_weighted_distances():
     offsets = points - geometric_median([*points], [*weights])
     assert np.abs(weights @ (offsets / np.linalg.norm(offsets, axis=1, keepdims=True))).max() < 1e-4
     assert np.abs(geometric_median([*points, np.full(3, 1e308)], [*weights, 1.0])).max() < 5
+
+
+@pytest.mark.parametrize("far", [1e3, 1e30, 1e308])
+@pytest.mark.parametrize("spread", [0.0, 1e-9, 0.1])
+def test_geometric_median_ignores_a_majority_with_little_weight(far, spread):
+    rng = np.random.default_rng(0)
+    honest = rng.uniform(-1, 1, (2, 3))
+    hostile = far * (1 - spread * rng.random((4, 3)))
+    assert np.abs(geometric_median([*honest, *hostile], [1000] * 2 + [10] * 4)).max() < 1
+
+
+def test_geometric_median_leaves_a_point_that_is_only_the_median_of_each_coordinate():
+    points = np.array([[0.0, 0.0], [1.0, 0.0], [0.0, 1.0]])
+    fermat_point = (3 - np.sqrt(3)) / 6
+    assert geometric_median([*points], [1.0] * 3) == pytest.approx([fermat_point] * 2, abs=1e-5)
 
 
 @pytest.mark.parametrize(("attack", "reason"), [(SignFlipper(), "range"), (Flooder(1, 2), "size")])

@@ -132,6 +132,8 @@ def blueprints(
     """
     releases_of(game)  # They are drawn here, so that all copies of a blueprint have the same release.
     graph, plan = game.graph, plan_of(game)
+    if plan is not None:
+        plan = plan.with_statistics({player: game.specs[player] for player in graph})
     position = {player: index for index, player in enumerate(graph)}
     result = []
     spaces: dict[Space, Space] = {}
@@ -174,14 +176,14 @@ def blueprints(
                 player, index, seed, spec, float(weight), neighbours, listeners, reader, sharing or len(graph), plan
             )
         )
-    return result if plan is None or plan.server is None else _around_server(result, plan.server)
+    return result if plan is None or plan.server is None else _around_server(result, plan.server, plan.rows)
 
 
-def _around_server(clients: list[Blueprint], name: str) -> list[Blueprint]:
-    """Connects every player to a server instead of its neighbours. The server weights each by its number of rows."""
+def _around_server(clients: list[Blueprint], name: str, rows: Mapping[Hashable, int]) -> list[Blueprint]:
+    """Connects every player to a server instead of its neighbours. The server weights each by its entry in `rows`."""
     first, space = clients[0], clients[0].spec.variables
     empty = PlayerSpec(first.spec.family, first.spec.model, space=first.spec.space, exchange=first.spec.exchange)
-    senders = {one.name: Neighbour(float(one.spec.rows), space) for one in clients}
+    senders = {one.name: Neighbour(float(rows[one.name]), space) for one in clients}
     server = Blueprint(
         name, len(clients), first.seed, empty, 0.0, senders, dict.fromkeys(senders, space), plan=first.plan
     )

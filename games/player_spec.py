@@ -12,6 +12,7 @@ from ..topology._support.plugins import Reference, load_plugin
 from .adversaries import RULES, Attack, Defence, Screen, Trust, Verifier
 from .data.tables.columns import Column
 from .errors import GameError
+from .exchange.moments import LabelledRows
 from .exchange.settings import Exchange
 from .families.base import Array, ExponentialFamily
 from .families.discrete import MOST_CELLS
@@ -411,6 +412,8 @@ class DataSummary:
         label: the name of the class variable, or None.
         variables: one space for each batch of `PlayerSpec.parts`, followed by one space for each batch of held-out
             rows.
+        labelled: the number and the moments of the labelled rows. It is None unless the player exchanges parameters
+            without a privacy budget.
 
     Raises:
         ValueError: there are no rows, or the statistics or class shares are not vectors of finite numbers.
@@ -421,6 +424,7 @@ class DataSummary:
     class_shares: NDArray[np.float64] | None
     label: str | None
     variables: tuple[Space, ...]
+    labelled: LabelledRows | None = None
 
     def __post_init__(self) -> None:
         if self.rows < 1 or not self.variables:
@@ -466,6 +470,7 @@ def without_rows(spec: PlayerSpec) -> PlayerSpec:
         class_shares=class_shares_among(spec.parts, str(label)) if labelled and not secret else None,
         label=label,
         variables=(spec.variables,) if secret else row_spaces(spec),  # the pattern of gaps is private too
+        labelled=_labelled_rows(spec),
     )
     release = None if spec.release is None else Release(spec.release.value)  # the original refers to the rows
     return replace(lean, summary=summary, release=release)
@@ -505,6 +510,13 @@ def exchangeable_rows(spec: PlayerSpec) -> tuple[tuple[Batch, ...], tuple[Batch,
     return tuple(part.restrict(space) for part in complete), (held.restrict(space),)
 
 
+def personal_label(spec: PlayerSpec) -> str | None:
+    """Returns the class variable that a personal model of this player predicts, or None."""
+    if spec.personal is not None and spec.personal.label:
+        return str(spec.personal.label)
+    return spec.label or getattr(spec.family, "label", None) or label_of(spec.variables)
+
+
 def label_of(space: Space) -> str | None:
     """Returns the name of the only scalar categorical variable of a space, or None unless there is exactly one."""
     return space.labels[0] if len(space.labels) == 1 else None
@@ -520,6 +532,14 @@ def class_shares_among(parts: Sequence[Batch], label: str) -> Array:
     """Returns the class proportions over several batches, `[k]`. The batches must have at least one row in total."""
     counts = sum(len(rows) * class_histogram(rows, label) for rows in parts)
     return np.asarray(counts / sum(map(len, parts)))
+
+
+def _labelled_rows(spec: PlayerSpec) -> LabelledRows | None:
+    if spec.exchange is None or spec.private is not None:
+        return None
+    label = personal_label(spec)
+    held = {variable.name: variable for part in spec.parts for variable in part.space}
+    return None if label is None else LabelledRows.of(spec.parts, list(held.values()), label)
 
 
 def _loaded_metrics(metrics: Any) -> dict[str, Callable[..., Any]]:

@@ -3,6 +3,7 @@
 from typing import Any
 
 from ...topology._compat.adapters import Adapter, old_attribute, old_members, takes_old
+from .parameter_vectors import loads_longer_vectors
 
 MOVED: dict[str, dict[str, str]] = {
     "agents": {
@@ -83,6 +84,9 @@ def _guard_of(player: Any) -> Any:
 
 
 ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
+    "agents.actors.checkpointing": {
+        "Checkpointer._load": [loads_longer_vectors(lambda checkpointer: checkpointer._host.players.values())]
+    },
     "agents.actors.plan": {
         "HostPlan": [old_members(wiring="graph_index", wirings="blueprints_by_graph")],
         "Report": [old_members(wiring="graph_index")],
@@ -120,6 +124,7 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
         ]
     },
     "agents.player": {
+        "Player.load": [loads_longer_vectors(lambda player: [player])],
         "Player": [
             takes_old(
                 "agents._compat.released.player",
@@ -145,7 +150,7 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
                 shares="agents.metrics.views.shares",
                 spending="agents.metrics.views.spending",
             ),
-        ]
+        ],
     },
     "agents.metrics.views": {"PlayerView": [takes_old(letters="received"), old_members(letters="received")]},
 }

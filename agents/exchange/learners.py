@@ -121,8 +121,6 @@ class NetworkLearner(Learner):
 
     def __init__(self, name: Hashable, model: Any, settings: Exchange, sources: Sequence[Source]) -> None:
         self._labelled = model.inputs.labelled(sources)
-        if self._labelled:
-            model.inputs.fit_scaling(self._labelled)
         super().__init__(name, model, settings, sources)
         self._rows = sum(len(source.batch) for source in self._labelled)
         self._rate = _RATE if settings.rate is None else settings.rate

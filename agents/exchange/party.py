@@ -4,7 +4,8 @@ A move merges the new messages, trains locally and sends the result. The model i
 parameters, so that metrics refer to the model that the method has produced, and not to the last local update.
 """
 
-from collections.abc import Callable, Hashable, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 from typing import Any, Protocol, final
@@ -14,10 +15,12 @@ import numpy as np
 from ...games import Batch, Gossip, PlayerSpec
 from ...games.adversaries import Occasion, Poisoner
 from ...games.exchange.context import ExchangeContext, Vector
+from ...games.exchange.methods import PushSum
+from ...topology._support.ignored import warn_caller
 from ..deferred_calls import call_model
 from ..mailbox import Mailbox
 from ..messages import Message
-from ..models.protocol import GenerativeModel, ModelError, Request, State
+from ..models.protocol import GenerativeModel, ModelError, Request, Source, State
 from ..models.sampling import own_sources
 from ..plugins import Plugin, describe_exception
 from ..sender import Generate, Move, Speaker
@@ -28,7 +31,7 @@ from .payload import number_in, packed, parameters_in, payload_space
 from .plan import ExchangePlan, SharedNetwork
 
 _HUGE = 1e30
-"""If a received value is this large, an overflow while merging is the sender's fault, and not the method's."""
+"""If a value is this large before a merge, an overflow is not the method's fault."""
 
 
 class Edge(Protocol):
@@ -65,6 +68,7 @@ class Party:
         serves: whether this party is the server.
         network: the personal network that the player trains, or None if it trains its generative model.
         audited: whether each move also generates rows from the parameters that were sent last; see `Move.revealed`.
+        offline: the players that the engine knows to be offline. Push-sum sends them nothing, as it would lose weight.
     """
 
     def __init__(
@@ -88,6 +92,8 @@ class Party:
             parts, attack = tuple(_poisoned(part, attack, streams["conduct"]) for part in parts), None
         self._sources = own_sources(parts, 1.0)
         self.network = None if plan.network is None else _network(spec, plan.network, place[0])
+        if self.network is not None:
+            _set_scaling(self.network, plan, self._sources)
         self._learner: Learner = (ModelLearner if self.network is None else NetworkLearner)(
             name, self.network or model, plan.settings, self._sources
         )
@@ -96,6 +102,7 @@ class Party:
         self.speaker = Speaker(name, self.space, replace(spec, samples=1, conduct=attack), mailbox, streams)
 
         self.audited = False
+        self.offline: Collection[Hashable] = ()
         self._own: Vector | None = None  # the result of the last local training, or the server's global model
         self._sent_to: tuple[Hashable, ...] = ()
         self._training: tuple[Vector, Callable[[], Vector]] | None = None
@@ -150,27 +157,31 @@ class Party:
         else:
             start, fault = self._merged(self._own, number, self_weight, edges)
         learner.set(start)
-        self._training = start, learner.train(start, number, getattr(self._method.owner, "gain", 1.0), rng, threads)
+        gain = getattr(self._method.owner, "gain", 1.0)
+        with self._naming_attacks():
+            self._training = start, learner.train(start, number, gain, rng, threads)
         return fault
 
     def publish(self, number: int) -> Move:
         """Performs the second half of a move: finishes the local training, and creates the messages.
 
         Raises:
-            ModelError: the model or the method failed, or the trained parameters are not finite.
+            ModelError: the model or the method failed, or training diverged and no attack can have caused it.
         """
         requests = (self._plan.server,) if self._is_client else ()
         training, self._training, self._sent_to = self._training, None, ()
         if training is None:
             return Move(number, {}, requests, revealed=self._revealed)
-        start, trained = training[0], training[1]()
+        start, finish = training
+        with self._naming_attacks():
+            trained = finish()
         if not np.isfinite(trained).all():
-            cause = "its parameters hold NaN or an infinity after local training; lower the learning rate"
-            raise ModelError(str(self._name), number, cause)
+            self._report_divergence(number)
+            trained = start
         self._learner.set(self._fine_tuned(start, trained))
         trained.flags.writeable = False
         self._own = trained
-        move = self.speaker.send(number, self._audiences(number, trained, self.speaker.receivers(number)), requests)
+        move = self.speaker.send(number, self._audiences(number, trained, self._receivers(number)), requests)
         self._sent_to = tuple(move.messages)
         return replace(move, revealed=self._revealed)
 
@@ -227,9 +238,42 @@ class Party:
                 raise self._method.error(self._name, number, cause)
             merged = result.astype(own.dtype)
         fault = self._learner.fault(merged)
-        if fault == "finite" and all(np.abs(values).max() < _HUGE for values in received.values()):
+        if fault == "finite" and all(np.abs(values).max() < _HUGE for values in (own, *received.values())):
             raise self._method.error(self._name, number, "it returned NaN or an infinity, expected finite parameters")
         return (own, fault) if fault else (merged, None)
+
+    @property
+    def _exposed(self) -> bool:
+        """Whether the player may have merged an attacker's parameters."""
+        return self._plan.attacked and self._own is not None
+
+    @contextmanager
+    def _naming_attacks(self) -> Iterator[None]:
+        """Adds to the error of a model that an attack may have caused it."""
+        try:
+            yield
+        except ModelError as error:
+            if not self._exposed:
+                raise
+            advice = "the game has Byzantine players, whose attack may have ruined the merged parameters"
+            raise ModelError(error.player, error.move, f"{error.cause}; {advice}") from error
+
+    def _report_divergence(self, number: int) -> None:
+        """Raises `ModelError`, or only warns if an attack may be the cause, whose damage the run is to measure."""
+        if not self._exposed and self._spec.conduct is None:
+            cause = "its parameters hold NaN or an infinity after local training; lower the learning rate"
+            raise ModelError(str(self._name), number, cause)
+        warn_caller(
+            "local training gave NaN or an infinity in a game with Byzantine players, and such updates are discarded; "
+            "the cause is the attack, or a learning rate that is too high",
+            UserWarning,
+        )
+
+    def _receivers(self, number: int) -> tuple[Hashable, ...]:
+        receivers = self.speaker.receivers(number)
+        if isinstance(self._method.owner, PushSum):
+            return tuple(one for one in receivers if one not in self.offline)
+        return receivers
 
     def _fine_tuned(self, merged: Vector, trained: Vector) -> Vector:
         """Returns the parameters that the player uses until its next move."""
@@ -284,8 +328,15 @@ def _network(spec: PlayerSpec, common: SharedNetwork, seed: int) -> Any:
     if own.personal.kind is common.personal.kind and own.personal.options == common.personal.options:
         return network
     built = own.build(seed)
-    built.set_parameters(network.get_parameters())
+    built.start_like(network)
     return built
+
+
+def _set_scaling(network: Any, plan: ExchangePlan, sources: Sequence[Source]) -> None:
+    if plan.moments is not None:
+        network.fix_scaling(plan.moments)
+    elif labelled := network.inputs.labelled(sources):
+        network.inputs.fit_scaling(labelled)
 
 
 def _poisoned(rows: Batch, attack: Poisoner, rng: np.random.Generator) -> Batch:

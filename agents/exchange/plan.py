@@ -1,16 +1,18 @@
 """What all players of a game must agree on in order to exchange parameters, and its check before play."""
 
 from collections.abc import Hashable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple, cast
 
 import numpy as np
 
 from ...games import Game, PlayerSpec, Space
+from ...games.exchange.moments import LabelledRows, Moments, pooled_moments
 from ...games.exchange.settings import SERVER, Exchange, ExchangeError
 from ...games.model_traits import building_on_cpu
 from ...games.personal import Personal
 from ...games.privacy import PrivacyError
+from ...topology._support.ignored import warn_caller
 from ..models.protocol import HasParameters
 
 
@@ -50,12 +52,19 @@ class ExchangePlan:
             the initial weights, and players without a personal model train it too.
         players: all players, in the order of the graph, if there is a server.
         server: the name of the server, or None.
+        attacked: whether any player is Byzantine.
+        rows: the number of rows on which each player trains, by which a server weights it; see `with_statistics`.
+        moments: the moments of the labelled rows of all players, by which a network standardises a table. If they are
+            None, each player starts from its own scaling, which is then merged like a parameter.
     """
 
     settings: Exchange
     network: SharedNetwork | None
     players: tuple[Hashable, ...] = ()
     server: str | None = None
+    attacked: bool = False
+    rows: Mapping[Hashable, int] = field(default_factory=dict)
+    moments: Mapping[str, Moments] | None = None
 
     @staticmethod
     def of(specs: Mapping[Hashable, PlayerSpec]) -> "ExchangePlan | None":
@@ -64,12 +73,33 @@ class ExchangePlan:
         if settings is None:
             return None
         network = next(filter(None, map(SharedNetwork.of, specs.values())), None)
+        attacked = any(spec.conduct is not None for spec in specs.values())
         if not settings.has_server:
-            return ExchangePlan(settings, network)
+            return ExchangePlan(settings, network, attacked=attacked)
         server = SERVER
         while server in specs:
             server += "'"
-        return ExchangePlan(settings, network, tuple(specs), server)
+        return ExchangePlan(settings, network, tuple(specs), server, attacked)
+
+    def with_statistics(self, specs: Mapping[Hashable, PlayerSpec]) -> "ExchangePlan":
+        """Returns the plan with the `rows` and `moments` of all players. A network trains only on labelled rows."""
+        plan = replace(self, rows={player: spec.rows for player, spec in specs.items()})
+        if self.network is None:
+            return plan
+        summaries = {}
+        for player, spec in specs.items():
+            summary = _labelled_rows(spec, SharedNetwork.of(spec) or self.network)
+            if summary is None:
+                warn_caller(
+                    f"the summary of player {player} does not describe its labelled rows, so a server counts all rows, "
+                    "and the scaling of a table is averaged instead of pooled; set the player's `exchange` and `label` "
+                    "before calling without_rows",
+                    UserWarning,
+                )
+                return plan
+            summaries[player] = summary
+        rows = {player: summary.rows for player, summary in summaries.items()}
+        return replace(self, rows=rows, moments=pooled_moments(list(summaries.values())))
 
 
 def plan_of(game: Game) -> ExchangePlan | None:
@@ -127,6 +157,18 @@ def require_exchange(game: Game) -> None:
                 f"players {first[0]} and {player} have models of different shapes ({name}: {found}), whose parameters "
                 "cannot be averaged; give all players the same model, or set play.exchange=data"
             )
+
+
+def _labelled_rows(spec: PlayerSpec, network: SharedNetwork) -> LabelledRows | None:
+    """Summarises the rows on which a player trains a network. Returns None if it has only a summary that lacks this."""
+    if spec.summary is None:
+        return LabelledRows.of(spec.parts, list(network.space), str(network.label))
+    labelled = spec.summary.labelled
+    if labelled is not None and labelled.label == network.label:
+        return labelled
+    if not any(str(network.label) in space for space in spec.summary.variables):
+        return LabelledRows(str(network.label), 0, {})
+    return None
 
 
 def _shapes(

@@ -1,12 +1,13 @@
 """Classifiers that train on weighted sources and generate nothing: their input encoding, and scikit-learn's."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple, final
 
 import numpy as np
 from numpy.typing import NDArray
 
 from ...games import Batch, Space, SpaceError, Variable
+from ...games.exchange.moments import Moments
 from .protocol import Array, Source, State, require_at_least
 from .sampling import allocate
 
@@ -87,9 +88,18 @@ class Inputs:
         inputs = self._raw([s.batch for s in labelled])
         known = _row_weights(labelled)[:, None] * ~np.isnan(inputs)
         known /= np.maximum(known.sum(axis=0), np.finfo(np.float64).tiny)
-        self._mean = np.nansum(known * inputs, axis=0)
-        spread = np.sqrt(np.nansum(known * (inputs - self._mean) ** 2, axis=0))
-        self._scale = np.where(self._numbers & (spread > 1e-12 * np.abs(self._mean)), spread, 1.0)
+        mean = np.nansum(known * inputs, axis=0)
+        self._set_scaling(mean, np.nansum(known * (inputs - mean) ** 2, axis=0))
+
+    def use_moments(self, moments: Mapping[str, Moments]) -> None:
+        """Sets the means and scales of a table from the moments of its variables. One without any is not scaled."""
+        if self._array:
+            return
+        columns = []
+        for variable in self._variables:
+            zeros = np.zeros(variable.size * (variable.categories or 1))
+            columns.append(moments.get(variable.name, Moments(0, zeros, zeros)))
+        self._set_scaling(np.hstack([one.mean for one in columns]), np.hstack([one.variance for one in columns]))
 
     def examples(self, labelled: Sequence[Source]) -> Examples:
         """Returns the encoded rows of labelled sources."""
@@ -109,6 +119,11 @@ class Inputs:
     def load(self, state: State) -> None:
         """Restores a result of `state()`."""
         self._mean, self._scale = np.array(state["mean"], np.float64), np.array(state["scale"], np.float64)
+
+    def _set_scaling(self, mean: Array, variance: Array) -> None:
+        spread = np.sqrt(variance)
+        self._mean = mean
+        self._scale = np.where(self._numbers & (spread > 1e-12 * np.abs(mean)), spread, 1.0)
 
     def _has(self, batch: Batch) -> bool:
         return any(v.name in batch.space for v in self._variables)

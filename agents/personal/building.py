@@ -13,7 +13,7 @@ import numpy as np
 from ...games import Game, GameError, PlayerSpec, Space
 from ...games.model_traits import ModelFactory, building_on_cpu
 from ...games.personal import Personal
-from ...games.player_spec import label_of, row_spaces
+from ...games.player_spec import personal_label, row_spaces
 from ...topology import require_name
 from ..models.classifiers import Inputs, SklearnClassifier
 from ..models.exponential_family import ExponentialFamilyModel
@@ -82,9 +82,9 @@ def build_personal(personal: Personal, space: Space, label: str | None, seed: in
         if isinstance(kind, type) or not any(hasattr(kind, name) for name in ("forward", "fit", "learn")):
             model = _called(kind, options, space, label, seed)
             if not isinstance(kind, type | ModelFactory) and hasattr(model, "forward"):
-                model = copy.deepcopy(model)  # A function may return the same network at each call.
+                model = _copy(model)  # A function may return the same network at each call.
         else:
-            model = copy.deepcopy(kind)
+            model = _copy(kind)
         wrapper = _wrapper_of(model)
         parameters = () if wrapper is None else inspect.signature(wrapper).parameters.values()
         known = [*_parameters(kind), *(p.name for p in parameters if p.kind is p.KEYWORD_ONLY)]
@@ -102,10 +102,15 @@ def personal_variables(spec: PlayerSpec) -> tuple[Space, str | None]:
     assert isinstance(personal, Personal)
     for name in personal.variables or ():
         require_name("variable of the generator,", name, space.names)
-    label = personal.label or spec.label or getattr(spec.family, "label", None) or label_of(space)
+    label = personal_label(spec)
     held = {name for part in row_spaces(spec) for name in part.names} if spec.rows else set(space.names)
     names = {label, *held.intersection(personal.variables or space.names)}
     return Space(tuple(v for v in space if v.name in names)), label
+
+
+def training_options(personal: Personal) -> list[str]:
+    """Returns the names of the options that the user's class or function does not take itself."""
+    return [name for name in personal.options if name not in _parameters(personal.kind)]
 
 
 def has_personal(game: Game) -> bool:
@@ -181,11 +186,23 @@ def _parameters(make: Any) -> Mapping[str, inspect.Parameter]:
     return {name: p for name, p in parameters if p.kind in (p.POSITIONAL_OR_KEYWORD, p.KEYWORD_ONLY)}
 
 
+def _is_network(model: Any) -> bool:
+    return "torch" in sys.modules and isinstance(model, sys.modules["torch"].nn.Module)
+
+
+def _copy(model: Any) -> Any:
+    if not _is_network(model):
+        return copy.deepcopy(model)
+    from ..models.neural.adapting.copying import copy_network
+
+    return copy_network(model)
+
+
 def _wrapper_of(model: Any) -> Callable[..., PersonalModel] | None:
     """Returns the class that adapts a network or a scikit-learn classifier, or None if the model needs no adapter."""
     if all(hasattr(model, name) for name in ("space", "learn", "state", "load")):
         return None
-    if "torch" in sys.modules and isinstance(model, sys.modules["torch"].nn.Module):
+    if _is_network(model):
         from ..models.neural.classifier import TorchClassifier
 
         return TorchClassifier

@@ -24,7 +24,8 @@ class ExchangeContext:
         own: the parameters after the player's last local training, `[d]`. For a server, they are the global model.
         self_weight: the weight of `own`. It is α_ii, plus the weights of the neighbours that have sent nothing new.
         received: the newest parameters of each sender, `[d]`. It has only valid messages that no earlier move has used.
-        weights: the weight α_ij of each sender in `received`. For a server, it is the sender's number of private rows.
+        weights: the weight α_ij of each sender in `received`. For a server, it is the sender's number of private rows,
+            or of labelled rows if the players train a personal network.
         numbers: the number that came with each message, if the method has a method `send`.
         rng: a random generator that depends only on the seed, the player and the move.
     """

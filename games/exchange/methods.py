@@ -4,6 +4,9 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, ClassVar, final
 
+import numpy as np
+
+from ...topology._support.ignored import warn_caller
 from .aggregation import AGGREGATIONS, require_aggregation, weighted_mean
 from .context import ExchangeContext, Vector
 
@@ -100,6 +103,9 @@ _LEAST_WEIGHT, _LARGEST_GAIN = 0.01, 4.0
 Both matter only for a player that has received little for some time, whose steps and rounding errors would explode.
 """
 
+_PATIENCE = 10
+"""A push-sum player warns when its `gain` has been at the limit for this many consecutive moves."""
+
 
 @final
 class PushSum:
@@ -109,12 +115,16 @@ class PushSum:
     receivers, and adds what it receives. Its local steps are scaled by 1 / y. A message holds the running totals of its
     edge, so the next message makes up for one that was lost or replaced. The weights α are not used.
 
+    The sender keeps the totals in double precision. A message rounds them to the precision of the model, and the next
+    message makes up for that error too.
+
     Sources: Assran et al., *Stochastic Gradient Push for Distributed Deep Learning*, 2019; Hadjicostis, Vaidya &
     Domínguez-García, *Robust Distributed Average Consensus via Exchange of Running Sums*, 2016.
     """
 
     def __init__(self) -> None:
         self.weight = 1.0
+        self.starved_moves = 0
         self.sent: dict[str, tuple[Vector, float]] = {}
         self.used: dict[str, tuple[Vector, float]] = {}
 
@@ -125,12 +135,13 @@ class PushSum:
 
     def __call__(self, context: ExchangeContext) -> Vector:
         """Adds the increase of each edge's totals to the player's sum and weight, and returns their ratio."""
-        total = self.weight * context.own
+        total = self.weight * context.own.astype(np.float64)
         for sender, values in context.received.items():
             old_values, old_weight = self.used.get(repr(sender), (0.0, 0.0))
             self.used[repr(sender)] = values, context.numbers[sender]
             if (weight := context.numbers[sender] - old_weight) > 0:  # Totals fall if the sender was rolled back.
-                total, self.weight = total + (values - old_values), self.weight + weight
+                total, self.weight = total + (values.astype(np.float64) - old_values), self.weight + weight
+        self._watch_weight()
         return total / self.weight
 
     def send(self, parameters: Vector, receivers: Sequence[Hashable]) -> Mapping[Hashable, tuple[Vector, float]]:
@@ -139,8 +150,21 @@ class PushSum:
         self.weight -= share * len(receivers)
         for receiver in receivers:
             values, weight = self.sent.get(repr(receiver), (0.0, 0.0))
-            self.sent[repr(receiver)] = values + share * parameters, weight + share
+            self.sent[repr(receiver)] = values + share * parameters.astype(np.float64), weight + share
         return {receiver: self.sent[repr(receiver)] for receiver in receivers}
+
+    def _watch_weight(self) -> None:
+        if self.gain < _LARGEST_GAIN:
+            self.starved_moves = 0
+            return
+        self.starved_moves += 1
+        if self.starved_moves == _PATIENCE:
+            warn_caller(
+                f"the push-sum weight of a player has been at most {1 / _LARGEST_GAIN:g} for {_PATIENCE} moves, so its "
+                f"learning rate is multiplied by {_LARGEST_GAIN:g}; weight drains to failed or slow links and to "
+                "players that send little back, so lower the rate, or use d-psgd",
+                UserWarning,
+            )
 
 
 METHODS: Mapping[str, Callable[..., Any]] = {

@@ -1,5 +1,6 @@
 """The names that released versions used in `runners`. `topology._compat.hook` explains the tables."""
 
+from ...agents._compat.parameter_vectors import loads_longer_vectors
 from ...topology._compat.adapters import Adapter, old_members, takes_old
 from ...topology._compat.fields import old_dataclass, old_field
 from .averaging import loads_averaged_models
@@ -255,7 +256,7 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
     "runners.engines.cluster.play": {"cluster": [takes_old(*_NOW_IN_DEPLOYMENT, looks="measurements")]},
     "runners.engines.fleet.simulation": {"fleet": [takes_old(looks="measurements")]},
     "runners.engines.local.loop": {
-        "Simulation.load": [loads_averaged_models],
+        "Simulation.load": [loads_averaged_models, loads_longer_vectors(lambda run: run.players.values())],
         "Simulation.observe": [takes_old(looks="measurements")],
         "rounds": [takes_old(looks="measurements")],
         "virtual": [takes_old(looks="measurements")],

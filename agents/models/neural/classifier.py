@@ -11,12 +11,17 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from ....games import Batch, Space
+from ....games.exchange.moments import Moments
 from ....games.space import require_count
+from ....topology._support.ignored import warn_caller
 from ..classifiers import Inputs
 from ..protocol import Array, Source, State, took_step
 from ..sampling import allocate
+from .adapting.outputs import logits_in
+from .adapting.rehearsal import changed_buffers, copied_buffers, rehearse
+from .adapting.switching import ModeSwitch
 from .devices import choose_device
-from .modes import TrainingMode, global_seed, inference
+from .modes import global_seed, inference, running_statistics
 
 _CHUNK = 250
 """The number of rows that are classified at once. Larger chunks leave the CPU's cache, and are slower."""
@@ -34,7 +39,8 @@ class TorchClassifier:
     `learn`, and its random layers are seeded from the generator that `learn` gets.
 
     Arguments:
-        network: the network, which is trained in place. `classifiers.Inputs` describes its input.
+        network: the network, which is trained in place. `classifiers.Inputs` describes its input, `logits_in` its
+            output, and `ModeSwitch` its modes.
         space: the variables, including the label.
         label: the name of the class variable.
         steps: the number of gradient steps in each call of `learn`.
@@ -74,11 +80,20 @@ class TorchClassifier:
         self._steps, self._batch, self._rate = steps, batch, rate
         self._weight_decay, self._label_smoothing = weight_decay, label_smoothing
         self._device = choose_device(device)
-        self.network, self._mode = network.to(self._device), TrainingMode(network)
+        self.network = network.to(self._device)
+        self._mode = ModeSwitch(network)
+        self._fixed_scaling = False
         self._layout = torch.contiguous_format
         self._require_logits()
         if len(self.inputs.shape) == 3:
             self._prefer_channels_last()
+        self._behaviour = rehearse(self._mode, self._blank(), self.inputs.classes)
+        if self._behaviour.squashing:
+            warn_caller(
+                f"the network ends in a {self._behaviour.squashing}, whose bounded values are used as logits and can "
+                "slow its training; remove this activation",
+                UserWarning,
+            )
 
     @property
     def examples(self) -> int:
@@ -94,10 +109,10 @@ class TorchClassifier:
         inputs, classes, weights = self.inputs.fit(sources)
         counts = allocate(weights.tolist(), self._steps * self._batch, rng)
         batches = rng.permutation(np.repeat(np.arange(len(classes)), counts)).reshape(self._steps, self._batch)
-        trained = [parameter for parameter in self.network.parameters() if parameter.requires_grad]
+        trained = self._trainable()
         fused = self._device.type in ("cpu", "cuda")
         optimizer = torch.optim.AdamW(trained, self._rate, weight_decay=self._weight_decay, fused=fused)
-        with self._mode.enabled(), global_seed(int(rng.integers(2**63)), self._device), torch.enable_grad():
+        with self._mode.training(), global_seed(int(rng.integers(2**63)), self._device), torch.enable_grad():
             for step, rows in enumerate(batches):
                 took_step(step, self._steps)
                 height = _cycle((step + 0.5) / self._steps)
@@ -139,31 +154,66 @@ class TorchClassifier:
             if len(rows)
         ]
         inputs, classes, _ = self.inputs.examples(parts)
-        trained = [parameter for parameter in self.network.parameters() if parameter.requires_grad]
+        trained = self._trainable()
         anchors = [(parameter, parameter.detach().clone()) for parameter in trained if proximal]
         fused = self._device.type in ("cpu", "cuda")
         optimizer = torch.optim.SGD(trained, rate, momentum, weight_decay=weight_decay, fused=fused)
-        with self._mode.enabled(), global_seed(int(rng.integers(2**63)), self._device), torch.enable_grad():
+        if momentum:  # The fused optimiser fails if a parameter gets its first gradient in a later step.
+            for parameter in trained:
+                optimizer.state[parameter]["momentum_buffer"] = torch.zeros_like(parameter)
+        constants = self.constants()
+        with self._mode.training(), global_seed(int(rng.integers(2**63)), self._device), torch.enable_grad():
             for step, rows in enumerate(np.split(positions, np.cumsum([len(batch) for batch in batches])[:-1])):
                 took_step(step, len(batches))
                 targets = torch.from_numpy(classes[rows]).to(self._device)
                 functional.cross_entropy(self._logits(inputs[rows]), targets).backward()  # type: ignore[no-untyped-call]
                 for parameter, anchor in anchors:
-                    if parameter.grad is not None:
-                        parameter.grad.add_(parameter.detach() - anchor, alpha=proximal)
+                    if parameter.grad is None:
+                        parameter.grad = torch.zeros_like(parameter)
+                    parameter.grad.add_(parameter.detach() - anchor, alpha=proximal)
                 optimizer.step()
                 optimizer.zero_grad()
+        if changed := changed_buffers(self.network, constants):
+            warn_caller(
+                f"training changed the buffer {min(changed)}, which is not exchanged because it stayed constant in "
+                "trial passes before play; each player keeps its own values",
+                UserWarning,
+            )
+
+    def fix_scaling(self, moments: Mapping[str, Moments]) -> None:
+        """Standardises a table by these moments. The scaling is then no parameter, and `load` does not change it."""
+        self.inputs.use_moments(moments)
+        self._fixed_scaling = True
+
+    def constants(self) -> dict[str, Tensor]:
+        """Returns copies of the floating-point buffers that training does not change, such as masks."""
+        return {
+            name: values for name, values in copied_buffers(self.network).items() if name in self._behaviour.constants
+        }
+
+    def start_like(self, other: "TorchClassifier") -> None:
+        """Copies the parameters of another classifier, and the constants that have the same name and shape in both."""
+        self.set_parameters(other.get_parameters())
+        buffers = dict(self.network.named_buffers())
+        for name, values in other.constants().items():
+            if name in buffers and buffers[name].shape == values.shape:
+                buffers[name].copy_(values)
 
     def get_parameters(self) -> dict[str, NDArray[Any]]:
-        """Returns the trainable parameters, the floating-point buffers, and the scaling of a table's columns."""
-        arrays = {name: np.array(values.cpu().numpy(), order="C") for name, values in self._shared().items()}
+        """Returns the trainable parameters, the buffers that training changes, and the scaling unless it is fixed."""
+        with self._mode.training():
+            arrays = {name: np.array(values.cpu().numpy(), order="C") for name, values in self._shared().items()}
+        if self._fixed_scaling:
+            return arrays
         return arrays | {f"<inputs>.{name}": x.astype(np.float32) for name, x in self.inputs.state().items()}
 
     def set_parameters(self, parameters: Mapping[str, NDArray[Any]]) -> None:
         """Sets the parameters, given in the form that `get_parameters` returns."""
-        self.inputs.load({name: parameters[f"<inputs>.{name}"] for name in self.inputs.state()})
-        for name, values in self._shared().items():
-            values.copy_(torch.as_tensor(parameters[name]))
+        if not self._fixed_scaling:
+            self.inputs.load({name: parameters[f"<inputs>.{name}"] for name in self.inputs.state()})
+        with self._mode.training():  # In evaluation mode, a layer may have merged its adapters into frozen weights.
+            for name, values in self._shared().items():
+                values.copy_(torch.as_tensor(parameters[name]))
 
     def class_probabilities(self, batch: Batch) -> Array:
         """Returns the probability of each class, `[n, classes]`, computed in evaluation mode."""
@@ -172,6 +222,10 @@ class TorchClassifier:
             for start in range(0, len(batch), _CHUNK):
                 logits = self._logits(self.inputs.encode(batch.select(slice(start, start + _CHUNK))))
                 shares[start : start + _CHUNK] = logits.cpu().double().softmax(1).numpy()
+        undefined = np.isnan(shares).any(axis=1)
+        if undefined.any():  # An attack can ruin a network, which must then get a poor score instead of none.
+            warn_caller("the network's output is not finite for some rows, which get equal probabilities", UserWarning)
+            shares[undefined] = 1 / self.inputs.classes
         return shares
 
     def state(self) -> State:
@@ -181,23 +235,37 @@ class TorchClassifier:
 
     def load(self, state: State) -> None:
         """Restores a result of `state()`."""
-        self.inputs.load(state["inputs"])
+        if not self._fixed_scaling:
+            self.inputs.load(state["inputs"])
         self.network.load_state_dict({name: torch.tensor(values) for name, values in state["network"].items()})
 
+    def _trainable(self) -> list[nn.Parameter]:
+        with self._mode.training():
+            return [parameter for parameter in self.network.parameters() if parameter.requires_grad]
+
     def _shared(self) -> dict[str, Tensor]:
-        """Returns the tensors that training changes. They share their memory with the network."""
-        frozen = {name for name, parameter in self.network.named_parameters() if not parameter.requires_grad}
-        tensors = self.network.state_dict().items()
-        return {name: values for name, values in tensors if name not in frozen and values.is_floating_point()}
+        """Returns each floating-point tensor that training changes once. They share their memory with the network."""
+        tensors: dict[str, Tensor] = {name: one for name, one in self.network.named_parameters() if one.requires_grad}
+        varying = self.network.state_dict().keys() - self._behaviour.constants
+        tensors |= {name: one for name, one in self.network.named_buffers() if name in varying}
+        return {name: one.detach() for name, one in tensors.items() if one.is_floating_point()}
 
     def _logits(self, inputs: NDArray[np.float32]) -> Tensor:
-        logits: Tensor = self.network(torch.from_numpy(inputs).to(self._device).clone(memory_format=self._layout))
-        return logits
+        if len(inputs) == 1 and self._behaviour.needs_two_rows:
+            with running_statistics(self.network):  # Two equal rows have no variance to normalise by.
+                return self._logits(np.repeat(inputs, 2, axis=0))[:1]
+        return logits_in(self.network(self._tensor(inputs)), (len(inputs), self.inputs.classes))
+
+    def _tensor(self, inputs: NDArray[np.float32]) -> Tensor:
+        return torch.from_numpy(inputs).to(self._device).clone(memory_format=self._layout)
+
+    def _blank(self) -> Tensor:
+        return self._tensor(np.zeros((3, *self.inputs.shape), np.float32))
 
     def _probe(self) -> object:
         """Returns the network's output for three blank rows. It also creates the weights of lazy layers."""
         with inference(self.network):
-            return self._logits(np.zeros((3, *self.inputs.shape), np.float32))
+            return self.network(self._blank())
 
     def _require_logits(self) -> None:
         shape, classes = [3, *self.inputs.shape], self.inputs.classes
@@ -209,13 +277,13 @@ class TorchClassifier:
                 f"the network fails on a float32 batch of the shape {shape} ({type(error).__name__}: {cause}); make "
                 "its layers fit this shape"
             ) from error
-        if not isinstance(output, Tensor) or output.shape != (3, classes):
-            found = f"the shape {list(output.shape)}" if isinstance(output, Tensor) else f"a {type(output).__name__}"
+        if isinstance(output, Tensor) and output.shape != (3, classes):
             raise ValueError(
-                f"the network returns {found} for a batch of the shape {shape}, expected [3, {classes}]; give its last "
-                f"layer one output for each of the {classes} classes"
+                f"the network returns the shape {list(output.shape)} for a batch of the shape {shape}, expected "
+                f"[3, {classes}]; give its last layer one output for each of the {classes} classes"
             )
-        if not any(parameter.requires_grad for parameter in self.network.parameters()):
+        logits_in(output, (3, classes))
+        if not self._trainable():
             raise ValueError("the network has no trainable parameter; unfreeze a layer")
 
     def _prefer_channels_last(self) -> None:

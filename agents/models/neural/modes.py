@@ -57,6 +57,12 @@ def inference(network: nn.Module) -> Iterator[None]:
         yield
 
 
+def running_statistics(network: nn.Module) -> AbstractContextManager[None]:
+    """Makes batch normalisation use its running statistics within the block, and leave them unchanged."""
+    layers = [layer for layer in network.modules() if isinstance(layer, nn.modules.batchnorm._BatchNorm)]
+    return _switched([layer for layer in layers if layer.training], False)
+
+
 @contextmanager
 def global_seed(seed: int, device: torch.device) -> Iterator[None]:
     """Seeds torch's global generators of the CPU and of `device` within the block, and restores them afterwards.

@@ -1,0 +1,74 @@
+"""The counts, means and variances of labelled rows, on which players agree before they train one network."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ..space import Batch, Variable
+
+
+class Moments(NamedTuple):
+    """The `mean` and `variance`, `[width]`, of one variable in the `rows` that have it. Categories are one-hot."""
+
+    rows: int
+    mean: NDArray[np.float64]
+    variance: NDArray[np.float64]
+
+
+@dataclass(frozen=True, eq=False)
+class LabelledRows:
+    """A summary of the rows on which a classifier trains, which are those with the label and another variable.
+
+    Arguments:
+        label: the name of the class variable.
+        rows: the number of these rows.
+        moments: the moments of the other variables, by name. A single array has none, because it is not standardised.
+    """
+
+    label: str
+    rows: int
+    moments: Mapping[str, Moments]
+
+    @staticmethod
+    def of(parts: Sequence[Batch], variables: Sequence[Variable], label: str) -> "LabelledRows":
+        """Summarises a player's private rows for a classifier over `variables`."""
+        inputs = [v for v in variables if v.name != label and v.gap_of is None]
+        labelled = [part for part in parts if label in part.space and any(v.name in part.space for v in inputs)]
+        rows = sum(map(len, labelled))
+        if len(inputs) == 1 and inputs[0].shape:
+            return LabelledRows(label, rows, {})
+        moments = {}
+        for variable in inputs:
+            if values := [part[variable.name] for part in labelled if part and variable.name in part.space]:
+                moments[variable.name] = _moments(variable, np.concatenate(values))
+        return LabelledRows(label, rows, moments)
+
+
+def pooled_moments(summaries: Sequence[LabelledRows]) -> dict[str, Moments]:
+    """Returns the moments of all rows together. Their variance includes the spread between the players' means."""
+    groups: dict[str, list[Moments]] = {}
+    for summary in summaries:
+        for name, moments in summary.moments.items():
+            groups.setdefault(name, []).append(moments)
+    return {name: _pooled(group) for name, group in groups.items()}
+
+
+def _moments(variable: Variable, values: NDArray[np.generic]) -> Moments:
+    rows = len(values)
+    columns = values.reshape(rows, -1)
+    if variable.categories is None:
+        numbers = columns.astype(np.float64)
+        offsets = numbers - numbers[0]  # A constant column then has a variance of exactly 0.
+        return Moments(rows, numbers[0] + offsets.mean(axis=0), offsets.var(axis=0))
+    shares = np.concatenate([np.bincount(column, minlength=variable.categories) for column in columns.T]) / rows
+    return Moments(rows, shares, shares * (1 - shares))
+
+
+def _pooled(group: Sequence[Moments]) -> Moments:
+    rows = [one.rows for one in group]
+    mean = np.average([one.mean for one in group], axis=0, weights=rows)
+    variance = np.average([one.variance + (one.mean - mean) ** 2 for one in group], axis=0, weights=rows)
+    return Moments(sum(rows), mean, variance)

@@ -225,6 +225,7 @@ class Simulation:
         def learn(player: Player) -> None:
             if player.party is not None:
                 player.party.audited = self.on_delivery is not None
+                player.party.offline = self._world.offline
             player.learn(0 if first else player.moves + 1, alone=self._alone)
 
         if self._each is map:

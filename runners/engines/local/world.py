@@ -2,7 +2,7 @@
 
 from bisect import bisect_right
 from collections import Counter
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from operator import itemgetter
 from typing import Any, TypeAlias, final
@@ -128,6 +128,11 @@ class World:
     def time(self) -> float:
         """The time on the clock, in mean compute times."""
         return self._queue.time
+
+    @property
+    def offline(self) -> Collection[Hashable]:
+        """The players that are absent now, for any reason."""
+        return self._away
 
     def has_read(self, player: Hashable) -> bool:
         """Returns whether a player is in the middle of a move for which it has already read its mailbox."""

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from itertools import product
 from typing import TYPE_CHECKING
 
+from ...agents.exchange.unused_settings import review_personal_settings
 from ...games import Game
 from ...games.exchange.settings import ExchangeError
 from ...games.game_features import FEATURES, Support, features_of
@@ -164,7 +165,7 @@ def require_support(
         if all(spec.personal is None or spec.personal.like_generator for spec in game.specs.values()):
             traits = (spec.traits for spec in game.specs.values())  # This may build a model, so it is done only here.
             settings = [*settings, *["no parameters"] * any(one and one.lacks_parameters for one in traits)]
-        warnings += filter(None, [spreading_warning(game)])
+        warnings += filter(None, [spreading_warning(game), *review_personal_settings(game).values()])
     suspects = [name for name in FEATURES if name in overridden or setup.obstacle(name)]
     players = features_of(game, suspects) if isinstance(game, Game) else {}
     if not players and not warnings and not any(map(setup.obstacle, (*setup.features, *settings))):

@@ -6,6 +6,7 @@ A conflict that depends on the data, the graph or a single player is checked by 
 from collections.abc import Iterator, Mapping
 from typing import Any, TypeAlias
 
+from ...agents.exchange.unused_settings import review_personal_settings
 from ...games import FleetGame, Game, Gossip
 from ...games.data.registry import DATA_SETS
 from ...games.game import sampling_warning
@@ -97,6 +98,7 @@ def review_for_game(experiment: Experiment, game: Game | FleetGame, timeline: Ti
         | review_capabilities(experiment, game)
         | sampling
         | ({"play.exchange": warning} if (warning := spreading_warning(game)) else {})
+        | review_personal_settings(game)
         | review_times(experiment, timeline or read_timeline(experiment))
     )
 

@@ -7,6 +7,7 @@ import pytest
 
 from nashgossip.agents import Message, ModelError, blueprints
 from nashgossip.games import Exchange, Game, GameError, Personal, Privacy
+from nashgossip.games.adversaries import SignFlipper
 from nashgossip.games.exchange.settings import ExchangeError
 from nashgossip.games.privacy import PrivacyError
 from nashgossip.runners import Measurements, Network, play, rounds, virtual
@@ -130,3 +131,51 @@ def test_players_must_agree_on_the_exchange():
     one, other = gaussians("d-psgd"), gaussians(None)
     with pytest.raises(GameError, match="players 0 and 3 have different exchanges"):
         Game(one.graph, {**one.specs, 3: other.specs[3]})
+
+
+@pytest.mark.parametrize("method", METHODS)
+@pytest.mark.filterwarnings("ignore:the network's output is not finite")
+def test_an_attack_that_makes_training_diverge_gives_a_poor_score(method):
+    game = classifiers(Exchange(method, steps=3))
+    game = Game(game.graph, {**game.specs, 1: replace(game.specs[1], conduct=SignFlipper(1e30))})
+    with pytest.warns(UserWarning, match="in a game with Byzantine players, and such updates are discarded"):
+        *_, last = rounds(game, seed=0, moves=8, measurements=TEST)
+    assert last.scores[0].accuracy < 0.5
+
+
+def test_a_model_that_fails_on_attacked_parameters_names_the_attack():
+    class Checked(torch.nn.Linear):
+        def forward(self, x):
+            assert self.weight.abs().max() < 1e3
+            return super().forward(x)
+
+    game = classifiers(Exchange("fedavg", steps=1), Personal(Checked(4, 3)))
+    game = Game(game.graph, {**game.specs, 1: replace(game.specs[1], conduct=SignFlipper(1e9))})
+    with pytest.raises(ModelError, match="at move 1: (?s:.*)whose attack may have ruined the merged parameters"):
+        list(rounds(game, seed=0, moves=2))
+
+
+def test_rows_for_which_the_output_overflows_get_equal_probabilities():
+    model = blueprints(classifiers("fedavg"), 0)[0].build().party.network
+    model.set_parameters({name: np.full_like(values, 1e30) for name, values in model.get_parameters().items()})
+    with pytest.warns(UserWarning, match="the network's output is not finite for some rows"):
+        assert model.class_probabilities(TEST.test) == pytest.approx(1 / 3)
+
+
+@pytest.mark.parametrize(
+    ("personal", "message"),
+    [
+        (Personal("mlp", {"rate": 0.1}), "options.rate has no effect.*set play.exchange.options.rate"),
+        (Personal("mlp", {"label_smoothing": 0.2}), "options.label_smoothing has no effect"),
+        (Personal("mlp", class_weights="equal"), "class_weights has no effect on the model that the exchange 'fedavg'"),
+    ],
+)
+def test_settings_of_the_personal_model_that_an_exchange_ignores_are_named(personal, message):
+    with pytest.warns(UserWarning, match=message):
+        next(rounds(classifiers("fedavg", personal), seed=0, moves=1))
+
+
+@pytest.mark.filterwarnings("error")
+def test_an_option_that_the_network_takes_itself_causes_no_warning():
+    personal = Personal(lambda rate: torch.nn.Sequential(torch.nn.Dropout(rate), torch.nn.Linear(4, 3)), {"rate": 0.1})
+    next(rounds(classifiers("fedavg", personal), seed=0, moves=1))

@@ -38,6 +38,8 @@ variants:
       play.time_limit: 20 s
       play.measurements: 21
       gossip: {}
+      model.personal.options: {}  # The exchange sets the number of steps.
+      regime=large-model: {model.personal.options.width: 512}
     fedavg: {<<: *parameters, play.exchange: fedavg}
     gossip-learning: {<<: *parameters, play.exchange: gossip-learning, play.mode: asynchronous, play.every: 0.5}
   scored:

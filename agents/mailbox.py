@@ -94,6 +94,7 @@ class Mailbox:
         memory: what is kept per sender, as a number of messages or a `Memory`.
         key: the seed of the random keys. It is a tuple with three elements: the run's seed, the player's position in
             the graph's order, and the random stream's index in `PURPOSES`.
+        retains: whether the used messages of former neighbours are retained for `with_retained`. No move sees them.
 
     `put` may be called from a different thread than the other methods.
 
@@ -106,18 +107,34 @@ class Mailbox:
     for the first time.
     """
 
-    __slots__ = ("_former", "_key", "_lock", "_read_up_to", "_received", "_unread", "counts", "memory", "news")
+    __slots__ = (
+        "_former",
+        "_key",
+        "_lock",
+        "_read_up_to",
+        "_received",
+        "_retained",
+        "_retains",
+        "_unread",
+        "counts",
+        "memory",
+        "news",
+    )
 
     def __init__(
         self,
         neighbours: Iterable[Hashable],
         memory: Memory | int = Memory(window=1),  # noqa: B008  # it is frozen
         key: tuple[int, int, int] = (0, 0, 0),
+        *,
+        retains: bool = False,
     ) -> None:
         self._received: dict[Hashable, tuple[Received, ...]] = dict.fromkeys(neighbours, ())
         self.memory, self._key = Memory.of(memory), key
         self._read_up_to: dict[Hashable, int] = dict.fromkeys(self._received, -1)
         self._former = _NOBODY
+        self._retains = retains
+        self._retained: dict[Hashable, tuple[Received, ...]] = {}
         self._unread: dict[Hashable, list[int]] = {}
         self.news: Mapping[Hashable, Sequence[int]] = {}
         self._lock = threading.Lock()
@@ -214,8 +231,26 @@ class Mailbox:
                 for sender, received in held.items():
                     self._read_up_to[sender] = received[0].sequence
                 if self._former:
-                    self._received |= dict.fromkeys(self._former & held.keys(), ())
+                    for sender in self._former & held.keys():
+                        self._retain(sender, held[sender])
+                        self._received[sender] = ()
             return held
+
+    def with_retained(self) -> "Mailbox":
+        """Returns a new mailbox with the stored and the retained messages, within the memory of each sender.
+
+        It holds what this mailbox would hold if the former neighbours had remained neighbours, and had stopped sending.
+        """
+        whole = Mailbox((), self.memory, self._key)
+        with self._lock:
+            whole.resize(self._received)
+            for sender, held in self._received.items():
+                whole._received[sender] = _merged(self._retained.get(sender, ()), held, self.memory)
+        return whole
+
+    def _retain(self, sender: Hashable, messages: Sequence[Received]) -> None:
+        if self._retains and messages:
+            self._retained[sender] = _merged(self._retained.get(sender, ()), messages, self.memory)
 
     @property
     def has_unread(self) -> bool:
@@ -275,8 +310,10 @@ class Mailbox:
             senders, held, used = (*neighbours, *former), self._received, self._read_up_to
             self._received = dict.fromkeys(senders, ())
             self._read_up_to = {sender: used.get(sender, -1) for sender in senders}
+            self._retained = {sender: kept for sender, kept in self._retained.items() if sender in self._received}
             for sender, messages in held.items():
                 if messages and sender in self._former:
+                    self._retain(sender, [one for one in messages if one.sequence <= used[sender]])
                     self._received[sender] = tuple(one for one in messages if one.sequence > used[sender])
                 elif messages and sender in self._received:
                     self._received[sender] = messages
@@ -284,12 +321,15 @@ class Mailbox:
     def state(self) -> dict[str, Any]:
         """Returns the state for a checkpoint. Senders are identified by their position, not by name."""
         with self._lock:
-            return {
+            state: dict[str, Any] = {
                 "counts": dict(self.counts),
                 "read_up_to": list(self._read_up_to.values()),
                 **({"came": [self._unread.get(sender, []) for sender in self._received]} if self._unread else {}),
                 "received": [[message.state() for message in received] for received in self._received.values()],
             }
+            if self._retained:
+                state["retained"] = [[one.state() for one in self._retained.get(j, ())] for j in self._received]
+            return state
 
     def load(self, state: Mapping[str, Any], spaces: Iterable[Space]) -> None:
         """Restores the mailbox from a result of `state()`.
@@ -301,8 +341,23 @@ class Mailbox:
             self._read_up_to = dict(zip(self._received, map(index, state["read_up_to"]), strict=True))
             came = state.get("came") or [[]] * len(self._received)
             self._unread = {s: list(map(index, new)) for s, new in zip(self._received, came, strict=True) if len(new)}
-            for sender, held, space in zip(list(self._received), state["received"], spaces, strict=True):
+            self._retained = {}
+            retained = state.get("retained", [[]] * len(self._received))
+            for sender, held, kept, space in zip(
+                list(self._received), state["received"], retained, spaces, strict=True
+            ):
+                self._retain(sender, [Received.from_state(one, space) for one in kept])
                 self._received[sender] = tuple(Received.from_state(one, space) for one in held)
+
+
+def _merged(retained: Sequence[Received], held: Sequence[Received], memory: Memory) -> tuple[Received, ...]:
+    """Returns what `memory` keeps of two groups of messages from one sender, newest first."""
+    by_sequence = {one.sequence: one for one in (*retained, *held)}
+    newest = sorted(by_sequence, reverse=True)[: memory.window]
+    messages = tuple(by_sequence[sequence] for sequence in newest)
+    if messages and memory.budget is not None:
+        return _thinned(messages, memory.budget)
+    return messages
 
 
 def _thinned(held: tuple[Received, ...], budget: int) -> tuple[Received, ...]:

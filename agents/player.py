@@ -124,7 +124,8 @@ class Player:
         self.neighbours: Mapping[Hashable, Neighbour] = {}
         self._former: Mapping[Hashable, FormerNeighbour] = {}
         self._senders: Mapping[Hashable, Neighbour | FormerNeighbour] = {}  # current and former neighbours
-        self.mailbox = Mailbox((), spec.gossip.keeps, (seed, index, PURPOSES.index("memory")))
+        retains = spec.personal is not None and plan is None  # A personal model learns from scratch.
+        self.mailbox = Mailbox((), spec.gossip.keeps, (seed, index, PURPOSES.index("memory")), retains=retains)
         self.moves = 0
         self.ready = not spec.commons and (spec.start == "reference" or (spec.model is None and not self.data))
         self.awaited = spec.awaits
@@ -222,7 +223,7 @@ class Player:
         Arguments:
             commit: whether a move will train on the result. If False, the call changes no state.
         """
-        return self._sources(*self._weights(commit=commit), commit=commit)
+        return self._sources(*self._weights(self.mailbox, commit=commit), commit=commit)
 
     def receive(self, message: Message, in_transit: int = 0) -> str | None:
         """Validates a message and stores it in the mailbox. An invalid message is rejected and never stops the player.
@@ -357,9 +358,9 @@ class Player:
         if self.weighting is not None:
             self.weighting.resize(self._senders)
 
-    def _weights(self, *, commit: bool) -> tuple[float, _Weighted]:
-        """Returns the weights of the private rows and of each sender in the next move; see `mixture`."""
-        heard = self._heard(commit=commit)
+    def _weights(self, mailbox: Mailbox, *, commit: bool) -> tuple[float, _Weighted]:
+        """Returns the weights of the private rows and of each sender in a move that reads `mailbox`; see `mixture`."""
+        heard = self._heard(mailbox, commit=commit)
         if commit:
             self._log_move(heard)
 
@@ -397,16 +398,16 @@ class Player:
         total = sum([weight for _, weight, _ in sources])
         return [_new_tuple(Source, (batch, weight / total, own)) for batch, weight, own in sources] if total > 0 else []
 
-    def _heard(self, *, commit: bool) -> Mapping[Hashable, Sequence[Received]]:
+    def _heard(self, mailbox: Mailbox, *, commit: bool) -> Mapping[Hashable, Sequence[Received]]:
         """Returns the stored messages of each neighbour, newest first, without the rows that the verifier drops."""
         if self.party is not None:  # Its messages hold no rows.
             return {}
         verifier = self.spec.verifier
         if verifier is None:
-            return self.mailbox.read(commit=commit)
+            return mailbox.read(commit=commit)
         flush(self.model)  # the verifier may use the model
         try:
-            passed, emptied = self.mailbox.verified(lambda rows: verifier.passes(rows, self.model), commit=commit)
+            passed, emptied = mailbox.verified(lambda rows: verifier.passes(rows, self.model), commit=commit)
         except Exception as error:
             raise ModelError.of(self.name, self.moves + 1, "verifier", error) from error
         if commit and emptied:

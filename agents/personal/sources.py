@@ -26,10 +26,12 @@ _FACTORS, _FOLDS, _FEWEST_ROWS = (1.0, 0.2, 0.0), 4, 8
 def weighted_sources(player: Player, model: PersonalModel) -> list[Source]:
     """Returns the private rows and the stored messages of a player, with weights that sum to 1.
 
+    The messages of former neighbours are included even if a move has used them, because the model starts from scratch.
+
     Learned weights depend on the exact private rows. They are used for the personal model alone and are not kept, so
     they cost no privacy budget.
     """
-    weights = Weights(*player._weights(commit=False))
+    weights = Weights(*player._weights(player.mailbox.with_retained(), commit=False))
     if learns_weights(player) and weights.heard:
         weights = _learned(player, model, weights)
     return player._sources(weights.own, weights.heard, commit=False)

@@ -7,6 +7,7 @@ from typing import cast
 
 import numpy as np
 
+from ....agents.exchange.plan import SharedNetwork
 from ....games import Exchange, FleetGame, Game, Prediction, predict
 from ....games.fleet.closed_form import FleetClosedForm
 from ....games.fleet.prediction import FleetSchedule, predict_fleet
@@ -140,7 +141,7 @@ def _of_quality(reference: Reference, exchange: Exchange) -> Reference:
     withdrawn = replace(_withdrawn(reference, reason), kind="quality")
     game = cast("Game", reference.game)
     released = exchange.is_plain and exchange == Exchange(exchange.name) and not reference.changing
-    if not released or any(one.conduct or one.personal for one in game.specs.values()):
+    if not released or any(one.conduct or SharedNetwork.of(one) for one in game.specs.values()):
         return withdrawn
     specs = {player: replace(spec, exchange=None) for player, spec in game.specs.items()}
     return replace(withdrawn, closed_forms=[closed_form_or_none(Game(game.graph, specs, anchored=game.anchored))])

@@ -24,6 +24,7 @@ def stub_game(game: Game, stand_in: StandIn) -> Game:
             _with_stub_rows(spec),
             model=partial(_Mute, spec, rows or spec.samples),
             privacy=None,
+            personal=None,
             metrics={},
             samples=rows or spec.samples,
             gossip=replace(

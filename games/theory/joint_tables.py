@@ -328,9 +328,12 @@ def closed_form_of(game: Game) -> ClosedForm | TableClosedForm:
 def closed_form_or_none(game: Game) -> ClosedForm | TableClosedForm | None:
     """Returns `closed_form_of(game)`, which holds the game's equilibrium, or None if the game has no closed form."""
     try:
-        return closed_form_of(game)
+        closed_form = closed_form_of(game)
+        if isinstance(closed_form, ClosedForm) and closed_form.verifiers:
+            _ = closed_form.equilibrium  # It is found by an iteration, which may not converge.
     except NoClosedFormError:
         return None
+    return closed_form
 
 
 # --- the noise around the fixed point ---------------------------------------------------------------------------------

@@ -4,7 +4,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from dataclasses import asdict, dataclass, replace
 from functools import partial
 from itertools import islice
-from typing import Any, TypeVar, final, get_args
+from typing import Any, final, get_args
 
 from ..agents.metrics.view_table import ViewTable
 from ..agents.releases import releases_of
@@ -201,7 +201,7 @@ class Playthrough:
 
     def __iter__(self) -> Iterator[Step]:
         for step in self._steps():
-            yield replace(step, observed=_with_list(step.observed), record=_with_list(step.record))
+            yield replace(step, record=_with_list(step.record))
 
     def _steps(self) -> Iterator[Step]:
         """Yields the steps with the players as the engine gives them, which creates no object for each player."""
@@ -214,7 +214,7 @@ class Playthrough:
                 self._before = observed.samples
             self._last = observed
             phase = monitor.phase
-            record = monitor.read(observed)
+            record = monitor._read(observed)
             changes = () if phases is None else tuple(phases.change(k) for k in range(phase + 1, monitor.phase + 1))
             measurement = monitor.measurements[-1] if observed.close and monitor.measurements else None
             yield Step(observed, record, measurement, changes)
@@ -274,12 +274,9 @@ class Playthrough:
         self._before = {player: _batch(**before[str(player)]) for player in self._game.players if str(player) in before}
 
 
-_Snapshot = TypeVar("_Snapshot", Observation, Record)
-
-
-def _with_list(snapshot: _Snapshot) -> _Snapshot:
+def _with_list(record: Record) -> Record:
     """Replaces a table of players by a list of their views, which is what programs of released versions expect."""
-    return replace(snapshot, players=list(snapshot.players)) if isinstance(snapshot.players, ViewTable) else snapshot
+    return replace(record, players=list(record.players)) if isinstance(record.players, ViewTable) else record
 
 
 def _without_warning_again(observations: Iterator[Observation]) -> Iterator[Observation]:

@@ -3,7 +3,7 @@
 import math
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, TypeAlias, TypeVar, final, overload
+from typing import TYPE_CHECKING, Any, TypeAlias, TypeVar, final, overload
 
 import numpy as np
 from numpy.typing import NDArray
@@ -32,7 +32,8 @@ class Observation:
         seconds: the wall-clock time since the first publication.
         messages: the number of messages delivered so far.
         bytes: the total size of the values in the delivered messages, in bytes.
-        players: a view of each player, in the order of the graph. It is a list, a `ViewTable` or a `PlayerArrays`.
+        players: a view of each player, in the order of the graph. It is a list, or a `PlayerArrays` for a fleet.
+            An engine may pass a `ViewTable`, which becomes a list on first access.
         undelivered: the number of messages that were lost, were replaced by newer ones before they were sent, or were
             dropped because the receiver was away or the sender had left.
         close: whether this observation includes a measurement; see `Measurements`. If not, `samples`, `figures`,
@@ -72,6 +73,21 @@ class Observation:
     def __setstate__(self, state: dict[str, Any]) -> None:
         vars(self).update({"baselines": {}, "personal_states": {}, **state})  # released pickles lack these fields
 
+    if not TYPE_CHECKING:  # A type checker would otherwise accept any attribute.
+
+        def __getattribute__(self, name: str) -> Any:
+            value = super().__getattribute__(name)
+            if name == "players" and isinstance(value, ViewTable):
+                value = list(value)
+                vars(self)[name] = value
+            return value
+
+    @property
+    def _views(self) -> Sequence[PlayerView]:
+        """The players as they are stored. Unlike `players`, this creates no object for each player."""
+        views: Sequence[PlayerView] = vars(self)["players"]
+        return views
+
     @property
     def held_out(self) -> Mapping[Hashable, float | None]:
         """The mean log-density of each player's held-out rows, in nats per row."""
@@ -82,7 +98,7 @@ class Observation:
         """The mean parameters of all players, `[N, size]`, or None if any are missing or differ in size."""
         if self.mean_parameters is not None:
             return self.mean_parameters
-        return mean_column(self.players).stacked()
+        return mean_column(self._views).stacked()
 
 
 Engine: TypeAlias = Callable[..., Iterator[Observation]]

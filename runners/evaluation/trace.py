@@ -68,8 +68,8 @@ class Record:
     ) -> "Record":
         """Creates the record of an observation from its regrets, errors and amplitude."""
         counts = observed.time, observed.seconds, observed.messages, observed.bytes
-        record = Record(*counts, observed.players, regrets, errors, amplitude, observed.undelivered)
-        moves = total_moves(observed.players) / len(observed.players) if observed.players else None
+        record = Record(*counts, observed._views, regrets, errors, amplitude, observed.undelivered)
+        moves = total_moves(observed._views) / len(observed._views) if observed._views else None
         return replace(record, simulated_time=observed.simulated_time, moves=moves)
 
     @property

@@ -96,12 +96,12 @@ class Reference:
         period, phases = self.period_at(observed.time), self.phases
         closed_form, present = self.closed_forms[period], observed
         if phases is not None:
-            views = ViewTable.of(observed.players).take(np.flatnonzero(phases.present[period]))
+            views = ViewTable.of(observed._views).take(np.flatnonzero(phases.present[period]))
             present = replace(observed, players=views, mean_parameters=None)
         mode = self.prediction.mode if period == len(self.starts) - 1 else None
         regrets = errors = amplitude = means = None
         if isinstance(closed_form, TableClosedForm):
-            tables = [view.mean for view in present.players if view.mean is not None]
+            tables = [view.mean for view in present._views if view.mean is not None]
             if len(tables) == len(closed_form.equilibrium):
                 regrets, errors = closed_form.regrets(tables), closed_form.errors(tables)
                 amplitude = mode.amplitude(closed_form.deviation(tables)) if mode else None

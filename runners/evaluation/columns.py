@@ -27,6 +27,7 @@ from ...games import FleetGame, Game
 from ..engines.observation import LazySequence, total_moves
 from .quality.examiner import Variety
 from .quality.gain_summary import ROWS, gains_as_json
+from .quality.honest_scores import honest
 from .quality.personal_summary import scored_personal
 from .trace import RECORD_METRICS
 
@@ -87,6 +88,11 @@ def examined_players(outcome: "Outcome") -> Sequence["PlayerOutcome"]:
     The result is empty for a `FleetGame`, whose players are not evaluated individually.
     """
     return () if isinstance(outcome.players, LazySequence) else outcome.players
+
+
+def aggregated_players(name: str, players: Sequence["PlayerOutcome"]) -> Sequence["PlayerOutcome"]:
+    """Returns the players over which a metric is aggregated: the honest ones for a score or a gain, and else all."""
+    return honest(players) if name in _SCORES else players
 
 
 def metric_names(game: Game | FleetGame) -> list[str]:
@@ -326,6 +332,13 @@ PLAYER_COLUMNS: tuple[Column["PlayerOutcome"], ...] = (
 )
 """The metrics of a player, in the order of `players.json`."""
 
+_SCORES = {
+    *(one.name for one in fields(Scores)),
+    *(measure.name for measure in MEASURES),
+    *(column.name for column in PLAYER_COLUMNS if column.name.startswith("gain")),
+}
+"""The names of the metrics that score a model on test rows or on held-out rows."""
+
 
 def _key(name: str, meaning: str, **options: Any) -> Column["Outcome"]:
     """Returns the column `a.b`, which reads the key `b` of the dictionary in the attribute `a` of an `Outcome`."""
@@ -337,7 +350,8 @@ def _over_players(column: Column["PlayerOutcome"], key: str) -> Column["Outcome"
     """Returns the run column that aggregates a player metric. A player is left out if its value is None."""
 
     def read(outcome: "Outcome") -> Number:
-        values = [value for player in examined_players(outcome) if (value := column.read(player)) is not None]
+        players = aggregated_players(column.name, examined_players(outcome))
+        values = [value for player in players if (value := column.read(player)) is not None]
         return float(AGGREGATES[key].combine(values)) if values else None
 
     return Column.of(column.aggregated(key), read)

@@ -30,6 +30,7 @@ from ..engines.clocks import Clock
 from ..evaluation.columns import OPTIONAL_COLUMNS, PLAYER_COLUMNS, RUN_COLUMNS, outcome_rows
 from ..evaluation.outcome import Outcome, short_html
 from ..evaluation.quality.examiner import Examiner, Measurement, Resemblance, resemblance_of
+from ..evaluation.quality.honest_scores import without_scores
 from ..evaluation.quality.table_quality import TableQuality
 from ..evaluation.shares import weights_frame
 from ..experiments.experiment import Experiment, bound_to_run
@@ -507,6 +508,11 @@ class Run:
         return tuple(
             replace(m, distance_to_expected=tuple(by_key.get((m.time, str(p))) for p in m.players)) for m in measured
         )
+
+    def _honest_measurements(self) -> list[Measurement]:
+        """Returns the measurements without the scores of the attackers that the results of the run name."""
+        attackers = {player["player"] for player in self.players or () if player.get("conduct") is not None}
+        return [without_scores(measurement, attackers) for measurement in self.measurements]
 
     @cached_property
     def prediction(self) -> dict[str, Any] | None:

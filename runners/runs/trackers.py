@@ -26,6 +26,7 @@ from ...topology._compat.adapters import released, warn_old
 from ...topology._support.extras import install_command
 from ..engines.observation import PlayerArrays, mean_column, total_moves, total_rejected
 from ..evaluation.outcome import Outcome
+from ..evaluation.quality.honest_scores import honest_measurement
 from ..evaluation.trace import Record
 from ..experiments.experiment import Experiment, ExperimentError
 from ..experiments.files.loading import as_written
@@ -179,6 +180,7 @@ def step_figures(step: Step, players: Sequence[Hashable], most: int) -> dict[str
             counts = PlayerArrays.of(record.players).received.get(counter.name)
             figures[f"{counter.name}_{key}"] = None if counts is None else AGGREGATES[key].combine(counts.tolist())
     if measurement is not None:
+        measurement = honest_measurement(measurement, record)
         by_player = {
             "measurement/total_variation": measurement.total_variations,
             "measurement/regret_estimate_nats": [None if r is None else r.gain for r in measurement.regrets],

@@ -87,7 +87,7 @@ def compare(runs: Sequence[Stored], *, out: RunPath | str | None = None, axis: A
     games, by = all(plays_game(run.experiment) for run in read), next(iter(points[0]), None)
     for run, result in zip(read, results, strict=True) if not games else ():
         result["row"]["mean_held_out"] = mean_or_none(
-            one.get("held_out") for one in run.players or () if one["present"]
+            one.get("held_out") for one in run.players or () if one["present"] and one["conduct"] is None
         )
     ranking = next((name for name in _QUALITIES if any(one["row"].get(name) is not None for one in results)), None)
     figures = _curve_figures([result["curve"] for result in results], over, by)
@@ -165,7 +165,7 @@ def _result_of(run: Run, trial: Trial) -> Result:
         logging.getLogger(__name__).warning("the time of %s lacks the training of personal models: %s", run.path, error)
         times = {}
     known = {time: {TRAINING_TIME: duration} for time, duration in times.items()}
-    result: Result = finite({"row": row, "curve": curve_of(records, run.measurements, known)})
+    result: Result = finite({"row": row, "curve": curve_of(records, run._honest_measurements(), known)})
     return result
 
 

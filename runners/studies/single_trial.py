@@ -21,6 +21,7 @@ from ...games.model_traits import building_on_cpu
 from ...topology._support.ignored import IgnoredSettingWarning
 from ..engines.published import PublishedBatches
 from ..evaluation.columns import examined_players
+from ..evaluation.quality.honest_scores import honest_measurements
 from ..evaluation.trace import aggregates_of
 from ..experiments.conditions import Review, review_for_game
 from ..experiments.files.loading import experiment_of
@@ -161,7 +162,7 @@ def _curve(played: Played) -> dict[str, list[Any]]:
     known = {at: dict(used) for at, used in played.used.items()}
     for at, duration in training_times(played.plan, outcome.measurements, partial(_personal_model, played)).items():
         known[at][TRAINING_TIME] = duration
-    return curve_of(columns, outcome.measurements, known)
+    return curve_of(columns, honest_measurements(outcome), known)
 
 
 def _personal_model(played: Played, player: Hashable) -> Any:

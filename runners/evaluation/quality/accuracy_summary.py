@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from ....topology.graph import first_names
+from .honest_scores import honest
 
 if TYPE_CHECKING:
     from ..outcome import PlayerOutcome
@@ -25,9 +26,9 @@ def accuracy_cells(players: Sequence[Mapping[str, Any]]) -> list[list[str]]:
 
 
 def accuracy_sentence(players: Sequence["PlayerOutcome"]) -> str | None:
-    """Returns a sentence on the test accuracy of the players without labelled rows, or None if none was tested."""
+    """Returns a sentence on the test accuracy of honest players without labelled rows, or None if there is none."""
     phrases = []
-    for p in players:
+    for p in honest(players):
         if p.own_labels is False and p.scores is not None and p.scores.accuracy is not None:
             gain = None if p.gains is None else p.gains.get("accuracy", "test")
             alone = "" if gain is None else f" ({100 * gain.alone:.1f} % alone)"

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from ....topology.graph import first_names
+from .honest_scores import honest
 
 if TYPE_CHECKING:
     from ..outcome import PlayerOutcome
@@ -12,8 +13,8 @@ _MOST_NAMED = 5
 
 
 def scored_personal(players: Sequence["PlayerOutcome"]) -> int | None:
-    """Returns the number of personal models with scores or gains, or None if no player has a personal model."""
-    return len(_scored(players)) if any(player.personal is not None for player in players) else None
+    """Returns the number of honest players with a scored personal model, or None if no player has such a model."""
+    return len(_scored(honest(players))) if any(player.personal is not None for player in players) else None
 
 
 def personal_sentence(players: Sequence["PlayerOutcome"], *, generators: bool = True) -> str:
@@ -23,17 +24,28 @@ def personal_sentence(players: Sequence["PlayerOutcome"], *, generators: bool = 
     """
     if scored_personal(players) is None:
         return ""
-    if not (scored := _scored(players)):
+    scored = _scored(honest(players))
+    if not scored and _scored(players):
+        return "Only attackers have a scored personal model, so there is no mean score."
+    if not scored:
         return "No personal model was scored; that needs test rows or a baseline, and training that succeeds."
-    whose = f"all {len(players):,} players" if len(players) > 1 else "the player"
-    if len(scored) < len(players):
-        names = first_names([str(player.player) for player in scored], _MOST_NAMED)
-        whose = f"{len(scored):,} of {len(players):,} players ({names})"
     accuracies = [player.accuracy for player in scored if player.accuracy is not None]
     mean = f", with a mean accuracy of {sum(accuracies) / len(scored):.3f}" if len(accuracies) == len(scored) else ""
     models = "model" if len(scored) == 1 else "models"
     others = "; other metrics describe the generators" if generators else ""
-    return f"Scores and gains describe the personal {models} of {whose}{mean}{others}."
+    return f"Scores and gains describe the personal {models} of {_owners(scored, players)}{mean}{others}."
+
+
+def _owners(scored: Sequence["PlayerOutcome"], players: Sequence["PlayerOutcome"]) -> str:
+    """Returns a phrase that names the scored players, such as `all 3 honest players`."""
+    count = len(honest(players))
+    noun = "player" if count == len(players) else "honest player"
+    if len(scored) < count:
+        names = first_names([str(player.player) for player in scored], _MOST_NAMED)
+        return f"{len(scored):,} of {count:,} {noun}s ({names})"
+    if count == 1:
+        return f"the {noun}"
+    return f"all {count:,} {noun}s"
 
 
 def _scored(players: Sequence["PlayerOutcome"]) -> list["PlayerOutcome"]:

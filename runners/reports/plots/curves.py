@@ -22,6 +22,7 @@ from ...evaluation.pictures import (
     plain_texts,
 )
 from ...evaluation.quality.examiner import Measurement
+from ...evaluation.quality.honest_scores import honest_measurements
 from ...evaluation.reference.long_run import reference_name
 from ...runs.axes import timeline_of
 from ...runs.run import Run, as_run
@@ -90,6 +91,8 @@ def draw_measurements(run: Outcome | Run, axis: Axis | None = None) -> Picture |
     measurements = run.measurements
     if len(measurements) <= _FEWEST_MEASUREMENTS:
         return None
+    if len(measurements[0].players) > _MOST_LINES:  # Only means are drawn.
+        measurements = honest_measurements(run) if isinstance(run, Outcome) else run._honest_measurements()
     own: list[tuple[str, str, Callable[[Measurement], Sequence[Any]]]]
     own = [(name, name, methodcaller("figure", name)) for name in own_metrics(measurements[-1].figures)]
     timeline = timeline_of(run, axis)
@@ -136,6 +139,6 @@ def _draw_many(panel: Axes, measured: Sequence[tuple[float, Sequence[Any]]]) -> 
     }
     times = [time for time, values in by_time.items() if values]
     low, high = np.transpose([np.quantile(by_time[time], (0.05, 0.95)) for time in times])
-    count = max(len(values) for _, values in measured)
+    count = max(len(values) for values in by_time.values())
     panel.plot(times, [np.mean(by_time[time]) for time in times], marker=".", label=f"mean of {count:,} players")
     panel.fill_between(times, low, high, alpha=0.25, linewidth=0, label="5th to 95th percentile")

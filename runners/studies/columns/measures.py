@@ -34,8 +34,9 @@ from ....games.theory.volume import log_volume, predict_log_volume
 from ....topology import GraphError, fates, homogenisation, influence, self_weights, spectral_gap
 from ....topology._support.plugins import check_reference
 from ...engines.published import PublishedBatch
-from ...evaluation.columns import PLAYER_COLUMNS, Column, player_columns
+from ...evaluation.columns import PLAYER_COLUMNS, Column, aggregated_players, player_columns
 from ...evaluation.outcome import Outcome, PlayerOutcome
+from ...evaluation.quality.honest_scores import honest, honest_measurements
 from ...evaluation.trace import aggregates_of
 from ...experiments.engine_settings import collapse_clock
 from ...experiments.experiment import Experiment
@@ -276,7 +277,9 @@ def _reading(outcome: Outcome) -> Sequence[Any]:
     `held_out` is the mean log-density of the players' held-out rows. This log-density is suitable for choosing
     settings.
     """
-    first, last = outcome.measurements[0], outcome.measurements[-1]
+    measurements = honest_measurements(outcome)
+    first = measurements[0]
+    last = measurements[-1]
     untouched = mean_or_none(s.untouched for s in first.scores if s is not None)
     return untouched, first.bits_per_byte, last.bits_per_byte, last.bits_together, mean_or_none(last.held_out)
 
@@ -290,8 +293,8 @@ _GROUPS = 10
     needs_game=False,
 )
 def _groups(outcome: Outcome) -> Sequence[Any]:
-    """Returns the accuracy on each group of test rows (`data.test_groups`), averaged over the players that have one."""
-    accuracies = [p.scores.by_part for p in outcome.players if p.scores is not None and p.scores.by_part]
+    """Returns the accuracy on each group of test rows (`data.test_groups`), averaged over the honest players."""
+    accuracies = [p.scores.by_part for p in honest(outcome.players) if p.scores is not None and p.scores.by_part]
     means = np.mean(accuracies, axis=0)[:_GROUPS].tolist() if accuracies else []
     return [*means, *[None] * (_GROUPS - len(means))]
 
@@ -654,7 +657,7 @@ def _smoothing(played: Played) -> Sequence[Any]:
     That baseline trains alone, without noise, and chooses its smoothing by cross-validation.
     """
     game, over, of = played.require_players(), [], []
-    for one in played.outcome.players:
+    for one in honest(played.outcome.players):
         gain = None if one.gains is None else one.gains.get("log_likelihood", "held_out")
         if gain is not None and (smoothed := smoothed_log_likelihood(game.specs[one.player])) is not None:
             over.append(gain.played - smoothed)
@@ -708,15 +711,17 @@ def _speed(outcome: Outcome) -> Sequence[Any]:
 def _players(played: Played, *, single: bool = False) -> Figures:
     """Averages each per-player metric (the numbers in a run's `players.json`) over the players that are present.
 
-    If `single` is true, the result also has a column for each metric of each player.
+    Means of scores and gains leave out the attackers. If `single` is true, the result also has a column for each metric
+    of each player.
     """
     played.require_players()
     row: Figures = {}
     own = {column.name: column for column in player_columns(played.outcome.players)[len(PLAYER_COLUMNS) :]}
+    present = [player for player in played.outcome.players if player.present]
     for name, column in (PLAYER_NUMBERS | own).items():
-        each = {str(p.player): column.read(p) for p in played.outcome.players if p.present}
-        row[f"mean_{name}"] = mean = mean_or_none(each.values())
-        if single and mean is not None:
+        each = {str(p.player): column.read(p) for p in present}
+        row[f"mean_{name}"] = mean_or_none(map(column.read, aggregated_players(name, present)))
+        if single and any(value is not None for value in each.values()):
             row |= {f"{name}_{player}": value for player, value in each.items()}
     return row
 

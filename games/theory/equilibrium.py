@@ -142,6 +142,11 @@ class ClosedForm:
             limit = _pooled_limit(game, listening, anchors)
         return ClosedForm(first, listening, own, anchors, start, verifiers, drawn, limit)
 
+    def _require_equilibrium(self) -> None:
+        """Raises `NoClosedFormError` if the iteration that seeks the equilibrium with verifiers does not converge."""
+        if self.verifiers:
+            _ = self.equilibrium
+
     @cached_property
     def known_variances(self) -> dict[Hashable, Array]:
         """A cache of the results of `message_noise.message_variances`, keyed by the message settings."""

@@ -329,8 +329,8 @@ def closed_form_or_none(game: Game) -> ClosedForm | TableClosedForm | None:
     """Returns `closed_form_of(game)`, which holds the game's equilibrium, or None if the game has no closed form."""
     try:
         closed_form = closed_form_of(game)
-        if isinstance(closed_form, ClosedForm) and closed_form.verifiers:
-            _ = closed_form.equilibrium  # It is found by an iteration, which may not converge.
+        if isinstance(closed_form, ClosedForm):
+            closed_form._require_equilibrium()
     except NoClosedFormError:
         return None
     return closed_form

@@ -276,6 +276,7 @@ def _declared_theory(
         specs = {p: spec if spec.model is None else replace(spec, model=None) for p, spec in game.specs.items()}
         declared = game if known else Game(game.graph, specs, anchored=game.anchored)
         closed_form = known or ClosedForm.of(declared)
+        closed_form._require_equilibrium()
     except (NoClosedFormError, BoundaryError, GameError):
         return None, None
     if means is not None and means[0].shape != closed_form.equilibrium.shape:

@@ -50,6 +50,7 @@ def with_final_weights(game: Game, monitor: Monitor, graph: "nx.DiGraph[Any]") -
     try:
         final = Game(graph, specs, anchored=False)
         closed_form = ClosedForm.of(final)
+        closed_form._require_equilibrium()
     except (GameError, NoClosedFormError):  # an attack may need an edge that has been dropped
         return None
     prediction = predict(final, monitor.reference.prediction.schedule, closed_form=closed_form)

@@ -53,9 +53,14 @@ def estimate_regret(player: Player, steps: int) -> RegretEstimate | None:
     model is not ready, and for models without a log-density. The estimate uses the random stream `inspect`, which
     training and generation do not use.
 
+    After a change of the graph, the result is also None until the player holds a message of each neighbour. The clone
+    would otherwise train on another mixture than the one that defines the regret, often on the private rows alone.
+
     Raises:
         ModelError: the model failed.
     """
+    if player.graph > 0 and player.neighbours.keys() - player.mailbox.read().keys():
+        return None
     sources = player.mixture()
     if not player.ready or not sources:
         return None

@@ -15,7 +15,8 @@ def spreading_warning(game: Game) -> str | None:
         return None
     if settings.rate != 1 and not (settings.rate is None and settings.is_plain):
         return None
-    if any(spec.personal is not None for spec in game.specs.values()) or not all(map(_forgets, game.specs.values())):
+    of_networks = any(spec.personal is not None and not spec.personal.like_generator for spec in game.specs.values())
+    if of_networks or not all(map(_forgets, game.specs.values())):
         return None
     heard = {i: {j for j, edge in edges.items() if edge["alpha"] > 0} | {i} for i, edges in game.graph.pred.items()}
     if all(len(senders) == len(heard) or all(heard[j] <= senders for j in senders) for senders in heard.values()):

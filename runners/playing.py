@@ -1,5 +1,6 @@
 """Plays a game on an engine, step by step, and returns the outcome."""
 
+from collections import deque
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from dataclasses import asdict, dataclass, replace
 from functools import partial
@@ -218,6 +219,11 @@ class Playthrough:
             changes = () if phases is None else tuple(phases.change(k) for k in range(phase + 1, monitor.phase + 1))
             measurement = monitor.measurements[-1] if observed.close and monitor.measurements else None
             yield Step(observed, record, measurement, changes)
+
+    def _observe_end(self) -> Observation:
+        """Returns the last observation of an engine that resumes at the end of the run. It adds no record."""
+        self._last = deque(_without_warning_again(self._observe()), maxlen=1).pop()
+        return self._last
 
     @property
     def prediction(self) -> Prediction:

@@ -45,7 +45,6 @@ def play_run(
     from ...agents import ModelError
     from ...agents.garbage import space_out_collections
     from ...games import Game
-    from ...topology._support.names import trusted
     from ..engines.cluster.errors import StartError, TooLargeError
     from ..runs.checkpointing import Interrupted
     from ..runs.progress import ProgressDisplay
@@ -58,7 +57,7 @@ def play_run(
     def how_to_resume() -> str:
         if not directory.resumable:
             return " before its first record"
-        command = " ".join(["nashgossip resume", str(directory.path), *(f"--trust {name}" for name in trusted())])
+        command = _resume_command(directory)
         if not directory.has_records:
             return f"; a new run would spend ε again, so resume with: {command}"
         return f"; the records so far are in {directory.path}; resume with: {command}"
@@ -94,25 +93,41 @@ def play_run(
             logging.getLogger(__name__).debug("the run failed", exc_info=True)
             when, then = ("", how_to_resume()) if directory.resumable else (how_to_resume(), "")
             term.fail(f"the run failed{when}: {type(error).__name__}: {error}{then}", 1)
-    show_run(outcome, ready, directory, term)
+    show_run(outcome, ready, directory, term, incomplete=directory._incomplete)
 
 
-def show_run(outcome: "Outcome", ready: "Prepared", directory: "Run", term: Terminal) -> None:
-    """Writes the plots of a run, and prints its results."""
+def show_run(
+    outcome: "Outcome", ready: "Prepared", directory: "Run", term: Terminal, *, incomplete: bool = False
+) -> None:
+    """Writes the plots of a run, and prints its results. The program then fails if the storage refused a file.
+
+    `incomplete` is whether it refused one at the end of play.
+    """
     from ..reports.figures import draw_run
     from .output.players import player_table
     from .output.summary import run_summary
 
     pictures: Sequence[Any] = ()
+    written = directory.ended
     try:
         pictures = draw_run(outcome, directory.path)
-    except Exception as error:  # A failed plot is only a warning, because all other results have been written.
+    except Exception as error:  # A plot that cannot be drawn is only a warning.
+        if isinstance(error, OSError):
+            written = False
         term.say(f"no figure: {type(error).__name__}: {error}", "yellow")
     term.answer(outcome.summary(), [run_summary(outcome), "", player_table(outcome, term.width), ""])
+    if incomplete:
+        term.fail(f"not all results are stored; free disk space, then run: {_resume_command(directory)}", 1)
     term.console.print(f"written to {directory.path}: records, summary.json, players.json")
     for picture in pictures:
         term.say(f"figure: {picture}")
     if ready.plan.audit.batches:
         term.say(f"next: nashgossip audit {directory.path}")
-    if not directory.ended:
+    if not written:
         term.fail(f"free disk space, then run: nashgossip conclude {directory.path}", 1)
+
+
+def _resume_command(directory: "Run") -> str:
+    from ...topology._support.names import trusted
+
+    return " ".join(["nashgossip resume", str(directory.path), *(f"--trust {name}" for name in trusted())])

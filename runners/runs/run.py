@@ -68,6 +68,12 @@ _WORDS, _FIRST_WORDS, _WRITTEN = "words.txt", "first-words.json", "written.jsonl
 _OF_EVERY_END = ("summary.json", "diagnosis.json", "players.json")
 """The files that every finished run has."""
 
+_INCOMPLETE = "incomplete"
+"""An empty file that exists from the start of play until all results and models are stored.
+
+It is written in advance, because a full disk may have no room for a note on what is missing.
+"""
+
 _IGNORED = "ignored_settings"
 """An optional key of `about.json`. It holds the warnings about settings that have no effect."""
 
@@ -373,15 +379,19 @@ class Run:
             One sentence for each file that could not be written. A failure does not prevent the other files from being
             written.
         """
+        return [unwritten(name, error) for name, error in self._conclude(outcome).items()]
+
+    def _conclude(self, outcome: Outcome) -> dict[str, Exception]:
+        """Writes the missing result files, and returns the error of each file that could not be written."""
         files = dict(_RESULTS)
         files[_WORDS] = lambda outcome: word_sheet(outcome, before=self._read(_FIRST_WORDS))
-        failures = []
+        failures = {}
         for name, make in files.items():
             try:
                 if not (self.folder / name).exists():
                     self._write(name, make(outcome))
             except Exception as error:
-                failures.append(f"{name} cannot be written: {type(error).__name__}: {error}")
+                failures[name] = error
         if not failures:
             remove_folder(self.folder / _BEFORE)
         return failures
@@ -398,6 +408,17 @@ class Run:
                 before.mkdir(exist_ok=True)
                 set_aside(self.folder / name, before / name)
         self._clear_cache()
+
+    @property
+    def _incomplete(self) -> bool:
+        """Whether play has begun and not everything is stored. The summary may exist nevertheless; see `ended`."""
+        return (self.folder / _INCOMPLETE).exists()
+
+    def _mark_incomplete(self) -> None:
+        self._write(_INCOMPLETE, "")
+
+    def _mark_complete(self) -> None:
+        (self.folder / _INCOMPLETE).unlink(missing_ok=True)
 
     # --- reading -----------------------------------------------------------------------------------------------------
 
@@ -783,6 +804,11 @@ def _duration(seconds: float) -> str:
 
 
 # --- the results of a run --------------------------------------------------------------------------------------------
+
+
+def unwritten(name: str, error: Exception) -> str:
+    """Returns a sentence on a result file that could not be written."""
+    return f"{name} cannot be written: {type(error).__name__}: {error}"
 
 
 def _diagnosis_values(outcome: Outcome) -> dict[str, Any]:

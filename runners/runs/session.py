@@ -46,7 +46,7 @@ from .interruption import interruptible
 from .personal import keep_personal
 from .progress import Progress, optional_display, showing_play
 from .records import MOST_PLAYERS, RecordWriter, read_measurements, read_trace
-from .run import Run
+from .run import Run, unwritten
 from .samples import Story, draw_sheet, write_sheet
 from .stored_models import keep_columns, keep_models
 from .trackers import Observer, PlayerMetrics, open_observers
@@ -84,12 +84,15 @@ def run_experiment(
     Raises:
         ValueError: the experiment cannot be played. The message gives a remedy.
         ModelError: a model failed.
+        OSError: a part of the run cannot be written, for example on a full disk. The run can be resumed later.
     """
     plan = load_experiment(source, settings)
     with reading(plan) as read:
         ready = prepare(plan, read)
         with new_run(ready, out) as run, optional_display(wanted=progress) as display:
             Session(ready, run, display).play()
+    if run._incomplete:
+        raise OSError(f"not all results are stored; free disk space, then run: nashgossip resume {run.path}")
     return run._load()
 
 
@@ -136,6 +139,7 @@ class Session:
         self._steps: Playthrough | None = None  # The run, while it is played.
         self._checkpointing = checkpointing_of(ready.plan, run, ready.engine, self._evaluation)
         self._resume: dict[str, Any] | None = None  # The result of `Checkpointing.restore`.
+        self._write_failed = False  # Whether the storage refused a file of the newest step, or a result.
 
     def restore(self, *, changed: bool) -> None:
         """Finds the newest intact checkpoint to resume from. If there is none, the run is played from the beginning.
@@ -170,6 +174,8 @@ class Session:
         """Plays the run to its end, and writes its results.
 
         The results are written before the observers are closed, so that a failing observer cannot prevent the writing.
+        If the storage refuses a result or a model, the others are still written, and the run stays marked as
+        incomplete. Resuming it then plays its end again.
 
         Raises:
             ModelError: a model failed.
@@ -182,6 +188,7 @@ class Session:
             stack.callback(run.save)
             stack.enter_context(inputs_of(plan).naming_places())  # Pretrained models are loaded during play.
             published = self._published()
+            run._mark_incomplete()
             run.reopen(anew=self._resume is None)
             self._introduce()
             keep_columns(run.folder, game)
@@ -230,6 +237,8 @@ class Session:
                 with self._optional("the personal models of this run cannot be loaded"):
                     keep_personal(run.folder, game, last)
             outcome = self._write_results(steps)
+            if not self._write_failed:
+                run._mark_complete()
             observers.close(outcome)
             return outcome
 
@@ -251,6 +260,9 @@ class Session:
             )
         outcome = self._write_results(steps)
         self._run.save()
+        if self._run._incomplete:
+            remedy = f"nashgossip resume {self._run.path}"
+            self._progress.say(f"the records hold no models or generated rows; if any are missing, run: {remedy}")
         return outcome
 
     def _require_stored_releases(self) -> None:
@@ -337,11 +349,14 @@ class Session:
         self, steps: Playthrough, writer: RecordWriter, observers: Observer, show: Callable[[float, str], None]
     ) -> Observation | None:
         """Plays the steps, writes their records, images and texts, and returns the last observation."""
+        if steps.ended and self._checkpointing is not None:
+            return self._repeat_end(steps)
         story = Story(self._game, self._ready.examiner, self._plan.play.moves, self._run.folder)
         observed, clock = None, Clock.of(self._ready.engine)
         changing_weights = isinstance(self._game, Game) and judged_without_equilibrium(self._game)
         for step in steps._steps():
             observed = step.observed
+            self._write_failed = False  # Resuming cannot restore the images of earlier steps.
             for change in step.changes:
                 self._progress.say(change.sentence)
             writer.write(step.record, means=changing_weights or self._stores_means(step.record))
@@ -353,6 +368,13 @@ class Session:
                 story.add(observed)
             observers.on_step(step)
             show(step.record.time, _record_line(step.record, clock))
+        return observed
+
+    def _repeat_end(self, steps: Playthrough) -> Observation:
+        """Returns the last observation of a run whose records are complete, because they do not hold its models."""
+        observed = steps._observe_end()
+        if observed.samples:
+            self._keep_samples(observed)
         return observed
 
     def _keep_samples(self, observed: Observation) -> None:
@@ -369,8 +391,9 @@ class Session:
 
     def _write_results(self, steps: Playthrough) -> Outcome:
         outcome = steps.outcome()
-        for failure in self._run.conclude(outcome):
-            self._progress.say(failure, warning=True)
+        for name, error in self._run._conclude(outcome).items():
+            self._write_failed |= isinstance(error, OSError)
+            self._progress.say(unwritten(name, error), warning=True)
         return outcome
 
     @contextlib.contextmanager
@@ -382,6 +405,7 @@ class Session:
         try:
             yield
         except Exception as error:
+            self._write_failed |= isinstance(error, OSError)
             self._progress.say(f"{lack}: {type(error).__name__}: {error}", warning=True)
 
     def _published(self) -> PublishedBatches | None:

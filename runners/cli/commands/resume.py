@@ -33,7 +33,7 @@ def resume(
     as_json: AsJson = False,
     modules: Trusted = None,
 ) -> None:
-    """Resume a run that was interrupted or killed.
+    """Resume a run that was interrupted or killed, or whose results did not fit on the disk.
 
     The run continues from its latest checkpoint. A finished run is left unchanged, unless --moves extends it.
     """
@@ -51,7 +51,7 @@ def resume(
             stored = Run.existing(directory)
             stack.enter_context(stored.writing())
             played = stored.experiment.play.moves
-            if stored.ended and (moves or played) <= played:
+            if stored.ended and not stored._incomplete and (moves or played) <= played:
                 term.say(
                     f"{stored.path} has ended: {stored.outcome}; nothing was changed. To extend it, give the new "
                     "total length with --moves N"

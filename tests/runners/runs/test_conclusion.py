@@ -53,7 +53,7 @@ def test_a_disk_that_fills_at_the_end_loses_nothing(
     assert result.exit_code == 1
     told = re.sub(r"\s+", " ", result.stderr)
     assert f"{full_from} cannot be written: OSError: [Errno 28] No space left on device" in told
-    assert "error: free disk space, then run: nashgossip conclude run" in told
+    assert "error: not all results are stored; free disk space, then run: nashgossip resume run" in told
     summary = json.loads(result.stdout)
     assert call("conclude", "run").exit_code == 0
     assert json.loads((desk / "run" / "summary.json").read_text("utf-8")) == summary

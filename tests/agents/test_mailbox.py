@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from nashgossip.agents.mailbox import Mailbox, Received
-from nashgossip.games import Space, Variable
+from nashgossip.games import Memory, Space, Variable
 
 PROPERTY = settings(max_examples=60)
 SPACE = Space((Variable("x", "real"), Variable("k", "count")))
@@ -205,3 +205,31 @@ def test_messages_may_arrive_from_another_thread_while_others_are_read() -> None
     assert mailbox.counts["accepted"] == len(SENDERS) * (last + 1)
     # A message is replaced unread, or read by at least one of the reads, or still there unread.
     assert mailbox.counts["replaced"] <= mailbox.counts["accepted"] - len(SENDERS)
+
+
+@PROPERTY
+@given(
+    st.lists(st.tuples(st.sets(st.sampled_from(SENDERS)), st.sampled_from(SENDERS), st.booleans()), max_size=25),
+    st.sampled_from([Memory(window=1), Memory(window=3), Memory(budget=2), Memory()]),
+)
+def test_retained_messages_are_those_of_a_fixed_graph_and_no_move_sees_them(steps: Any, memory: Memory) -> None:
+    def numbers(mailbox: Mailbox, *, commit: bool = False) -> dict[Any, list[int]]:
+        return {sender: [one.sequence for one in held] for sender, held in mailbox.read(commit=commit).items()}
+
+    fixed = Mailbox(SENDERS, memory)
+    plain = Mailbox(SENDERS, memory)
+    retaining = Mailbox(SENDERS, memory, retains=True)
+    for sequence, (former, sender, moves) in enumerate(steps):
+        senders = sorted({*SENDERS} - former), sorted(former)
+        fixed.put(sender, message(sender, sequence))
+        for mailbox in (plain, retaining):
+            mailbox.resize(*senders)
+            mailbox.put(sender, message(sender, sequence))
+        assert numbers(retaining, commit=moves) == numbers(plain, commit=moves)
+        state = retaining.state()
+        retaining = Mailbox((), memory, retains=True)
+        retaining.resize(*senders)
+        retaining.load(state, [SPACE] * len(SENDERS))
+        assert numbers(retaining.with_retained()) == numbers(fixed)
+    retaining.resize(())
+    assert "retained" not in retaining.state()

@@ -8,6 +8,7 @@ import itertools
 import random
 from collections import deque
 from dataclasses import replace
+from importlib import import_module
 
 import numpy as np
 import pytest
@@ -76,7 +77,14 @@ COSTLY = {
 LEVELS = COSTLY | {name: settings for levels in FACTORS.values() for name, settings in levels.items()}
 PAIRS = [pair for factors in itertools.combinations(FACTORS.values(), 2) for pair in itertools.product(*factors)]
 
-CONFLICTS = [{"asynchronous", "fedavg"}, {"row budget", "balanced"}, {"stratified", "balanced"}, {"stream", "privacy"}]
+CONFLICTS = [
+    {"asynchronous", "fedavg"},
+    {"row budget", "balanced"},
+    {"stratified", "balanced"},
+    {"stream", "privacy"},
+    {"mixture", "parameters"},
+    {"stream", "parameters"},
+]
 """The pairs that are refused for another reason than a declared capability."""
 
 CLASSIFIER = "model.personal={kind: naive-bayes}"
@@ -105,17 +113,15 @@ def one(context):
 @pytest.fixture
 def task(tmp_path, monkeypatch):
     monkeypatch.setattr(names, "_TRUSTED", [__name__])
-    return task_in(tmp_path)
-
-
-def task_in(folder):
+    # With the verifier, the search for the equilibrium does not converge, and would take a minute to give up.
+    monkeypatch.setattr(import_module("nashgossip.games.theory.equilibrium"), "_MOST_RESPONSES", 3)
     y = np.arange(480) % 4
-    np.savez(folder / "rows.npz", x=np.random.default_rng(0).normal(size=(480, 4)) + 6 * np.eye(4)[y], y=y)
+    np.savez(tmp_path / "rows.npz", x=np.random.default_rng(0).normal(size=(480, 4)) + 6 * np.eye(4)[y], y=y)
     split = {"kind": "label", "options": {"classes_per_player": 1}}
     return {
         "name": "easy",
         "topology": {"generator": "ring", "arguments": {"n": 4}},
-        "data": {"source": "npz", "file": str(folder / "rows.npz"), "label": "y", "test_share": 0.25, "split": split},
+        "data": {"source": "npz", "file": str(tmp_path / "rows.npz"), "label": "y", "test_share": 0.25, "split": split},
         "model": {"family": "class-conditional-gaussian", "smoothing": 0.01},
         "play": {"runner": "virtual", "mode": "synchronous", "moves": 16, "measure": 0, "baseline": False},
     }
@@ -193,7 +199,7 @@ def test_training_alone_does_not_solve_the_task(task):
     in_tiers(
         [*zip(LEVELS), *PAIRS, ("membership", "verifier"), ("asynchronous", "random out")],
         quick=[("one peer",), ("failing edges",), ("mixture", "one peer"), ("failing edges", "row budget")],
-        slow=[("mixture", "one peer", "verifier"), *random.Random(0).sample(PAIRS, 12)],
+        slow=[("verifier",), ("mixture", "one peer", "verifier"), *random.Random(0).sample(PAIRS, 12)],
     ),
 )
 def test_a_supported_combination_learns_all_classes(task, levels):

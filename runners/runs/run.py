@@ -30,6 +30,7 @@ from ..engines.clocks import Clock
 from ..evaluation.columns import OPTIONAL_COLUMNS, PLAYER_COLUMNS, RUN_COLUMNS, outcome_rows
 from ..evaluation.outcome import Outcome, short_html
 from ..evaluation.quality.examiner import Examiner, Measurement, Resemblance, resemblance_of
+from ..evaluation.quality.honest_scores import without_scores
 from ..evaluation.quality.table_quality import TableQuality
 from ..evaluation.shares import weights_frame
 from ..experiments.experiment import Experiment, bound_to_run
@@ -66,6 +67,12 @@ _WORDS, _FIRST_WORDS, _WRITTEN = "words.txt", "first-words.json", "written.jsonl
 
 _OF_EVERY_END = ("summary.json", "diagnosis.json", "players.json")
 """The files that every finished run has."""
+
+_INCOMPLETE = "incomplete"
+"""An empty file that exists from the start of play until all results and models are stored.
+
+It is written in advance, because a full disk may have no room for a note on what is missing.
+"""
 
 _IGNORED = "ignored_settings"
 """An optional key of `about.json`. It holds the warnings about settings that have no effect."""
@@ -372,15 +379,19 @@ class Run:
             One sentence for each file that could not be written. A failure does not prevent the other files from being
             written.
         """
+        return [unwritten(name, error) for name, error in self._conclude(outcome).items()]
+
+    def _conclude(self, outcome: Outcome) -> dict[str, Exception]:
+        """Writes the missing result files, and returns the error of each file that could not be written."""
         files = dict(_RESULTS)
         files[_WORDS] = lambda outcome: word_sheet(outcome, before=self._read(_FIRST_WORDS))
-        failures = []
+        failures = {}
         for name, make in files.items():
             try:
                 if not (self.folder / name).exists():
                     self._write(name, make(outcome))
             except Exception as error:
-                failures.append(f"{name} cannot be written: {type(error).__name__}: {error}")
+                failures[name] = error
         if not failures:
             remove_folder(self.folder / _BEFORE)
         return failures
@@ -397,6 +408,17 @@ class Run:
                 before.mkdir(exist_ok=True)
                 set_aside(self.folder / name, before / name)
         self._clear_cache()
+
+    @property
+    def _incomplete(self) -> bool:
+        """Whether play has begun and not everything is stored. The summary may exist nevertheless; see `ended`."""
+        return (self.folder / _INCOMPLETE).exists()
+
+    def _mark_incomplete(self) -> None:
+        self._write(_INCOMPLETE, "")
+
+    def _mark_complete(self) -> None:
+        (self.folder / _INCOMPLETE).unlink(missing_ok=True)
 
     # --- reading -----------------------------------------------------------------------------------------------------
 
@@ -507,6 +529,11 @@ class Run:
         return tuple(
             replace(m, distance_to_expected=tuple(by_key.get((m.time, str(p))) for p in m.players)) for m in measured
         )
+
+    def _honest_measurements(self) -> list[Measurement]:
+        """Returns the measurements without the scores of the attackers that the results of the run name."""
+        attackers = {player["player"] for player in self.players or () if player.get("conduct") is not None}
+        return [without_scores(measurement, attackers) for measurement in self.measurements]
 
     @cached_property
     def prediction(self) -> dict[str, Any] | None:
@@ -777,6 +804,11 @@ def _duration(seconds: float) -> str:
 
 
 # --- the results of a run --------------------------------------------------------------------------------------------
+
+
+def unwritten(name: str, error: Exception) -> str:
+    """Returns a sentence on a result file that could not be written."""
+    return f"{name} cannot be written: {type(error).__name__}: {error}"
 
 
 def _diagnosis_values(outcome: Outcome) -> dict[str, Any]:

@@ -412,7 +412,7 @@ def _file_content(text: str, where: RunPath) -> str | dict[str, Any]:
     if "experiment" not in content and "topology" in content:
         return {"name": name, "experiment": str(where)}
     if stored and isinstance(content.get("experiment"), dict):
-        content["experiment"] = with_stored_split(with_stored_variables(content["experiment"]))
+        content["experiment"] = with_stored_variables(with_stored_split(content["experiment"]))
         content["experiment"] = with_stored_roles(
             content["experiment"], [content.get(key) for key in ("set", "vary", "variants")]
         )

@@ -45,7 +45,7 @@ def rehearse(switch: ModeSwitch, blank: Tensor, classes: int) -> Behaviour:
             raise
         except Exception:  # If real rows fail too, their training reports it.
             buffers = switch.network.named_buffers()
-            masks = frozenset(name for name, values in buffers if not values.isfinite().all())
+            masks = frozenset(name for name, values in buffers if not _dense(values).isfinite().all())
             return Behaviour(masks, needs_two_rows=True)
 
 
@@ -53,13 +53,22 @@ def copied_buffers(network: nn.Module) -> dict[str, Tensor]:
     """Returns copies of the floating-point buffers that `state_dict` includes."""
     saved = network.state_dict().keys()
     buffers = network.named_buffers()
-    return {name: values.detach().clone() for name, values in buffers if name in saved and values.is_floating_point()}
+    return {name: _dense(values).clone() for name, values in buffers if name in saved and values.is_floating_point()}
 
 
 def changed_buffers(network: nn.Module, before: dict[str, Tensor]) -> set[str]:
     """Returns the names of the buffers that differ from their copies in `before`."""
     now = dict(network.named_buffers(remove_duplicate=False))
-    return {name for name, values in before.items() if not torch.equal(values.nan_to_num(), now[name].nan_to_num())}
+    return {
+        name for name, values in before.items() if not torch.equal(values.nan_to_num(), _dense(now[name]).nan_to_num())
+    }
+
+
+def _dense(values: Tensor) -> Tensor:
+    """Returns a tensor itself, or only its stored values if it is sparse."""
+    if values.layout == torch.strided:
+        return values.detach()
+    return values.detach().to_sparse(layout=torch.sparse_coo).coalesce().values()
 
 
 def _observe(switch: ModeSwitch, blank: Tensor, classes: int) -> Behaviour:

@@ -8,6 +8,7 @@ from typing import final
 
 from torch import nn
 
+from .....topology._support.ignored import warn_caller
 from .copying import copy_network
 
 
@@ -58,8 +59,16 @@ def _fixed_parts(parent: nn.Module) -> Iterator[nn.Module]:
 
 def _switch(module: nn.Module, training: bool) -> None:
     if all(map(_train_takes_mode, module.modules())):
-        module.train(training)
-        return
+        try:
+            module.train(training)
+        except (AttributeError, LookupError, TypeError, ValueError) as error:
+            warn_caller(
+                f"{type(module).__name__}.train(mode) failed ({type(error).__name__}: {error}), so the mode is set "
+                "without it; if it is a training loop, give it another name",
+                UserWarning,
+            )
+        else:
+            return
     module.training = training
     for part in module.children():
         _switch(part, training)

@@ -186,3 +186,20 @@ def test_a_buffer_that_changes_late_is_reported():
 
     with pytest.warns(UserWarning, match="training changed the buffer ones, which is not exchanged"):
         blueprints(game_of(Late, "d-psgd"), 0)[0].build().open()
+
+
+def test_a_sparse_buffer_is_a_constant():
+    class Sparse(networks.Plain):
+        def adjust(self):
+            self.register_buffer("adjacency", torch.eye(3).to_sparse())
+
+    assert built(Sparse).get_parameters().keys() == built(networks.Plain).get_parameters().keys()
+
+
+def test_a_training_loop_that_is_called_train_only_causes_a_warning():
+    class Loop(networks.Plain):
+        def train(self, train, test):
+            raise NotImplementedError
+
+    with pytest.warns(UserWarning, match=r"Loop\.train\(mode\) failed"):
+        assert not built(Loop).network.training

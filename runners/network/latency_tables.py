@@ -99,10 +99,11 @@ def _matrix(source: str, table: Table, above: list[str] | None, roles: Roles) ->
     # The cells stay objects, because an array of strings pads every cell to the length of the longest.
     stripped = np.vectorize(lambda cell: str(cell).strip(), otypes=[object])
     cells = stripped(table.frame.astype(object).fillna("").to_numpy())
-    if above is None and _begins_with_numbered_sites(cells):
+    numbered = above is None and _has_numbered_margins(cells)
+    if numbered or (above is None and _begins_with_numbered_sites(cells)):
         above, cells = cells[0].tolist(), cells[1:]
     left = None
-    if _are_names(cells[:, 0].tolist()) or (above is not None and cells.shape[1] == len(cells) + 1):
+    if numbered or _are_names(cells[:, 0].tolist()) or (above is not None and cells.shape[1] == len(cells) + 1):
         left, cells, above = cells[:, 0].tolist(), cells[:, 1:], above and above[1:]
     if len(cells) != cells.shape[1] and set(left or ()).isdisjoint(above or ()):
         raise _not_square(source, str(len(cells)), cells.shape[1], roles)
@@ -151,10 +152,19 @@ def _are_names(cells: Sequence[str]) -> bool:
 def _begins_with_numbered_sites(cells: NDArray[Any]) -> bool:
     """Returns whether the first row holds numbers that name the sites, as pandas writes them."""
     rows, columns = cells.shape
-    if rows == columns + 1:
-        return cells[0].tolist() in ([str(k + first) for k in range(columns)] for first in (0, 1))
-    has_corner = rows == columns > 1 and not is_quantity(cells[0, 0]) and cells[0, 0] != cells[1, 1]
-    return bool(has_corner and set(cells[0, 1:]) == set(cells[1:, 0]))
+    counted = [[str(k + first) for k in range(columns)] for first in (0, 1)]
+    return rows == columns + 1 and cells[0].tolist() in counted
+
+
+def _has_numbered_margins(cells: NDArray[Any]) -> bool:
+    """Returns whether numbers name the sites in the first row and in the first column, one of which may lack some."""
+    if min(cells.shape) < 2 or is_quantity(cells[0, 0]) or cells[0, 0] == cells[1, 1]:
+        return False
+    above = set(cells[0, 1:])
+    left = set(cells[1:, 0])
+    if len(cells) == cells.shape[1]:
+        return above == left
+    return above < left or left < above
 
 
 def _times(cells: NDArray[Any], names: Sequence[str], source: str) -> tuple[NDArray[np.float64], NDArray[np.bool_]]:

@@ -76,7 +76,7 @@ def dataset_of_arrays(
         if missing.size and missing.all():
             what = "number but NaN" if words[name] is None else "text"
             raise DatasetCorrupt(f"{path}: array {name!r} holds no {what}; leave it out")
-        if name == label and missing.any() and values.dtype.kind == "f" and (values == values.astype(np.int32)).all():
+        if name == label and _are_whole_floats(values):
             values = values.astype(np.int32)  # only floats can mark a missing label
         variable = _variable_of(path, name, values, name == label or words[name] is not None)
         if name == label and classes is not None:
@@ -143,6 +143,11 @@ def _white_of(arrays: Mapping[str, NDArray[Any]], label: str | None) -> dict[str
             white[name] = 1.0
     flat = (name for name, array in arrays.items() if array.ndim == _IMAGE - 1 and array.dtype == np.uint8)
     return white or {name: 255.0 for name in flat if name != label and not _is_binary(arrays[name])}
+
+
+def _are_whole_floats(array: NDArray[Any]) -> bool:
+    with np.errstate(invalid="ignore"):
+        return array.dtype.kind == "f" and bool((array == array.astype(np.int32)).all())
 
 
 def _is_binary(array: NDArray[Any]) -> bool:

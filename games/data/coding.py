@@ -13,6 +13,9 @@ WHITE = 255
 _FAR = 50
 """The ratio of typical values above which two arrays are taken to be on different scales."""
 
+_NEAR = 4
+"""The factor by which pixels may be darker than those of another source, and still be taken for bytes."""
+
 _OVERSHOOT = 0.5
 """The distance by which interpolation or noise may move intensities out of [0, 1]."""
 
@@ -43,11 +46,11 @@ class Scale:
         return Scale(float(lows.min()), float(highs.max()), typical, intensities)
 
     def is_unscaled(self, other: "Scale") -> bool:
-        """Returns whether `other` describes intensities, and these values are closer to them if divided by 255."""
+        """Returns whether `other` describes intensities, and these values are near them if divided by 255."""
         if self.intensities or not other.intensities:
             return False
         fits_bytes = self.low >= 0 and 1 < self.high <= WHITE
-        return fits_bytes and self.typical**2 > WHITE * other.typical**2
+        return fits_bytes and _NEAR * self.typical > WHITE * other.typical
 
     def differs(self, other: "Scale") -> bool:
         """Returns whether two arrays appear to be on different scales."""

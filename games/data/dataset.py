@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 from ...topology import require_name
 from ..space import Batch, Space, Variable, describe_variables
 from .coding import Coding
-from .errors import DatasetCorrupt, DatasetOptionError, abridged, require_option
+from .errors import DatasetCorrupt, DatasetOptionError, abridged, require_option, warn_misread
 from .origin import Origin
 from .strings import array_of_cells
 from .tables.columns import (
@@ -528,6 +528,8 @@ def dataset_of(
         described[player] = Column(
             player, None, "player", note="; ".join([f"{player}: the owner of each row", *merged])
         )
+    if label in declared and label in cells:
+        _warn_of_filled_labels(declared[label], cells[label])
     index = [] if legacy else [c for c in cells if c in table.index or is_saved_index(c, cells[c])]
     index = [c for c in index if c not in asked and c not in declared]
     nested = [c for c in cells if corrected and c not in asked and c not in declared and _is_nested(cells[c])]
@@ -574,6 +576,16 @@ def dataset_of(
     if owners is None or not model_gaps:
         return dataset
     return with_lacking_columns(dataset, [np.flatnonzero(owners == owner) for owner in np.unique(owners)])
+
+
+def _warn_of_filled_labels(declared: DeclaredColumn, cells: Any) -> None:
+    """Warns if unlabelled rows get the first class, which is the default of a schema."""
+    column = declared.column
+    if declared.fill == 0 and cells.isna().any():
+        warn_misread(
+            f"the empty cells of the label {column.name!r} are read as {column.words[0]!r}; if these rows have no "
+            "label, declare `gaps: true` for it in the schema"
+        )
 
 
 def _is_nested(cells: Any) -> bool:

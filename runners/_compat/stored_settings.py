@@ -1,20 +1,20 @@
 """The settings that make a stored run or study behave as in the version that stored it."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ...games.data.tables.table import TABLE_SUFFIXES
 from ...topology._support.json_text import load_json
-from ..experiments.experiment import ExperimentError
+from ..experiments.experiment import Experiment, ExperimentError
 from ..experiments.files.inputs import Search, locate
 from ..storage.paths import RunPath
 
 
 def as_run_was_stored(content: dict[str, Any], directory: RunPath) -> dict[str, Any]:
     """Returns the mapping of a run's experiment, with the settings that were the defaults when the run was stored."""
-    content = with_stored_variables(_with_columns(content, directory / "columns.json"))
-    return _with_stored_noise(with_stored_roles(with_stored_split(content)))
+    content = with_stored_split(_with_columns(content, directory / "columns.json"))
+    return _with_stored_noise(with_stored_roles(with_stored_variables(content)))
 
 
 def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
@@ -38,6 +38,14 @@ def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
     return {**content, "data": {"rules_version": 3, "holdout_gaps": False, "declared": False, "blind": False, **data}}
 
 
+def replaced_defaults(base: Mapping[str, Any], plan: Experiment, settings: Sequence[str]) -> list[str]:
+    """Returns the settings that a trial of an older study needs if its own have replaced the whole section `data`."""
+    if base["data"]["rules_version"] > 3 or plan.data.has_earlier_rules:
+        return []
+    earlier = {"rules_version": "3", "blind": "false"}
+    return [f"data.{key}={value}" for key, value in earlier.items() if not any(key in one for one in settings)]
+
+
 def with_stored_roles(content: dict[str, Any], varied: Any = None) -> dict[str, Any]:
     """Returns the mapping of a stored experiment, set to read its graph, event and latency files as when it was stored.
 
@@ -56,24 +64,11 @@ def with_stored_roles(content: dict[str, Any], varied: Any = None) -> dict[str, 
 
 
 def with_stored_variables(content: dict[str, Any]) -> dict[str, Any]:
-    """Returns the mapping of a stored experiment, set to model and send the same variables as when it was stored.
-
-    Version 0.5.0, which stored `model.rules_version` but not `data.blind`, sent only observed variables even if a model
-    listed others. This function must therefore be applied before `with_stored_split`.
-    """
+    """Returns the mapping of a stored experiment, set to model and send the same variables as when it was stored."""
     model = content.get("model")
     if not isinstance(model, dict) or model.get("family") is not None:
         return content
-    data = content.get("data")
-    sent_observed = model.get("rules_version") == 2 and isinstance(data, dict) and "blind" not in data
-    if sent_observed and model.get("publish") is None and _has_key(model, "variables"):
-        model = {**model, "publish": "observed"}
     return {**content, "model": {"rules_version": 1, **model}}
-
-
-def _has_key(value: Any, key: str) -> bool:
-    """Returns whether a mapping, or any mapping inside it, has a key."""
-    return isinstance(value, dict) and (key in value or any(_has_key(inner, key) for inner in value.values()))
 
 
 def _with_stored_noise(content: dict[str, Any]) -> dict[str, Any]:

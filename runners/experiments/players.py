@@ -34,6 +34,7 @@ from .sections.data.private_rows import (
 )
 from .sections.defence import defences_of
 from .sections.model.black_boxes import black_box
+from .sections.model.bounds import public_bounds, unconverted_bounds
 from .sections.model.devices import on_present_devices
 from .sections.model.personal import personal_sections, with_personal
 from .sections.model.variables import offers_of
@@ -132,6 +133,7 @@ def model_factories(
             require_name(f"key of model.players.{player},", key, ("kind", "options", "personal", "publish"))
     factories, exchange = [], Exchange.of(experiment.play.exchange)
     common = exchange is not None and not exchange.is_plain
+    bounds_of = unconverted_bounds if experiment.data.has_earlier_rules else public_bounds
     for k, dataset in datasets.items():
         own = overrides.get(players[k], {})
         if not isinstance(own.get("options", {}), dict):
@@ -141,8 +143,9 @@ def model_factories(
         kind = own.get("kind", model.kind)
         options = {**(model.options if kind == model.kind else {}), **own.get("options", {}), **changes}
         where = f"model.players.{players[k]}.options" if own.keys() & {"kind", "options"} else "model.options"
+        budget = (private or {}).get(k)
         try:
-            factories.append(black_box(kind, options, dataset, seed, private=(private or {}).get(k), key=where))
+            factories.append(black_box(kind, options, dataset, seed, private=budget, key=where, bounds_of=bounds_of))
         except PrivacyError as error:
             raise PrivacyError(f"player {players[k]}: {error}") from None
     return factories

@@ -316,11 +316,10 @@ def as_begun(study: StudyFile, path: RunPath | str) -> StudyFile:
     base, stored = study.base(), load_study(file).base()
     data = {**base["data"], "holdout_gaps": base["data"]["holdout_gaps"] and stored["data"]["holdout_gaps"]}
     data["rules_version"] = min(data["rules_version"], stored["data"]["rules_version"])
-    for key in ("declared", "blind"):
-        if data[key] is None:
-            data[key] = stored["data"][key]
-    if base["model"]["publish"] is None and stored["model"]["publish"] == "observed":
-        base = {**base, "model": {**base["model"], "publish": "observed"}}
+    if data["declared"] is None:
+        data["declared"] = stored["data"]["declared"]
+    if data["blind"] is None and stored["data"]["rules_version"] <= 3:
+        data["blind"] = stored["data"]["blind"]
     if stored["data"]["options"].get("rules_version") == 1:  # it also keeps its reading rules and its default model
         data["options"] = {"rules_version": 1, **data["options"]}
         if (base["model"]["kind"], stored["model"]["kind"]) == ("trees", "naive-bayes"):

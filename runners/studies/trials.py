@@ -12,6 +12,7 @@ import yaml
 from ...games.families.registry import FAMILIES
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...topology import SCHEMES, generator_names, named
+from .._compat.stored_settings import replaced_defaults
 from ..experiments.conditions import require_play
 from ..experiments.engine_settings import BUILT_IN, engine_uses, is_built_in
 from ..experiments.experiment import Experiment, ExperimentError
@@ -128,6 +129,9 @@ def plan_trials(
         if base["topology"].get("rules_version") == 1:  # A setting may have replaced the whole section.
             settings.append("topology.rules_version=1")
         plan = _checked_experiment(study, base, settings)
+        if restored := replaced_defaults(base, plan, settings):
+            settings += restored
+            plan = _checked_experiment(study, base, settings)
         on_point(plan)
         if engine_uses(plan, "play.deadline"):  # Only such an engine has a clock that can run in seconds.
             in_seconds[p] = plan.network.in_seconds

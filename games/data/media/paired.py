@@ -51,6 +51,7 @@ def load_paired_table(
     require_option("length", length, is_whole(length, 1, 100_000), "a number of bytes from 1 to 100,000")
     how = {key: options.pop(key) for key in ("header", "encoding", "sheet") if key in options}
     table = read_cells(file, **how, **reading_options(options))
+    options.pop("blind", None)
     spelled = {key_of(name): name for name in (*(encoders or {}), *([label] if label else []))}
     table = table.renamed({name: spelled.get(key_of(name), name) for name in table.frame.columns})
     if (schema := options.get("schema")) is not None:

@@ -5,7 +5,7 @@ import gzip
 import io
 import os
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain, islice
 from pathlib import Path
@@ -74,6 +74,7 @@ def load_table(
     """
     wide = options.get("columns") is not None or bool(options.get("drop"))
     cells = read_cells(file, header=header, encoding=encoding, sheet=sheet, wide=wide, **reading_options(options))
+    options.pop("blind", None)
     dataset = dataset_of(cells, label, **options)
     _warn_of_paths(cells, dataset)
     return dataset
@@ -95,7 +96,7 @@ def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
     """
     import pandas as pd
 
-    options = [{key: one[key] for key in one if key not in (*_OF_FILES, "label", "player")} for one in files]
+    options = [{key: one[key] for key in one if key not in (*_OF_FILES, "label", "player", "blind")} for one in files]
     if any(one != options[0] for one in options):
         raise DatasetOptionError(
             "tables of several players are read as one, so that only file, label, player, header, encoding and sheet "
@@ -155,9 +156,15 @@ def _warn_of_paths(table: Table, dataset: Dataset) -> None:
 
 
 def reading_options(options: Mapping[str, Any]) -> dict[str, Any]:
-    """Returns the options of `read_cells` that follow from the options of `dataset_of`."""
+    """Returns the options of `read_cells` that follow from the options of `dataset_of`.
+
+    Experiments add the option `blind` if no row's values may decide whether it counts as a row; see `data.blind`.
+    """
     version, schema = options.get("rules_version"), options.get("schema")
+    blind = bool(options.get("blind")) and schema is not None
     return {
+        "blind": blind,
+        "keeps_empty_rows": blind and options.get("player") is None,  # A line without an owner is no one's row.
         "schema": None if schema is None else Schema.of(schema),
         "decimal": options.get("decimal"),
         "legacy": version == 1 or bool(options.get("simple_kinds")),
@@ -274,6 +281,10 @@ class _File:
     separator: str | None = None
     comments: bool = False
     """Whether a line is skipped if it begins with `#`."""
+    blind: bool = False
+    """Whether a last row stays if it begins with a declared category, such as `Total`."""
+    keeps_empty_rows: bool = False
+    """Whether a line of empty cells between the header and the last row is a row."""
 
     def found_encoding(self) -> str | None:
         """Returns the file's text encoding as the user specified it, or else as detected from the content.
@@ -323,6 +334,9 @@ def _read_delimited(file: _File) -> Table:
         separator = file.separator or _separator(file, start)
         strays: list[int] = []
         rows = _split_lines(chain(head, text), separator, start, strays)
+        empty: list[int] = []
+        if file.keeps_empty_rows:
+            rows = _noting_empty(rows, empty)
         layout = _find_layout(file, list(islice(rows, len(start) + 1)), separator, start)
         frame, lines = _frame(file, layout, chain(layout.rows, rows))
     except UnicodeDecodeError as error:
@@ -339,7 +353,27 @@ def _read_delimited(file: _File) -> Table:
     if strays:
         place = f"line{'s' * (len(strays) > 1)} {abridged([str(line) for line in strays], 6)} of {file.name}"
         notes.append(f"a stray quote in {place} was read as an ordinary character, as it would join several rows")
+    frame, lines = _with_empty_rows(frame, lines, layout, empty)
     return _finished(file, frame, lines, layout, notes)
+
+
+def _noting_empty(rows: Iterator[_Row], empty: list[int]) -> Iterator[_Row]:
+    """Yields the rows, and appends to `empty` the numbers of the lines that have cells, but only empty ones."""
+    for line, row in rows:
+        if row and all(map(is_blank, row)):
+            empty.append(line)
+        yield line, row
+
+
+def _with_empty_rows(
+    frame: Any, lines: NDArray[np.int64], layout: "_Layout", empty: Iterable[int]
+) -> tuple[Any, NDArray[np.int64]]:
+    """Inserts a row of missing values for each of the lines `empty` that is between the header and the last row."""
+    inside = [line for line in empty if len(lines) and layout.header_line < line < lines[-1]]
+    if not inside:
+        return frame, lines
+    every = np.union1d(lines, inside)
+    return frame.set_axis(lines).reindex(every).reset_index(drop=True), every
 
 
 def _separator(file: _File, start: Sequence[str]) -> str:
@@ -435,6 +469,7 @@ class _Layout:
     header: list[str]  # the raw header, which may be repeated among the rows
     notes: list[str]
     units: Mapping[int, str]
+    header_line: int = 0
 
 
 def _find_layout(file: _File, sample: list[_Row], separator: str = "", start: Sequence[str] = ()) -> _Layout:
@@ -465,6 +500,7 @@ def _find_layout(file: _File, sample: list[_Row], separator: str = "", start: Se
                 "if it names them, set the option header to true"
             )
         return _Layout([f"column {k + 1}" for k in range(max(extent(first), width))], rows, [], notes, {})
+    header_line = rows[0][0]
     header, rows = [cell_text(cell) for cell in first], rows[1:]
     names = [re.sub(_MARKED, r"\1", re.sub(r"\s+", " ", clean(cell))) for cell in header]
     while len(names) > width and not names[-1]:
@@ -476,7 +512,7 @@ def _find_layout(file: _File, sample: list[_Row], separator: str = "", start: Se
     units = _units_in(below[0], below[1:]) if len(below) > 1 else {}
     if units:
         notes.append(f"line {rows.pop(0)[0]} holds units")
-    return _Layout(names, rows, header, notes, units)
+    return _Layout(names, rows, header, notes, units, header_line)
 
 
 def _has_row_names(names: Sequence[str], rows: Sequence[_Row], separator: str, start: Sequence[str]) -> bool:
@@ -518,12 +554,20 @@ def _finished(file: _File, frame: Any, lines: NDArray[np.int64], layout: _Layout
     frame = frame[kept].set_axis(called, axis=1)
     if len(frame) > 2:
         last = next((cell for cell in frame.iloc[-1] if isinstance(cell, str)), "")
-        if key_of(last).rstrip(":") in _TOTALS and not (frame.iloc[:-1] == last).any(axis=None):
+        if _names_totals(file, last) and not (frame.iloc[:-1] == last).any(axis=None):
             notes.append(f"line {lines[-1]} holds totals and was skipped")
             frame, lines = frame.iloc[:-1], lines[:-1]
     units = {called[kept.index(k)]: unit for k, unit in layout.units.items() if k in kept}
     index = [name for name in called[:1] if not names[kept[0]] and is_saved_index("", frame[name])]
     return Table(file.name, frame, lines, tuple(notes), units, index=frozenset(index))
+
+
+def _names_totals(file: _File, word: str) -> bool:
+    if file.blind and file.schema is not None:
+        declared = {key_of(one) for entry in file.schema.columns.values() for one in entry.column.words}
+        if key_of(word) in declared:
+            return False
+    return key_of(word).rstrip(":") in _TOTALS
 
 
 def _kind(cell: Any) -> CellKind:
@@ -570,6 +614,8 @@ def _read_workbook(file: _File) -> Table:
     rows = grid.iloc[begin:].dropna(how="all")
     lines = rows.index.to_numpy(np.int64) + 1
     frame = rows.reset_index(drop=True).infer_objects()
+    if file.keeps_empty_rows:
+        frame, lines = _with_empty_rows(frame, lines, layout, range(len(grid)))
     return _finished(file, frame, lines, layout, [note] if len(filled) > 1 and file.sheet is None else [])
 
 

@@ -507,7 +507,7 @@ def test_npz_variables_follow_the_types(tmp_path: Path) -> None:
         ({"x": np.array([np.nan])}, None, "'x' holds no number but NaN; leave it out"),
         ({"x": np.zeros(2), "y": np.zeros(3)}, None, "variables differ in their number of rows"),
         (
-            {"x": np.array([0.0, 1.0])},
+            {"x": np.array([0.0, 1.5])},
             "x",
             r"'x' cannot be the label, expected integers 0, 1, … of shape \(n,\)",
         ),

@@ -276,3 +276,21 @@ def test_new_files_on_another_scale_give_a_warning(tmp_path):
     assert classify(run, "uint8.npz", player=1).to_numpy().argmax(axis=1).tolist() == LABELS.tolist()
     with pytest.warns(DatasetWarning, match="x has values from 2 to 219 in the new files, but player 1 generates"):
         classify(run, "float32.npz", player=1)
+
+
+@pytest.mark.parametrize(
+    ("x", "label", "message"),
+    [(PIXELS, LABELS, "the labels 0, which no private row has"), (PIXELS / 15, LABELS + 1, "if their scales differ")],
+)
+def test_test_rows_that_cannot_be_matched_cause_a_warning(tmp_path, x, label, message):
+    np.savez(tmp_path / "a.npz", x=PIXELS, label=LABELS + 1.0)
+    np.savez(tmp_path / "b.npz", x=x, label=label)
+    data = {
+        "source": "npz",
+        "file": str(tmp_path / "a.npz"),
+        "label": "label",
+        "test": {"file": str(tmp_path / "b.npz")},
+    }
+    experiment = experiment_of({"name": "e", "topology": {"generator": "ring", "arguments": {"n": 3}}, "data": data})
+    with pytest.warns(DatasetWarning, match=message):
+        load_tests(experiment, range(3))

@@ -93,11 +93,9 @@ def test_listed_variables_do_not_mislead_players_without_labels(bridge):
     assert accuracies(bridge(LISTED)) == (1, 1, 1)
 
 
-def test_runs_of_format_5_keep_sending_only_observed_variables(bridge):
-    model = {"rules_version": 2, "publish": None, "players": {"0": {"options": {"variables": ["a"]}}}}
-    assert with_stored_variables({"model": model, "data": {}})["model"]["publish"] == "observed"
-    assert with_stored_variables({"model": model, "data": {"blind": None}})["model"]["publish"] is None
-    game = bridge(LISTED, LABELLED, "model.publish=observed").game
+@pytest.mark.parametrize("setting", ["model.publish=observed", "data.rules_version=3"])
+def test_only_observed_variables_are_sent_on_request_and_in_stored_runs(bridge, setting):
+    game = bridge(LISTED, LABELLED, setting).game
     assert set(game.edge_space("ear", "both").names) == {"sound", "label"}
 
 

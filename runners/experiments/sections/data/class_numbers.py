@@ -6,6 +6,7 @@ from dataclasses import replace
 from .....games import Dataset, Space
 from .....games.data.classes import class_names, with_classes
 from .....games.data.coding import numbered_alike, renumbered
+from .....games.data.errors import abridged, warn_misread
 from .....games.data.items import warn_of_numberings
 from .....games.data.tables.columns import Column
 from ...experiment import Experiment
@@ -38,6 +39,22 @@ def numbered_like(experiment: Experiment, tests: Dataset, private: Dataset | Non
         return _named(tests, list(wanted))
     warn_of_numberings("the private rows and the test rows", [wanted, own])
     return tests
+
+
+def classes_in(dataset: Dataset) -> set[int]:
+    """Returns the labels that occur in a data set."""
+    if dataset.labels is None:
+        return set()
+    return set(dataset.labels[dataset.classed].tolist())
+
+
+def warn_of_untrained_classes(tests: Dataset, known: set[int]) -> None:
+    """Warns if test rows have labels that no private row has, as when only one of the files counts from 1."""
+    if unknown := sorted(classes_in(tests) - known):
+        warn_misread(
+            f"the test rows of {tests.name} have the labels {abridged(list(map(str, unknown)), 6)}, which no private "
+            "row has; check that both number their classes alike"
+        )
 
 
 def named_like(experiment: Experiment, tests: Dataset, private: Dataset) -> Dataset:

@@ -367,6 +367,11 @@ class DataSection(_WithSchema):
         return entries or bool(self.encoders) or self.classes is not None or self.source in ("audio", "mixed")
 
     @property
+    def has_earlier_rules(self) -> bool:
+        """Whether the data reaches the models as in 0.5.0 or earlier, which stored runs depend on."""
+        return self.rules_version <= 3
+
+    @property
     def tested(self) -> bool:
         """Whether any player has test rows."""
         own = any(entry.get("test") is not None for entry in self.players.values())

@@ -26,6 +26,7 @@ from ..player_names import by_player
 from ..section import given, require_unused
 from .agreement import custom_tests_like, in_agreement, require_encoded, tests_like, with_same_coding
 from .blind import BLIND_SPLITS, is_blind, lacks_labels, with_public_classes
+from .class_numbers import classes_in, warn_of_untrained_classes
 from .keys import NO_DATA_SET, OWN_FILES, SizeRange
 from .pixel_scales import scaled_like
 from .sources import (
@@ -455,7 +456,9 @@ def _test_options(experiment: Experiment, own: dict[str, Any], test: Any) -> dic
 def _tests_in_files(experiment: Experiment, groups: Sequence[dict[str, Any]], test: dict[str, Any]) -> list[Dataset]:
     """Loads the test rows of each group from a user's files, with the categories of the group's private rows."""
     no_rows = np.arange(0)
-    private = [dataset.select(no_rows) for dataset in load_groups(experiment, groups)]
+    private = load_groups(experiment, groups)
+    known = set[int]().union(*map(classes_in, private))
+    private = [dataset.select(no_rows) for dataset in private]
     tests: dict[str, Dataset] = {}
     keys = []
     for own, like in zip(groups, private, strict=True):
@@ -463,6 +466,7 @@ def _tests_in_files(experiment: Experiment, groups: Sequence[dict[str, Any]], te
         keys.append(repr((sorted(options.items()), like.batch.space)))
         if keys[-1] not in tests:
             tests[keys[-1]] = coded_like(scaled_like(experiment, load_data(experiment, **options), like), like)
+            warn_of_untrained_classes(tests[keys[-1]], known)
     return [tests[key] for key in keys]
 
 

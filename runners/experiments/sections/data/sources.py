@@ -24,7 +24,7 @@ from .....games.data.tables.table import TABLE_SUFFIXES, load_table
 from .....games.data.texts import load_texts
 from .....topology import UnknownNameError, require_name
 from ...experiment import Experiment, ExperimentError
-from .blind import without_placeholder
+from .blind import is_blind, without_placeholder
 from .encoders import encoders_of
 from .keys import DECLARABLE, OWN_FILES, PLAYER_KEYS
 
@@ -118,7 +118,7 @@ def is_declared(experiment: Experiment) -> bool:
 
 def compares_sources(experiment: Experiment) -> bool:
     """Returns whether class names, pixel scales and parts of folders are matched, which older stored runs did not."""
-    return experiment.data.rules_version > _LOADER_RULES
+    return not experiment.data.has_earlier_rules
 
 
 def may_adapt(experiment: Experiment) -> bool:
@@ -190,6 +190,8 @@ def file_options(
         key = "its player a `file` in data.players" if "source" in own else "data.file"
         raise ExperimentError(f"data.source is {source}: give {key}, the path of the file")
     kinds = [experiment.model.kind, *(entry.get("kind") for entry in experiment.model.players.values())]
+    if source == "table" and is_blind(experiment):
+        arguments["blind"] = True
     if source == "table" and "trees" in kinds:
         arguments["model_gaps"] = True
     if source == "table" and (experiment.model.family is not None or any(kind in _OF_NUMBERS for kind in kinds)):

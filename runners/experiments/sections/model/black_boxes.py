@@ -40,6 +40,7 @@ def black_box(
     *,
     private: Mapping[str, Any] | None = None,
     key: str = "model.options",
+    bounds_of: Callable[..., dict[str, Any]] = public_bounds,
 ) -> ModelFactory:
     """Returns the factory of a player's black-box model, for `PlayerSpec.model`.
 
@@ -56,6 +57,7 @@ def black_box(
         seed: the seed of the initial weights.
         private: the arguments `privacy` and `plan` for differentially private training, or None.
         key: the experiment key of the options, for error messages.
+        bounds_of: the function that completes the option `bounds` under a privacy budget.
 
     Raises:
         PrivacyError: this kind cannot be trained with a privacy budget.
@@ -115,7 +117,7 @@ def black_box(
             )
         arguments.update(private)
         if "bounds" in accepted and isinstance(given := arguments.get("bounds") or {}, Mapping):
-            arguments["bounds"] = public_bounds(dataset, space, given, clipped=private["privacy"].clip is not None)
+            arguments["bounds"] = bounds_of(dataset, space, given, clipped=private["privacy"].clip is not None)
     if lacking := [name for name in chosen.required() if name not in arguments]:
         raise ExperimentError(
             f"model {kind!r} needs {' and '.join(f'{key}.{name}' for name in lacking)}, which "

@@ -10,6 +10,9 @@ from .....games import Dataset, Space, Variable
 from .....games.data.tables.columns import Column
 from .....topology._support.ignored import warn_ignored
 
+_MOST_DEVIATIONS = 10
+"""Larger bounds around a column's mean are taken to clip outliers, and not to count standard deviations."""
+
 
 def public_bounds(dataset: Dataset, space: Space, given: Mapping[str, Any], *, clipped: bool) -> dict[str, Any]:
     """Returns the option `bounds` of a model, on the scale of its variables, which may differ from that of the file.
@@ -36,6 +39,12 @@ def public_bounds(dataset: Dataset, space: Space, given: Mapping[str, Any], *, c
     return bounds
 
 
+def unconverted_bounds(dataset: Dataset, space: Space, given: Mapping[str, Any], *, clipped: bool) -> dict[str, Any]:
+    """Returns the bounds that runs of 0.5.0 used. With any others, a resumed run could make a second release."""
+    real = [v for v in dataset.batch.space if v.kind == "real" and v.name in space]
+    return {**{v.name: v.bounds for v in real if is_interval(v.bounds)}, **given}
+
+
 def _of_column(column: Column, given: Sequence[float] | None) -> Sequence[float] | None:
     if column.least is not None and column.most is not None:
         if given is not None and tuple(given) != (column.least, column.most):
@@ -45,13 +54,26 @@ def _of_column(column: Column, given: Sequence[float] | None) -> Sequence[float]
         return None
     low, high = _scaled(column, given)
     is_standardised = (column.mean, column.deviation) != (0.0, 1.0)
-    if is_standardised and given[0] == -given[1] and not low < 0 < high:
+    if is_standardised and _are_deviations(given, low, high):
         warn_ignored(
-            f"the bounds of {column.name} exclude its mean, so they are read as standard deviations; give them in the "
-            "units of the table"
+            f"the bounds of {column.name} cannot hold its values, so they are read as standard deviations; give them "
+            "in the units of the table"
         )
         return given
     return low, high
+
+
+def _are_deviations(given: Sequence[float], low: float, high: float) -> bool:
+    """Returns whether bounds make sense only on the standardised scale, for which files for 0.5.0 gave them.
+
+    `low` and `high` are the bounds after standardisation. An interval can hold values of mean 0 and variance 1 only if
+    −low · high ≥ 1 (the Bhatia-Davis inequality).
+    """
+    if -given[0] * given[1] < 1:
+        return False
+    excludes_mean = not low < 0 < high
+    far_too_narrow = -low * high < 0.5
+    return excludes_mean or (far_too_narrow and max(-given[0], given[1]) <= _MOST_DEVIATIONS)
 
 
 def _scaled(column: Column, bounds: Sequence[float]) -> tuple[float, float]:

@@ -154,6 +154,8 @@ def _sends_listed_variables(
     They do not if any `publish` is set, or if the uninformed values of their first messages would do lasting harm. A
     mixture fits clusters to such values, and a player without labels would infer its classes from them.
     """
+    if experiment.data.has_earlier_rules:
+        return False
     model = experiment.model
     for entry in ({"kind": model.kind, "publish": model.publish}, *model.players.values()):
         if entry.get("publish") is not None or entry.get("kind") == "low-rank-mixture":

@@ -66,11 +66,12 @@ def patients(row, *, labelled=slice(None)):
     illness = np.full(N, None)
     illness[labelled] = NAMES[LABELS][labelled]
     level = (10 * uniform(N)).round(2).astype(object)
-    return pd.DataFrame(with_row({"site": SITES, "illness": illness, "level": level}, row))
+    age = uniform(N, 2)[:, 1].round(2)
+    return pd.DataFrame(with_row({"site": SITES, "illness": illness, "level": level, "age": age}, row))
 
 
 def table(row, suffix="csv", *, gaps=False, labelled=slice(None)):
-    frame = patients(row, labelled=labelled).assign(age=uniform(N, 2)[:, 1].round(2))
+    frame = patients(row, labelled=labelled)
     if suffix == "json":
         frame.to_json("rows.json", orient="records")
     else:
@@ -105,6 +106,10 @@ def tables_read_separately(row):
 
 def workbook(row):
     return table(row, "xlsx", gaps=True)
+
+
+def workbook_without_owners(row):
+    return {**workbook(row), "player": None, "drop": ["site"]}
 
 
 def parquet_table(row):
@@ -314,6 +319,7 @@ def by_name(value):
 
 PATIENTS = [{"illness": "rare", "level": 1e300}, {"illness": None, "level": None}]
 TYPOS = [*PATIENTS, {"illness": "Pest; Ödem", "level": "1.234,5 kg"}]
+EMPTY = dict.fromkeys(("site", "illness", "level", "age"))
 VECTORS = [{"y": 2, "x": -1e100}, {"y": 1, "x": np.nan}]
 COLOUR = png(np.ones((9, 5, 3)))
 ALL_ROWS = {"data.holdout": 0}
@@ -327,7 +333,8 @@ TESTED = {"data.test_share": 0.2}
         (table_with_gaps, TYPOS, TREES | ALL_ROWS),
         (table_with_gaps, PATIENTS, MIXTURE | ALL_ROWS),
         (table_with_gaps, PATIENTS, BAYES | ALL_ROWS),
-        (table_without_owners, PATIENTS, TREES | TESTED),
+        (table_without_owners, [*PATIENTS, EMPTY], TREES | TESTED),
+        (workbook_without_owners, [EMPTY], MIXTURE | TESTED),
         (site_without_labels, [{"illness": "flu"}], TREES | ALL_ROWS),
         (site_without_labels, [{"illness": "flu"}], MIXTURE | ALL_ROWS),
         (site_without_labels, [{"illness": "flu"}], BAYES | ALL_ROWS),

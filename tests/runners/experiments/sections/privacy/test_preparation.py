@@ -1,6 +1,7 @@
 """How a privacy budget changes the preparation of a user's data: bounds, splits and declared variables."""
 
 import warnings
+from pathlib import Path
 
 import numpy as np
 import pandas as pd
@@ -45,7 +46,8 @@ def generated(run):
         ("real", {"privacy.clip": 200}, "privacy.clip applies only to variables without bounds"),
         (None, {"model.options.bounds": {"weight": [30, 200]}}, None),
         (None, {"model.options.bounds": {"weight": [0, 200]}, "data.options.kinds": {"weight": "log"}}, None),
-        (None, {"model.options.bounds": {"weight": [-5, 5]}}, "so they are read as standard deviations"),
+        (None, {"model.options.bounds": {"weight": [-4, 5]}}, "so they are read as standard deviations"),
+        ("real", {"model.options.bounds": {"weight": [-1, 1]}, "data.rules_version": 3}, None),
     ],
 )
 def test_generated_patients_have_the_weight_of_real_ones_however_it_is_bounded(kind, settings, warning):
@@ -93,3 +95,21 @@ def test_stored_runs_keep_their_split_and_a_run_without_a_budget_can_take_the_bl
 
     assert rows(with_stored_split({"data": data})["data"]) == rows(data, privacy={})
     assert rows(data) == rows({**data, "blind": True}, privacy={}) != rows(data, privacy={})
+
+
+@pytest.mark.parametrize(("line", "position", "rows"), [("Total,1", 299, 300), (",", 250, 300), ("", 250, 299)])
+def test_a_line_with_cells_is_a_row_whatever_they_hold(line, position, rows):
+    lines = ["Partial,0"] * 300
+    lines[position] = line
+    Path("rows.csv").write_text("\n".join(["illness,smoker", *lines]))
+    columns = {"illness": {"kind": "categorical", "categories": ["Partial", "Total"]}, "smoker": {"kind": "binary"}}
+    for blind, expected in ((None, rows), (False, 299)):
+        game = prepared({**TABLE, "schema": {"columns": columns}, "blind": blind}).game
+        assert sum(spec.rows for spec in game.specs.values()) == expected
+
+
+def test_empty_labels_that_a_schema_fills_cause_a_warning():
+    pd.DataFrame({"illness": ["flu", None] * 100, "smoker": 1}).to_csv("rows.csv", index=False)
+    columns = {"illness": {"kind": "categorical", "categories": ["cold", "flu"]}, "smoker": {"kind": "binary"}}
+    with pytest.warns(UserWarning, match="the empty cells of the label 'illness' are read as 'cold'"):
+        prepared({**TABLE, "schema": {"columns": columns}})

@@ -2,6 +2,8 @@ recorded:
   speech:
     - 'unlabelled speech, labels two hops away | {100 * accuracy_ear("matched", "alone")} | {100 * accuracy_ear("matched", "game")} | {100 * accuracy_ear("matched", "pooled")} |'
     - 'the pairs are shuffled | {100 * accuracy_ear("shuffled", "alone")} | {100 * accuracy_ear("shuffled", "game")} | {100 * accuracy_ear("shuffled", "pooled")} |'
+  federated-em:
+    - 'The last player then reaches {100 * accuracy_ear()}'
   new-speaker:
     - 'over six speakers) | {100 * points.accuracy_ear("alone")} | {100 * points.accuracy_ear("game")} | {100 * points.accuracy_ear("pooled")} |'
   six-views:

@@ -43,6 +43,8 @@ CASES = {
     "hvae rounds": "digits-hvae --runner rounds --set moves=2 --set play.samples=50 --set play.measure=100",
 }
 
+EXCHANGES = ("data", "d-psgd", "gossip-learning", "push-sum", {"kind": "fedavg", "options": {"fraction": 0.5}})
+
 
 def main() -> None:
     """Prints a line for each case."""
@@ -56,6 +58,11 @@ def main() -> None:
         name = f"states {runner}"
         if not wanted or any(part in name for part in wanted):
             print(f"{name:<24}", *played_from_python(runner), flush=True)
+    for exchange in EXCHANGES:
+        for personal in ("same", "mlp"):
+            name = f"{exchange if isinstance(exchange, str) else exchange['kind']} {personal}"
+            if not wanted or any(part in name for part in wanted):
+                print(f"{name:<24}", *played_on_a_poor_network(exchange, personal), flush=True)
 
 
 def played_by_command(arguments: list[str]) -> tuple[str, str]:
@@ -90,6 +97,44 @@ def played_from_python(runner: str) -> tuple[str, str]:
     summary = {k: v for k, v in outcome.summary().items() if k != "seconds"}
     states = {str(player): state for player, state in outcome.states.items()}
     return digest(summary), digest(states)
+
+
+def played_on_a_poor_network(exchange: Any, personal: str) -> tuple[str, str, str]:
+    """Hashes of the checkpoints, of what an audit sees and of the personal models, with losses and an attacker."""
+    from nashgossip.agents.personal.training import train_personal
+    from nashgossip.games import ClassConditional, Game, Gaussian, PlayerSpec
+    from nashgossip.games.adversaries import SignFlipper
+    from nashgossip.runners import Churn, Duration, Link, Network, virtual
+    from nashgossip.topology import attach_alpha, generate_graph
+
+    G = attach_alpha(generate_graph("ring", n=5), self_weight=0.3)
+    family = ClassConditional(3, Gaussian((3,)), label="c")
+    rng = np.random.default_rng(0)
+    specs = {}
+    for i in G:
+        classes = rng.integers(3, size=20 + 5 * i)
+        rows = family.space.batch({"c": classes, "x": 2 * np.eye(3)[classes] + rng.normal(size=(len(classes), 3))})
+        attack = SignFlipper() if i == 3 else None
+        specs[i] = PlayerSpec(family, data=rows, smoothing=1.0, personal=personal, exchange=exchange, conduct=attack)
+    game = Game(G, specs)
+    network = Network(
+        Duration("exponential", 1.0), link=Link(latency=0.3, loss=0.1), churn=Churn(6, 1), example_time=1e-3
+    )
+    mode = "synchronous" if game.exchange is not None and game.exchange.has_server else "asynchronous"
+    checkpoints = []
+    audited = []
+    players = {}
+
+    def save(simulation: Any) -> None:
+        checkpoints.append(digest({**simulation.state(), "seconds": 0}))
+        players.update(simulation.players)
+
+    def audit(*delivery: Any) -> None:
+        audited.append(delivery)
+
+    list(virtual(game, seed=5, moves=10, network=network, mode=mode, on_observation=save, on_delivery=audit))
+    seen = [(sender, receiver, message.state()) for sender, receiver, message in audited]
+    return digest(checkpoints), digest(seen), digest(train_personal(players[0]).state())
 
 
 def digest(value: Any) -> str:

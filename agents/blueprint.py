@@ -9,11 +9,12 @@ from ..games import Game, GameError, Gossip, PlayerSpec, Space
 from ..games.game import heard_by
 from ..games.player_spec import with_release, without_rows
 from ..topology._support.machine_limits import usable_cpus
+from .edges import Neighbour
 from .exchange.plan import ExchangePlan, plan_of
 from .models.estimators import Commons
 from .models.exponential_family import ExponentialFamilyModel
 from .models.protocol import GenerativeModel
-from .player import Neighbour, Player
+from .player import Player
 from .releases import release_of, releases_of, with_own_release
 
 Reader: TypeAlias = Callable[[], PlayerSpec]

@@ -7,7 +7,8 @@ from typing import final
 from ..games import Space
 from ..games.former_edges import former_peers
 from .blueprint import Blueprint
-from .player import FormerNeighbour, Player
+from .edges import FormerNeighbour
+from .player import Player
 
 
 @dataclass(frozen=True, eq=False)

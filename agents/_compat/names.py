@@ -3,6 +3,7 @@
 from typing import Any
 
 from ...topology._compat.adapters import Adapter, old_attribute, old_members, takes_old
+from .former_neighbours import loads_without_former_neighbours
 from .parameter_vectors import loads_longer_vectors
 
 MOVED: dict[str, dict[str, str]] = {
@@ -16,7 +17,7 @@ MOVED: dict[str, dict[str, str]] = {
             "IdentifierError LanguageIdentifier LanguageShares Ledger=GradientAccountant PrivacyPlan allocate "
             "least_noise minibatches"
         ),
-        "agents.player": "Neighbour",
+        "agents.edges": "Neighbour",
         "agents.metrics.regret": "RegretEstimate",
         "agents._compat.released": "HasPrivacy KeepsSpending LiftsPrivacy way_of",
         "agents.metrics.scores": "Scores score=score_model",
@@ -44,6 +45,10 @@ MODULES: dict[str, str] = {
     "agents.actors.transport": "agents.actors.host",
     "agents.baseline": "agents.metrics.baseline",
     "agents.evaluation": "agents.metrics.measures",
+    "agents.exchange.fine_tuning": "agents.exchange.parameters.fine_tuning",
+    "agents.exchange.learners": "agents.exchange.parameters.learners",
+    "agents.exchange.party": "agents.exchange.building",
+    "agents.exchange.payload": "agents.exchange.parameters.payload",
     "agents.gains": "agents.metrics.gains",
     "agents.guard": "agents.weighting.guard agents.weighting.rules agents._compat.released",
     "agents.learned": "agents.weighting.learned",
@@ -63,6 +68,7 @@ MODULES: dict[str, str] = {
     "agents.models.neural.features": "agents.models.neural.pretrained",
     "agents.models.neural.hvae_networks": "agents.models.neural.hvae",
     "agents.models.neural.stack": "agents.models.neural.tensors",
+    "agents.player": "agents.exchange.rows.mixture",
     "agents.reading": "agents.metrics.measures",
     "agents.regret": "agents.metrics.regret",
     "agents.released": "agents._compat.released",
@@ -124,7 +130,7 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
         ]
     },
     "agents.player": {
-        "Player.load": [loads_longer_vectors(lambda player: [player])],
+        "Player.load": [loads_without_former_neighbours, loads_longer_vectors(lambda player: [player])],
         "Player": [
             takes_old(
                 "agents._compat.released.player",
@@ -146,6 +152,7 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
             old_members(
                 called=True,
                 mean_parameters="agents.metrics.views.mean_parameters",
+                party="agents._compat.released.party",
                 privacy_spent="agents.metrics.views.privacy_spent",
                 shares="agents.metrics.views.shares",
                 spending="agents.metrics.views.spending",

@@ -22,9 +22,9 @@ def loads_longer_vectors(players_of: Callable[[Any], Iterable[Any]]) -> Callable
     def decorate(load: Load) -> Load:
         @wraps(load)
         def loading(self: Any, state: Any) -> None:
-            party = next((player.party for player in players_of(self)), None)
-            if party is not None and party.network is not None:
-                kept = _kept_entries(party.network)
+            network = next((player.exchanger.network for player in players_of(self)), None)
+            if network is not None:
+                kept = _kept_entries(network)
                 if not kept.all():
                     state = _shortened(state, kept, holds_vectors=False)
             load(self, state)

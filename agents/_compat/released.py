@@ -12,8 +12,10 @@ from ...games import Batch, Gossip, PlayerSpec, Privacy, Space
 from ...games.adversaries import Attack
 from ...games.player_spec import MAX_ROWS
 from ...games.privacy import PrivacySpent
+from ..edges import Neighbour
+from ..exchange.interface import Exchanger
 from ..models.protocol import GenerativeModel, State, accountant_of
-from ..player import Neighbour, Player
+from ..player import Player
 from ..plugins import Plugin
 from ..weighting.guard import Guard
 from ..weighting.rules import RuleWeighting, Weighting, Weights
@@ -178,6 +180,14 @@ def player(
     instance: Player = init.__self__  # type: ignore[attr-defined]  # the bound `__init__`
     instance.max_rows = max_rows
     instance.connect(self_weight, neighbours, listeners)
+
+
+def party(player: Player) -> Exchanger | None:
+    """Use `Player.exchanger` instead.
+
+    This function returns the exchanger of a player that sends parameters, and None for a player of the game.
+    """
+    return None if player.sends_rows else player.exchanger
 
 
 def guard(

@@ -300,7 +300,7 @@ class PlayerActor:
         def ask_all() -> dict[Hashable, T]:
             answers = {}
             for name, player in self._host.players.items():
-                if name not in self._failures.aside and not (player.party and player.party.serves):
+                if name not in self._failures.aside and not player.serves:
                     try:
                         answers[name] = ask(player, *arguments)
                     except ModelError as error:

@@ -189,8 +189,7 @@ class Host:
     def _place(self, player: Player, graph_index: int) -> Player:
         """Gives a player its neighbours and receivers in the graph with the given index, and returns the player."""
         self._placements.at(graph_index)[player.name].apply(player, graph_index)
-        if player.party is not None:
-            player.party.audited = self._archive is not None
+        player.audited = self._archive is not None
         return player
 
     # --- checkpoints ----------------------------------------------------------------------------------------------

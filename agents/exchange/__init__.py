@@ -1,1 +1,1 @@
-"""The part of a player that exchanges parameters: its local training, its messages, and the server of FedAvg."""
+"""What players send and how they learn from it. `interface.py` defines what all exchange methods provide."""

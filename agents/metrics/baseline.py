@@ -9,6 +9,7 @@ import numpy as np
 
 from ...games import Batch
 from ..blueprint import model_of
+from ..exchange.rows.mixture import new_rows
 from ..models.exponential_family import ExponentialFamilyModel
 from ..models.protocol import (
     GenerativeModel,
@@ -20,7 +21,8 @@ from ..models.protocol import (
     accountant_of,
     lift_budget,
 )
-from ..player import Player, new_rows, own_sources
+from ..models.sampling import own_sources
+from ..player import Player
 from ..streams import stream
 from .gains import Gains, class_variable, compare
 from .scores import model_failures, most_densities, visible_rows, visible_variables
@@ -161,14 +163,15 @@ def train_alone(
         lift_budget(model)  # only after the check above, so that the player's own model keeps its budget
     if not player.data:
         return model
-    drawn, rng = spec.stream if streamed and player.party is None else None, stream(*player._place, "learn")
+    drawn = spec.stream if streamed and player.sends_rows else None
+    rng = stream(*player.key, "learn")
     moves = range(spec.start == "reference", player.moves + 1)  # move 0 is the training before the first message
     if last_fits and _is_refitted(model):
         complete = all(len(part.space.names) == len(model.space.names) for part in player.data)
         moves = moves[-1 if complete else -_REFITS :]
     settles, mean = drawn is None and _is_family(model), None
     for move in moves:
-        rows = player.data if drawn is None or not move else new_rows(player.data, drawn, *player._place, move)
+        rows = player.data if drawn is None or not move else new_rows(player.data, drawn, *player.key, move)
         Request(player.name, move, model, "learn", own_sources(rows, 1.0), rng, player.threads).answer()
         if settles:
             before, mean = mean, cast("ExponentialFamilyModel", model).mean_parameters

@@ -54,20 +54,15 @@ def measure_personal(
         last: whether this is the last measurement. Only then is there a baseline and a state.
         states: whether the result may hold model states.
     """
-    personal = player.spec.personal
-    if not isinstance(personal, Personal):
-        return _noted("no personal model")
-    trained = player.party is not None and player.party.network is not None
-    if not (last or ((personal.curve or trained) and test is not None)):
-        return _noted("the personal model is trained at the end")
-    if not player.ready and not trained:
-        return _noted("the personal model has no rows to learn from")
+    if (reason := _reason_to_skip(player, last=last, has_test=test is not None)) is not None:
+        return _noted(reason)
     try:
         model = cast("GenerativeModel", train_personal(player))
+        scores = None
         if test is not None:
             parts = [test] if isinstance(test, Batch) else test
             test = [_test_rows(model, part, label) for part in parts]
-        scores = None if test is None else score_model(model, test, label, visible_variables(player.data))
+            scores = score_model(model, test, label, visible_variables(player.data))
         if not last:
             return PersonalResult(BaselineResult(Gains()), scores)
         state = model.state() if states else None
@@ -75,6 +70,27 @@ def measure_personal(
         return _noted(f"the personal model failed: {type(error).__name__}: {error}")
     if (obstacle := _obstacle(player, model, baseline, test)) is not None:
         return replace(_noted(obstacle), scores=scores, state=state)
+    return PersonalResult(_compared_with_alone(player, model, state, test, label), scores, state)
+
+
+def _reason_to_skip(player: Player, *, last: bool, has_test: bool) -> str | None:
+    """Returns why the personal model is not measured now, or None if it is."""
+    personal = player.spec.personal
+    if not isinstance(personal, Personal):
+        return "no personal model"
+    trained_in_play = player.exchanger.network is not None
+    has_curve = has_test and (personal.curve or trained_in_play)
+    if not last and not has_curve:
+        return "the personal model is trained at the end"
+    if not player.ready and not trained_in_play:
+        return "the personal model has no rows to learn from"
+    return None
+
+
+def _compared_with_alone(
+    player: Player, model: GenerativeModel, state: State | None, test: Batch | Sequence[Batch] | None, label: str
+) -> BaselineResult:
+    """Trains the same model on the private rows alone, and compares the two."""
     try:
         alone = cast("GenerativeModel", train_personal(player, alone=True))
         held_out = [rows for part in player.spec.holdout_parts if (rows := rows_over(model.space, part))]
@@ -82,10 +98,12 @@ def measure_personal(
         gains = compare_on_own_rows(player, model, alone, held_out, own_label, test, label)
         if gains.measured and not isinstance(model, HasLogDensity):
             gains = replace(gains, note=None)  # A classifier is not expected to have a log-density.
-        pair = (state, alone.state()) if state is not None and test is None else None
+        if state is not None and test is None:
+            return BaselineResult(gains, (state, alone.state()))
+        return BaselineResult(gains)
     except Exception as error:
-        gains, pair = Gains(note=f"the personal model failed when trained alone: {type(error).__name__}: {error}"), None
-    return PersonalResult(BaselineResult(gains, pair), scores, state)
+        note = f"the personal model failed when trained alone: {type(error).__name__}: {error}"
+        return BaselineResult(Gains(note=note))
 
 
 def _noted(note: str) -> PersonalResult:

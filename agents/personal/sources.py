@@ -7,6 +7,7 @@ import numpy as np
 
 from ...games.learned_weights import LearnedWeights
 from ...games.personal import Personal
+from ..exchange.rows.mixture import mixture_sources, mixture_weights
 from ..mailbox import Received
 from ..models.exponential_family import ExponentialFamilyModel
 from ..models.protocol import Source
@@ -31,10 +32,11 @@ def weighted_sources(player: Player, model: PersonalModel) -> list[Source]:
     Learned weights depend on the exact private rows. They are used for the personal model alone and are not kept, so
     they cost no privacy budget.
     """
-    weights = Weights(*player._weights(player.mailbox.with_retained(), commit=False))
+    received = player.exchanger.received_rows(player, player.mailbox.with_retained(), commit=False)
+    weights = Weights(*mixture_weights(player, received, commit=False))
     if learns_weights(player) and weights.heard:
         weights = _learned(player, model, weights)
-    return player._sources(weights.own, weights.heard, commit=False)
+    return mixture_sources(player, weights.own, weights.heard, commit=False)
 
 
 def learns_weights(player: Player) -> bool:
@@ -78,6 +80,6 @@ def _learned(player: Player, model: PersonalModel, weights: Weights) -> Weights:
     rule = CrossValidation(_LEARNED, player.spec, model if isinstance(model, ExponentialFamilyModel) else player.model)
     rule.resize(held)
     own, chosen = rule(
-        WeightContext(player.name, player.moves + 1, weights.own, alpha, held, (), player.model, player._place)
+        WeightContext(player.name, player.moves + 1, weights.own, alpha, held, (), player.model, player.key)
     )
     return Weights(own, {sender: (weight, held[sender]) for sender, weight in chosen.items()})

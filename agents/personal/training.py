@@ -1,6 +1,6 @@
 """Trains a player's personal model, without changing the player."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import nullcontext
 from functools import partial
 from typing import Any, cast
@@ -11,10 +11,11 @@ from ...games import Batch, Space
 from ...games.personal import Personal
 from ...games.player_spec import class_histogram
 from ..deferred_calls import flush
-from ..exchange.fine_tuning import mixed_with_own_rows
+from ..exchange.parameters.fine_tuning import mixed_with_own_rows
 from ..models.exponential_family import ExponentialFamilyModel
 from ..models.protocol import Array, HasLogDensity, HasParameters, Source, WaitingFor, lift_budget, limited_threads
-from ..player import Player, own_sources
+from ..models.sampling import own_sources
+from ..player import Player
 from ..streams import PURPOSES, keyed_stream
 from .building import PersonalModel, inputs_of, personal_model_of, personal_variables
 from .sources import learns_weights, validated_sources, weighted_sources
@@ -41,36 +42,17 @@ def train_personal(player: Player, *, alone: bool = False) -> PersonalModel:
     Raises:
         ValueError: there are no rows to learn from.
     """
-    if player.party is not None and player.party.network is not None and not alone:
-        return cast("PersonalModel", player.party.network)
-    personal = player.spec.personal
-    assert isinstance(personal, Personal)
-    space, label = personal_variables(player.spec)
-    rng = keyed_stream(*player._place, PURPOSES.index("personal"))
+    exchanger = player.exchanger
+    if exchanger.network is not None and not alone:
+        return cast("PersonalModel", exchanger.network)
+    rng = keyed_stream(*player.key, PURPOSES.index("personal"))
     new_model = partial(_new_model, player, int(rng.integers(2**31)))
     model = new_model()
-    inputs = inputs_of(model)
-    of_images = inputs is not None and len(inputs.shape) == 3
     with nullcontext() if player.threads is None else limited_threads(player.threads):
-        if player.party is not None and not alone:
+        if not exchanger.sends_rows and not alone:
             return _fine_tuned(player, model, rng)
-        sources = own_sources(player.data, 1.0) if alone else weighted_sources(player, model)
-        chosen = personal.own_rows == "auto" and of_images and _is_skewed(sources, str(label))
-        if not alone and (chosen or personal.own_rows == "generated"):
-            sources = _with_generated_rows(sources, player, label, rng)
-        sources = [s._replace(batch=rows) for s in sources if (rows := rows_over(model.space, s.batch))]
-        if personal.class_weights == "equal" or (personal.class_weights == "auto" and of_images):
-            sources = _with_equal_classes(sources, str(label))
-        if not (total := sum(source.weight for source in sources)):
-            raise ValueError("it has no rows to learn from")
-        sources = [source._replace(weight=source.weight / total) for source in sources]
-        observed = [name for name in space.names if name in model.space]
-        imputes = inputs is None and any(name not in s.batch.space for s in sources for name in observed)
-        with WaitingFor(lambda: [player.name], model):
-            if learns_weights(player) and isinstance(model, HasLogDensity) and not isinstance(model, HasParameters):
-                sources = validated_sources(sources, new_model, rng)  # Families need none, and networks are too slow.
-            for _ in range(max(_REFITS if imputes else 1, _calls(player, model))):
-                model.learn(sources, rng)
+        sources = own_sources(player.data, 1.0) if alone else _own_and_received(player, model, rng)
+        _fit(player, model, _prepared(player, model, sources), new_model, rng)
     return model
 
 
@@ -91,6 +73,64 @@ def _new_model(player: Player, seed: int) -> PersonalModel:
     if cast("Personal", player.spec.personal).like_generator:
         lift_budget(model)
     return model
+
+
+def _own_and_received(player: Player, model: PersonalModel, rng: np.random.Generator) -> list[Source]:
+    """Returns the received rows, and the private rows or generated ones in their place; see `Personal.own_rows`."""
+    own_rows = cast("Personal", player.spec.personal).own_rows
+    _, label = personal_variables(player.spec)
+    sources = weighted_sources(player, model)
+    if own_rows == "auto" and _classifies_images(model) and _is_skewed(sources, str(label)):
+        own_rows = "generated"
+    if own_rows == "generated":
+        return _with_generated_rows(sources, player, label, rng)
+    return sources
+
+
+def _prepared(player: Player, model: PersonalModel, sources: Sequence[Source]) -> list[Source]:
+    """Restricts the sources to the model's variables, applies the class weights, and scales the total weight to 1."""
+    class_weights = cast("Personal", player.spec.personal).class_weights
+    _, label = personal_variables(player.spec)
+    sources = [source._replace(batch=rows) for source in sources if (rows := rows_over(model.space, source.batch))]
+    if class_weights == "equal" or (class_weights == "auto" and _classifies_images(model)):
+        sources = _with_equal_classes(sources, str(label))
+    total = sum(source.weight for source in sources)
+    if not total:
+        raise ValueError("it has no rows to learn from")
+    return [source._replace(weight=source.weight / total) for source in sources]
+
+
+def _fit(
+    player: Player,
+    model: PersonalModel,
+    sources: list[Source],
+    new_model: Callable[[], PersonalModel],
+    rng: np.random.Generator,
+) -> None:
+    calls = _calls(player, model)
+    if _imputes(player, model, sources):
+        calls = max(calls, _REFITS)
+    # Families need no validation, and networks are too slow for it.
+    can_validate = isinstance(model, HasLogDensity) and not isinstance(model, HasParameters)
+    with WaitingFor(lambda: [player.name], model):
+        if learns_weights(player) and can_validate:
+            sources = validated_sources(sources, new_model, rng)
+        for _ in range(calls):
+            model.learn(sources, rng)
+
+
+def _classifies_images(model: PersonalModel) -> bool:
+    inputs = inputs_of(model)
+    return inputs is not None and len(inputs.shape) == 3
+
+
+def _imputes(player: Player, model: PersonalModel, sources: Sequence[Source]) -> bool:
+    """Returns whether the model is generative, and some sources lack one of its variables."""
+    if inputs_of(model) is not None:
+        return False
+    space, _ = personal_variables(player.spec)
+    observed = [name for name in space.names if name in model.space]
+    return any(name not in source.batch.space for source in sources for name in observed)
 
 
 def _fine_tuned(player: Player, model: Any, rng: np.random.Generator) -> PersonalModel:

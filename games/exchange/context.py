@@ -49,6 +49,7 @@ class ExchangeMethod(Protocol):
       receiver gets the parameters themselves.
     - `fan_out` is the default of `Gossip.fan_out`.
     - `gain` is a factor of the learning rate, which is read after each merge.
+    - `skips_offline` is True if nothing is to be sent to players that a simulated network has taken offline.
     - `server` is True if the method runs on a server, to which all players send their parameters. In each round, the
       server then sends its result to the share `fraction` of the players, by default to all.
     """

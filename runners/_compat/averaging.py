@@ -15,7 +15,8 @@ def loads_averaged_models(load: Callable[[Any, Mapping[str, Any]], None]) -> Cal
     @wraps(load)
     def loading(simulation: Any, state: Mapping[str, Any]) -> None:
         nodes, saved = simulation._nodes, state.get("players") if isinstance(state, Mapping) else None
-        if simulation._of_rows or not isinstance(saved, list) or any("exchange" in one for one in saved):
+        of_rows = next(iter(nodes.values())).sends_rows
+        if of_rows or not isinstance(saved, list) or any("exchange" in one for one in saved):
             return load(simulation, state)
         fresh = simulation.state()
         players = [

@@ -4,6 +4,7 @@ from ...agents._compat.parameter_vectors import loads_longer_vectors
 from ...topology._compat.adapters import Adapter, old_members, takes_old
 from ...topology._compat.fields import old_dataclass, old_field
 from .averaging import loads_averaged_models
+from .simulation_state import loads_earlier_states
 
 MOVED: dict[str, dict[str, str]] = {
     "runners.evaluation.table_metrics": {"runners.evaluation.quality.table_metrics": "tstr_auc=pooled_tstr_auc"},
@@ -255,9 +256,12 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
     "runners.engines.cluster.nodes": {"StartEstimate": [old_members(called=True, sentence="__str__")]},
     "runners.engines.cluster.play": {"cluster": [takes_old(*_NOW_IN_DEPLOYMENT, looks="measurements")]},
     "runners.engines.fleet.simulation": {"fleet": [takes_old(looks="measurements")]},
-    "runners.engines.local.loop": {
+    "runners.engines.local.simulation": {
+        "Simulation._restore": [loads_earlier_states],
         "Simulation.load": [loads_averaged_models, loads_longer_vectors(lambda run: run.players.values())],
         "Simulation.observe": [takes_old(looks="measurements")],
+    },
+    "runners.engines.local.loop": {
         "rounds": [takes_old(looks="measurements")],
         "virtual": [takes_old(looks="measurements")],
     },

@@ -1,5 +1,5 @@
 from . import cluster as cluster
-from .local.loop import Simulation as Simulation
+from .local.simulation import Simulation as Simulation
 from .observation import Engine as Engine
 from .observation import PlayerArrays as PlayerArrays
 from .observation import PlayerView as PlayerView

@@ -7,8 +7,8 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import ExponentialFamilyModel, Message, ModelError, Player
+from nashgossip.agents.edges import Neighbour
 from nashgossip.agents.metrics.views import mean_parameters
-from nashgossip.agents.player import Neighbour
 from nashgossip.games import (
     Bernoulli,
     Categorical,

@@ -7,10 +7,10 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import ExponentialFamilyModel, Message, Player
+from nashgossip.agents.edges import Neighbour
 from nashgossip.agents.mailbox import Received
 from nashgossip.agents.metrics.regret import estimate_regret
 from nashgossip.agents.metrics.views import mean_parameters, shares
-from nashgossip.agents.player import Neighbour
 from nashgossip.agents.weighting.guard import Guard, energy_test
 from nashgossip.agents.weighting.rules import Weights
 from nashgossip.games import Batch, Categorical, Defence, Game, Gaussian, PlayerSpec, Space, Variable

@@ -8,8 +8,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from nashgossip.agents import Message, ModelError, Player
+from nashgossip.agents.edges import Neighbour
 from nashgossip.agents.mailbox import Mailbox, Received
-from nashgossip.agents.player import Neighbour
 from nashgossip.games import Gaussian, Gossip, Memory, PlayerSpec, Space, Variable, Verifier
 from nashgossip.games.adversaries import Near
 

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from hypothesis.extra import numpy as hnp
 
 from nashgossip.agents import ExponentialFamilyModel, Message, Player
-from nashgossip.agents.player import Neighbour
+from nashgossip.agents.edges import Neighbour
 from nashgossip.games import Gaussian, PlayerSpec, Space, Variable
 
 from .attempts import Surface

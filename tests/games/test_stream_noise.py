@@ -4,7 +4,7 @@ import networkx as nx
 import numpy as np
 import pytest
 
-from nashgossip.agents.player import new_rows
+from nashgossip.agents.exchange.rows.mixture import new_rows
 from nashgossip.games import Game, Gaussian, PlayerSpec, Stream, predict
 from nashgossip.games.stream_noise import stream_correlations
 from nashgossip.runners import Duration, Network, play

@@ -51,6 +51,7 @@ ORDER = {
         "plugins",
         "saved_rows",
         "messages",
+        "edges",
         "mailbox",
         "sender",
         "weighting",

@@ -53,9 +53,11 @@ FAULTS = {
     ("agents/streams.py", "agents/test_player.py"): [
         ("seed, player, PURPOSES.index(purpose)", "seed, 0, PURPOSES.index(purpose)"),
     ],
-    ("agents/player.py", "agents/test_player.py agents/test_memory.py games/test_listening.py"): [
-        ("(batch, weight / total, own)", "(batch, weight, own)"),
-        ('rng = self.streams["generate"]', 'rng = self.streams["measure"]'),
+    ("agents/exchange/rows/best_response.py", "agents/test_player.py"): [
+        ('rng = player.streams["generate"]', 'rng = player.streams["measure"]'),
+    ],
+    ("agents/exchange/rows/mixture.py", "agents/test_player.py agents/test_memory.py games/test_listening.py"): [
+        ("(batch, weight / total, is_own)", "(batch, weight, is_own)"),
         ("alpha_ij * (len(message.batch) / rows)", "alpha_ij"),
         ("0 if drawn.shared else index + 1", "0"),
     ],
@@ -81,7 +83,7 @@ FAULTS = {
         ("0.0) * len(active) / self.rate", "0.0) / self.rate"),
     ],
     ("runners/engines/local/loop.py", "runners/engines/test_rounds.py"): [
-        ("last = self.time >= moves", "last = self.time >= moves - 1"),
+        ("last = now >= self.moves", "last = now >= self.moves - 1"),
     ],
 }
 """Maps a source file and its tests to pairs of correct code and the faulty code that replaces it."""

@@ -16,7 +16,8 @@ from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage, at_ob
 from ..compatibility import Setup, require_support
 from ..observation import Measurements
 from ..published import PublishedBatches
-from .loop import Resume, Simulation, require_virtual, rounds_game
+from .loop import Resume, require_virtual, rounds_game
+from .simulation import Simulation
 from .waiting import Mode, require_mode
 
 

@@ -21,10 +21,12 @@ Event: TypeAlias = tuple[str, Any]
 """An event that the players must handle, as a pair of the event's kind and its data.
 
 For the kinds `open` (first publication) and `move`, the data is a list of players. For `request`, the data is a list of
-pairs of the requesting player and its neighbour. For `deliver`, the data is a list of tuples. Each tuple holds the
-sender, the receiver, the message, and the number of moves that the receiver has made since the message was sent. The
-kind `graph` has no data, and means that the graph has changed. The new graph is the graph at time `World.graph_at`.
+pairs of the requesting player and its neighbour. For `deliver`, the data is a list of `Delivery` tuples. The kind
+`graph` has no data, and means that the graph has changed. The new graph is the graph at time `World.graph_at`.
 """
+
+Delivery: TypeAlias = tuple[Hashable, Hashable, Message, int]
+"""The sender, the receiver, the message, and the number of moves that the receiver has made since it was sent."""
 
 _KINDS = {MOVE: "move", REQUEST: "request", DELIVER: "deliver", TRANSMIT: "transmit", BEGIN: "begin"}
 _KINDS[SERVE] = "request"
@@ -82,10 +84,14 @@ class World:
         server: str | None = None,
         work_of: Callable[[Hashable], float] | None = None,
     ) -> None:
-        self._server, self._work_of = server, work_of
+        self._server = server
+        self._work_of = work_of
         self.progress = self.graph_at = 0.0
         self.counts = Counter[str]()
-        self._network, self._graphs, self._unit, self._moves_of = network, graphs, network.compute.average, moves_of
+        self._network = network
+        self._graphs = graphs
+        self._unit = network.compute.average
+        self._moves_of = moves_of
         self._order = order = {player: position for position, player in enumerate(players)}
         self._edges = sorted(edges, key=lambda edge: (order[edge[0]], order[edge[1]]))
         # Links that have the same custom duration object share one instance of it, and so one state.
@@ -94,24 +100,13 @@ class World:
         self._compute = self._function_of(network.compute, "compute time")
         self._pace = cache(lambda player: stream(seed, order[player], "pace"))  # Streams are created on first use.
         self._wire = cache(lambda player: stream(seed, order[player], "network"))
-        self._away: dict[Hashable, set[str]] = {
-            player: {"absent"} for _, player, what in network.events if what == "join" and player in order
-        }
-        for player in () if graphs is None else graphs.absent_at(0.0):
-            self._away.setdefault(player, set()).add("membership")
+        self._away = _absent_at_start(order, network, graphs)
         self._opened = set[Hashable]()  # The players that have published.
         self._epoch = dict.fromkeys(order, 0)  # It increases when a player goes down, which cancels its pending move.
         self._turn = dict.fromkeys(order, 0)  # The positions in a trace of compute times.
 
         self._queue = queue = EventQueue()
-        longest = None if deadline is None else deadline / self._unit
-        self._waiting: Waiting | None = None
-        if mode == "synchronous":
-            self._waiting = GlobalBarrier(queue, order, longest, server)
-        elif mode == "neighbours":
-            self._waiting = NeighbourBarrier(queue, order, longest, self._edges)
-        elif network.read_at == "start":
-            self._waiting = Waiting(queue, order)
+        self._waiting = self._waiting_rule(mode, deadline)
         # In a round without a deadline, requests are sent when all moves have ended, so that answers are up to date.
         self._postponed: dict[Hashable, Sequence[Hashable]] | None = (
             {} if mode == "synchronous" and (deadline is None or server is not None) else None
@@ -120,6 +115,16 @@ class World:
         # A perfect network is the common case. On its fast path, events are tuples that arrive when they are sent.
         obstacles = network.links, network.link_churn, network.partitions, network.routes, network.has_bandwidth
         self._instant = network.link == Link() and not any(obstacles) and self._waiting is None
+
+    def _waiting_rule(self, mode: Mode, deadline: float | None) -> Waiting | None:
+        longest = None if deadline is None else deadline / self._unit
+        if mode == "synchronous":
+            return GlobalBarrier(self._queue, self._order, longest, self._server)
+        if mode == "neighbours":
+            return NeighbourBarrier(self._queue, self._order, longest, self._edges)
+        if self._network.read_at == "start":
+            return Waiting(self._queue, self._order)
+        return None
 
     def _function_of(self, duration: Duration, role: str = "latency") -> Callable[..., float]:
         return self._instances[role, identity_of(duration)] if duration.is_custom else duration.__call__
@@ -131,7 +136,7 @@ class World:
 
     @property
     def offline(self) -> Collection[Hashable]:
-        """The players that are absent now, for any reason."""
+        """The players that are absent for any reason. The collection stays up to date."""
         return self._away
 
     def has_read(self, player: Hashable) -> bool:
@@ -180,43 +185,53 @@ class World:
 
         An event at exactly `time` is processed only if its priority comes before `priority`.
         """
-        end, moments = (time, priority), self._queue.moments
+        end = time, priority
+        moments = self._queue.moments
         while moments and moments[0] < end:
             yield from self._next()
 
     def _next(self) -> Iterable[Event]:
         """Takes the earliest group of events from the queue, and returns the events that the players must handle."""
         what, events = self._queue.pop()
-        waiting = self._waiting
         if what == MOVE:
-            movers = [player for player, epoch in events if epoch == self._epoch[player]]
-            for player in movers:
-                if waiting is None:
-                    self._begin_move(player)
-                else:
-                    waiting.finish(player)
-            return [("move", movers)]
+            return [("move", self._end_moves(events))]
         if what == CHANGE:
             return (event for kind, *data in events for event in self._change(kind, data))
         if what == TRANSMIT:
             self._transport.transmit(events)
             return ()
-        if what == BEGIN and waiting is not None:
-            return self._begin_moves(waiting, events)
-        if self._instant:
-            if self._away:
-                events = [event for event in events if not self._misses(what, event[0], event[1])]
-            return [(_KINDS[what], events)]
+        if what == BEGIN and self._waiting is not None:
+            return self._begin_moves(self._waiting, events)
+        if not self._instant:
+            return self._arrive(what, events)
+        if self._away:
+            events = [event for event in events if not self._misses(what, event[0], event[1])]
+        return [(_KINDS[what], events)]
 
-        arrived = self._transport.arrivals(events, requests=what == REQUEST)
+    def _end_moves(self, scheduled: Iterable[tuple[Hashable, int]]) -> list[Hashable]:
+        """Ends the moves that no absence has cancelled, and returns their players."""
+        movers = []
+        for player, epoch in scheduled:
+            if epoch != self._epoch[player]:
+                continue
+            movers.append(player)
+            if self._waiting is None:
+                self._begin_move(player)
+            else:
+                self._waiting.finish(player)
+        return movers
+
+    def _arrive(self, what: int, transfers: list[Transfer]) -> Iterable[Event]:
+        """Returns the event for requests or messages that arrive. Messages are held back if their receivers wait."""
+        arrived = self._transport.arrivals(transfers, requests=what == REQUEST)
         if self._away:
             arrived = [one for one in arrived if not self._misses(what, one.sender, one.receiver)]
         if what == REQUEST:
             return [("request", [(one.sender, one.receiver) for one in arrived])]
-        if waiting is None:
+        if self._waiting is None:
             return [self._delivery(arrived)] if arrived else ()
         for transfer in arrived:
-            waiting.hold(transfer)
+            self._waiting.hold(transfer)
         return ()
 
     def _begin_moves(self, waiting: Waiting, woken: Sequence[Hashable]) -> Iterator[Event]:
@@ -230,14 +245,18 @@ class World:
         if held:
             yield self._delivery([one for one in held if not self._misses(DELIVER, one.sender, one.receiver)])
         if isinstance(waiting, GlobalBarrier) and self._graphs is not None:  # Its graphs change from round to round.
-            changes = self._graphs.changes
-            while (k := bisect_right(changes, self.graph_at)) < len(changes) and changes[
-                k
-            ] / self._unit <= waiting.round:
-                yield from self._change("graph", [changes[k]])
+            yield from self._change_graphs_until(self._graphs, waiting)
         for player in players:
             if player in waiting.computing:
                 self._begin_move(player)
+
+    def _change_graphs_until(self, graphs: GraphSequence, barrier: GlobalBarrier) -> Iterator[Event]:
+        """Applies the changes of the graph that are due in the current round."""
+        changes = graphs.changes
+        while (k := bisect_right(changes, self.graph_at)) < len(changes):
+            if changes[k] / self._unit > barrier.round:
+                break
+            yield from self._change_graph(graphs, changes[k])
 
     def _serve(self, waiting: Waiting) -> Iterator[Event]:
         """Delivers the uploads of a finished round to the server, and then the requests for its global model."""
@@ -246,7 +265,8 @@ class World:
             return
         yield self._delivery([one for one in uploads if not self._misses(DELIVER, one.sender, one.receiver)])
         if self._postponed and self._server not in self._away:
-            askers, self._postponed = sorted(self._postponed, key=self._order.__getitem__), {}
+            askers = sorted(self._postponed, key=self._order.__getitem__)
+            self._postponed = {}
             yield "request", [(asker, self._server) for asker in askers]
 
     def _delivery(self, transfers: Iterable[Transfer]) -> Event:
@@ -271,9 +291,11 @@ class World:
         for receiver, message in messages:
             if self._away and self._skips(receiver):
                 continue
-            sent, round_ = self._moves_of(receiver), 0
+            sent = self._moves_of(receiver)
+            round_ = 0
             if waiting is not None:
-                sent, round_ = sent + self.has_read(receiver), waiting.round_of[receiver if answer else sender]
+                sent += self.has_read(receiver)
+                round_ = waiting.round_of[receiver if answer else sender]
                 if sender == self._server and isinstance(waiting, GlobalBarrier):
                     round_ = waiting.awaited
             self._transport.send(Transfer(sender, receiver, message, sent, round_))
@@ -332,7 +354,8 @@ class World:
             self._begin_move(player)
 
     def _begin_move(self, player: Hashable) -> None:
-        now, unit = self._queue.time, self._unit
+        now = self._queue.time
+        unit = self._unit
         takes = 1.0
         if self._network.compute.kind != "constant":  # A constant time needs no random stream.
             takes = self._compute(player, player, now * unit, self._pace(player), self._turn[player]) / unit
@@ -385,15 +408,18 @@ class World:
             self._transport.cut ^= {edge}
             self._flip_later(churn.down if edge in self._transport.cut else churn.up, "link", *edge)
         elif kind == "graph" and self._graphs is not None:
-            before = self._graphs.absent_at(self.graph_at)
-            (self.graph_at,) = data
-            absent = self._graphs.absent_at(self.graph_at)
-            # Players leave before the graph changes and join after it, so that they publish to their new receivers.
-            for player in sorted(absent - before, key=self._order.__getitem__):
-                self._go(player, "membership")
-            yield "graph", None
-            for player in sorted(before - absent, key=self._order.__getitem__):
-                yield from self._come_back(player, "membership")
+            yield from self._change_graph(self._graphs, *data)
+
+    def _change_graph(self, graphs: GraphSequence, at: float) -> Iterator[Event]:
+        before = graphs.absent_at(self.graph_at)
+        self.graph_at = at
+        absent = graphs.absent_at(at)
+        # Players leave before the graph changes and join after it, so that they publish to their new receivers.
+        for player in sorted(absent - before, key=self._order.__getitem__):
+            self._go(player, "membership")
+        yield "graph", None
+        for player in sorted(before - absent, key=self._order.__getitem__):
+            yield from self._come_back(player, "membership")
 
     def _flip_later(self, mean: float, kind: str, *players: Hashable) -> None:
         """Schedules the next failure or recovery of a player or a link, after an exponentially distributed time.
@@ -407,7 +433,6 @@ class World:
     def state(self) -> dict[str, Any]:
         """Returns the complete state, including messages in transit. Players are identified by index."""
         order = self._order
-        away = {why: [order[player] for player, reasons in self._away.items() if why in reasons] for why in _REASONS}
         events = [(at, what, *self._saved(what, event)) for at, what, event in self._queue]
         state = {
             "time": self.time,
@@ -416,11 +441,7 @@ class World:
             "counts": dict(self.counts),
             "queue": [[at, what, k, kind, data] for k, (at, what, kind, data, _) in enumerate(events)],
             "transit": [] if self._instant else [fields for *_, fields in events],
-            "presence": {
-                **away,
-                "started": [order[player] for player in order if player in self._opened],
-                "epoch": [self._epoch[player] for player in order],
-            },
+            "presence": self._presence_state(),
             "pace": [self._pace(player).bit_generator.state for player in order],
             "wire": [self._wire(player).bit_generator.state for player in order],
             "turn": [self._turn[player] for player in order],
@@ -433,6 +454,15 @@ class World:
         if self._instances:
             state["durations"] = [one.plugin.state("any", int(self.time)) for one in self._instances.values()]
         return state
+
+    def _presence_state(self) -> dict[str, list[int]]:
+        order = self._order
+        away = {why: [order[player] for player, reasons in self._away.items() if why in reasons] for why in _REASONS}
+        return {
+            **away,
+            "started": [order[player] for player in order if player in self._opened],
+            "epoch": [self._epoch[player] for player in order],
+        }
 
     def _saved(self, what: int, event: Any) -> tuple[str, list[Any], list[Any]]:
         """Converts a pending event to the form in which a checkpoint stores it.
@@ -456,8 +486,7 @@ class World:
         if kind == "begin":
             return None if saved[0] is None else names[saved[0]]
         if kind in ("request", "deliver"):
-            # Released versions did not save when a message was sent, so its age counts from its arrival.
-            one = Transfer.from_state(names, saved, fields or [1 << 62])
+            one = Transfer.from_state(names, saved, fields)
             if not self._instant:
                 return one
             return (one.sender, one.receiver) if kind == "request" else (one.sender, one.receiver, one.message, 0)
@@ -466,26 +495,13 @@ class World:
 
     def load(self, state: Mapping[str, Any]) -> None:
         """Restores the `state()` of a world with the same game, seed and network."""
-        names, presence = list(self._order), state["presence"]
-        self.progress, self.graph_at = state.get("progress", state["time"]), state["graph_at"]
+        names = list(self._order)
+        self.progress = state["progress"]
+        self.graph_at = state["graph_at"]
         self.counts.clear()
         self.counts.update(state["counts"])
-        self._queue.reset(state["time"])
-        transit = state.get("transit")
-        for at, priority, k, kind, saved in sorted(state["queue"], key=itemgetter(0, 1, 2)):
-            self._queue.at(at, priority).append(self._restored(names, kind, saved, transit[k] if transit else ()))
-        if self._graphs is not None and not isinstance(self._waiting, GlobalBarrier):
-            # An extended run has graph changes that the saved run had not scheduled.
-            known = max([self.graph_at, *(saved[0] for *_, kind, saved in state["queue"] if kind == "graph")])
-            for at in self._graphs.changes[bisect_right(self._graphs.changes, known) :]:
-                self._queue.at(max(at / self._unit, state["time"]), CHANGE).append(("graph", at))
-        self._away = {}
-        away = {**presence, **presence.get("down", {})}  # Earlier versions stored some reasons under `down`.
-        for why, players in away.items():
-            for k in players if why in _REASONS else ():
-                self._away.setdefault(names[k], set()).add(why)
-        self._opened = {names[k] for k in presence["started"]}
-        self._epoch = dict(zip(names, presence["epoch"], strict=True))
+        self._load_queue(state, names)
+        self._load_presence(state["presence"], names)
         for player, pace, wire in zip(names, state["pace"], state["wire"], strict=True):
             self._pace(player).bit_generator.state = pace
             self._wire(player).bit_generator.state = wire
@@ -497,3 +513,33 @@ class World:
             self._postponed = {names[k]: [names[j] for j in asked] for k, *asked in state.get("postponed", ())}
         for one, saved in zip(self._instances.values(), state.get("durations", ()), strict=True):
             one.plugin.load(saved, "any", int(self.time))
+
+    def _load_queue(self, state: Mapping[str, Any], names: Sequence[Hashable]) -> None:
+        self._queue.reset(state["time"])
+        for at, priority, k, kind, saved in sorted(state["queue"], key=itemgetter(0, 1, 2)):
+            fields = () if self._instant else state["transit"][k]
+            self._queue.at(at, priority).append(self._restored(names, kind, saved, fields))
+        if self._graphs is not None and not isinstance(self._waiting, GlobalBarrier):
+            # An extended run has graph changes that the saved run had not scheduled.
+            known = max([self.graph_at, *(saved[0] for *_, kind, saved in state["queue"] if kind == "graph")])
+            for at in self._graphs.changes[bisect_right(self._graphs.changes, known) :]:
+                self._queue.at(max(at / self._unit, state["time"]), CHANGE).append(("graph", at))
+
+    def _load_presence(self, presence: Mapping[str, Sequence[int]], names: Sequence[Hashable]) -> None:
+        self._away.clear()
+        for why in _REASONS:
+            for k in presence.get(why, ()):
+                self._away.setdefault(names[k], set()).add(why)
+        self._opened = {names[k] for k in presence["started"]}
+        self._epoch = dict(zip(names, presence["epoch"], strict=True))
+
+
+def _absent_at_start(
+    players: Collection[Hashable], network: Network, graphs: GraphSequence | None
+) -> dict[Hashable, set[str]]:
+    """Returns the players that are absent at first, each with its reasons."""
+    away = {player: {"absent"} for _, player, what in network.events if what == "join" and player in players}
+    if graphs is not None:
+        for player in graphs.absent_at(0.0):
+            away.setdefault(player, set()).add("membership")
+    return away

@@ -11,7 +11,7 @@ from itertools import compress
 import numpy as np
 
 from ....agents.blueprint import model_of
-from ....agents.player import own_sources
+from ....agents.models.sampling import own_sources
 from ....games import FleetGame, Game, PlayerSpec, predict
 from ....games.fleet.closed_form import FleetClosedForm
 from ....games.game import learned_weights

@@ -4,8 +4,7 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import Source
-from nashgossip.agents.models.sampling import PrivateMinibatches
-from nashgossip.agents.player import own_sources
+from nashgossip.agents.models.sampling import PrivateMinibatches, own_sources
 from nashgossip.games import Space, Variable
 
 SPACE = Space((Variable("x", "real"),))

@@ -5,8 +5,8 @@ import pytest
 
 from nashgossip import runners
 from nashgossip.agents import Player
+from nashgossip.agents.edges import Neighbour
 from nashgossip.agents.messages import Message
-from nashgossip.agents.player import Neighbour
 from nashgossip.games import load_dataset
 from nashgossip.games.data.errors import DatasetCorrupt
 from nashgossip.runners._compat.stored_settings import with_stored_variables

@@ -33,7 +33,7 @@ def test_default_settings_teach_every_class_to_players_that_have_one(method):
 
 def test_fedavg_with_one_full_batch_is_gradient_descent_on_the_pooled_rows():
     game = classifiers(Exchange("fedavg", steps=1, batch=100, rate=0.1, momentum=0.0))
-    network = blueprints(game, 0)[0].build().party.network.network
+    network = blueprints(game, 0)[0].build().exchanger.network.network
     *_, last = rounds(game, seed=0, moves=3, keep_states=True)
     x, c = (np.concatenate([game.specs[i].parts[0][name] for i in game.players]) for name in "xc")
     optimizer = torch.optim.SGD(network.parameters(), 0.1)
@@ -49,7 +49,7 @@ def test_the_proximal_term_keeps_local_training_near_the_merged_parameters():
     distances = []
     for proximal in (0.0, 10.0):
         player = blueprints(classifiers(Exchange("fedavg", proximal=proximal, momentum=0.0)), 0)[0].build()
-        start = player.party._learner.get()
+        start = player.exchanger.local.learner.get()
         distances.append(np.linalg.norm(player.open().messages["server"].content["<parameters>"][0] - start))
     assert distances[1] < distances[0] / 2
 
@@ -156,7 +156,7 @@ def test_a_model_that_fails_on_attacked_parameters_names_the_attack():
 
 
 def test_rows_for_which_the_output_overflows_get_equal_probabilities():
-    model = blueprints(classifiers("fedavg"), 0)[0].build().party.network
+    model = blueprints(classifiers("fedavg"), 0)[0].build().exchanger.network
     model.set_parameters({name: np.full_like(values, 1e30) for name, values in model.get_parameters().items()})
     with pytest.warns(UserWarning, match="the network's output is not finite for some rows"):
         assert model.class_probabilities(TEST.test) == pytest.approx(1 / 3)

@@ -94,7 +94,7 @@ def assert_same(arrays, twin, **tolerances):
 def test_exchange_equals_the_plain_loop(kind, method):
     game = game_of(kind, Exchange(method, epochs=1, batch=8, rate=0.05, weight_decay=0.01))
     players = [blueprint.build() for blueprint in blueprints(game, 0)[:3]]
-    twins = [twin_of(player.party.network.network) for player in players]
+    twins = [twin_of(player.exchanger.network.network) for player in players]
     mixing = {"fedavg": [np.divide(SIZES, sum(SIZES))] * 3, "d-psgd": mixing_matrix(game.graph)}[method]
     for _ in range(2):
         for twin, player in zip(twins, players, strict=True):
@@ -151,7 +151,7 @@ def test_a_message_holds_each_changing_value_once(kind, values):
 def test_a_player_trains_on_a_single_row_and_on_a_single_last_row(kind):
     for blueprint in blueprints(game_of(kind, Exchange("d-psgd", epochs=1, batch=8), (1, 9, 17)), 0):
         player = blueprint.build()
-        start = player.party._learner.get()
+        start = player.exchanger.local.learner.get()
         player.open()
         assert (player.state()["exchange"]["own"] != start).mean() > 0.5
 

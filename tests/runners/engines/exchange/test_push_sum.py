@@ -6,7 +6,7 @@ import pytest
 
 from nashgossip.games import Exchange
 from nashgossip.games.exchange.context import ExchangeContext
-from nashgossip.games.exchange.methods import PushSum
+from nashgossip.games.exchange.push_sum import PushSum
 from nashgossip.runners import Network, rounds, virtual
 from nashgossip.topology import attach_alpha
 

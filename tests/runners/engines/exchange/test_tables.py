@@ -65,7 +65,7 @@ def test_columns_are_scaled_like_the_pooled_labelled_rows(method):
 def test_the_server_counts_labelled_rows_also_if_the_driver_has_only_summaries(form):
     server = blueprints(form(sites("fedavg")), 0)[-1]
     assert [edge.alpha for edge in server.neighbours.values()] == [60, 50, 20]
-    assert_pooled(server.build().party.network.inputs.state())
+    assert_pooled(server.build().exchanger.network.inputs.state())
 
 
 def test_a_summary_for_the_game_has_no_moments_and_an_exchange_says_so():

@@ -2,8 +2,8 @@
 
 import numpy as np
 
-from ...games import Batch, ExponentialFamily
-from ...games.exchange.context import Vector
+from ....games import Batch, ExponentialFamily
+from ....games.exchange.context import Vector
 
 _FOLDS, _SHARES = 5, np.linspace(0.0, 1.0, 21)
 

@@ -10,12 +10,12 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ...games import StepSize
-from ...games.exchange.context import Vector
-from ...games.exchange.settings import Exchange
-from ..deferred_calls import call_model, flush
-from ..models.exponential_family import ExponentialFamilyModel, PartialFamily
-from ..models.protocol import ModelError, Request, Source, WaitingFor, limited_threads
+from ....games import StepSize
+from ....games.exchange.context import Vector
+from ....games.exchange.settings import Exchange
+from ...deferred_calls import call_model, flush
+from ...models.exponential_family import ExponentialFamilyModel, PartialFamily
+from ...models.protocol import ModelError, Request, Source, WaitingFor, limited_threads
 
 _RATE, _STEPS = 0.03, 20
 """The default learning rate of a personal network, and its default number of gradient steps in a move."""

@@ -7,8 +7,8 @@ from typing import Any
 
 import numpy as np
 
-from ...games import Batch, Space, Variable
-from ...games.exchange.context import NUMBER, PARAMETERS, Vector
+from ....games import Batch, Space, Variable
+from ....games.exchange.context import NUMBER, PARAMETERS, Vector
 
 
 class _SinglePrecision(Variable):

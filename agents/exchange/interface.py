@@ -1,0 +1,125 @@
+"""The interface between a player and its exchange method.
+
+A `Player` owns what every method needs: the model, the private rows, the edges and the mailbox. Its `Exchanger` decides
+what a move does with them. Engines call only the player, so they play every method in the same way.
+"""
+
+from abc import ABC, abstractmethod
+from collections import Counter, deque
+from collections.abc import Collection, Hashable, Mapping, Sequence
+from typing import Any, ClassVar, NamedTuple, Protocol, TypeAlias
+
+from ...games import Batch, PlayerSpec
+from ..edges import Edges, FormerNeighbour, Neighbour
+from ..mailbox import Mailbox, Received
+from ..messages import Message
+from ..models.protocol import GenerativeModel, Source, State
+from ..sender import Move, Speaker
+from ..streams import PlayerStreams
+from ..weighting.rules import Weighting
+
+ReceivedRows: TypeAlias = Mapping[Hashable, Sequence[Received]]
+"""The messages of each sender that hold rows to train on, newest first."""
+
+
+class Exchanger(ABC):
+    """One player's part in an exchange method.
+
+    The methods get the player as an argument and do not keep it, because a reference cycle would leave the many players
+    of a large game to the garbage collector.
+
+    Attributes:
+        sends_rows: whether messages hold synthetic rows. If not, an audit examines `Move.revealed` instead.
+        serves: whether this is a server, which is not measured as a player.
+        speaker: the sender of the messages.
+        network: the personal model that is trained during play, or None.
+    """
+
+    sends_rows: ClassVar[bool]
+    serves: ClassVar[bool] = False
+    speaker: Speaker
+    network: Any = None
+
+    @abstractmethod
+    def learn(self, player: "Participant", number: int, alone: bool) -> bool:
+        """Performs the first half of a move, as `Player.learn`. Returns whether that trains the player's generator."""
+
+    @abstractmethod
+    def publish(self, player: "Participant", number: int) -> Move:
+        """Performs the second half of a move, which creates the messages and requests."""
+
+    @abstractmethod
+    def answer(self, player: "Participant", asker: Hashable) -> Message | None:
+        """Returns the reply to a request, or None if there is none."""
+
+    @abstractmethod
+    def admit(self, content: Batch) -> None:
+        """Inspects a message before the mailbox stores it. Its variables, shapes and types are already validated.
+
+        Raises:
+            BatchError: the method cannot use the content, so the message is rejected.
+        """
+
+    @abstractmethod
+    def edges(self, of_graph: Edges) -> Edges:
+        """Returns the player's edges with the variables that this method sends along them."""
+
+    @abstractmethod
+    def received_rows(self, player: "Participant", mailbox: Mailbox, commit: bool) -> ReceivedRows:
+        """Returns the received rows from which a model may learn. Without `commit`, the call changes nothing."""
+
+    @abstractmethod
+    def next_work(self, player: "Participant") -> "Work":
+        """Returns what the next move will compute."""
+
+    @abstractmethod
+    def state(self, player: "Participant") -> State:
+        """Returns the entries that the method adds to the state of the player."""
+
+    @abstractmethod
+    def load(self, player: "Participant", state: State) -> None:
+        """Restores these entries from the state of the player."""
+
+
+class Work(NamedTuple):
+    """What a move computes, from which a simulated clock derives its duration.
+
+    Arguments:
+        idle: whether the move computes nothing.
+        examples: the number of examples on which a personal network trains, or 0 if there is none.
+    """
+
+    idle: bool = False
+    examples: int = 0
+
+
+class Participant(Protocol):
+    """The members of a `Player` that its exchanger may use. `Player` documents them."""
+
+    name: Hashable
+    model: GenerativeModel
+    spec: PlayerSpec
+    data: tuple[Batch, ...]
+    key: tuple[int, int]
+    streams: PlayerStreams
+    threads: int | None
+
+    graph: int
+    self_weight: float
+    neighbours: Mapping[Hashable, Neighbour]
+    former: Mapping[Hashable, FormerNeighbour]
+    senders: Mapping[Hashable, Neighbour | FormerNeighbour]
+    offline: Collection[Hashable]
+    mailbox: Mailbox
+    weighting: Weighting | None
+
+    moves: int
+    ready: bool
+    awaited: tuple[str, ...]
+    audited: bool
+    rejected: Counter[str]
+    log: deque[Sequence[int]]
+
+    def private_sources(self, weight: float) -> list[Source]:
+        """Returns the private rows as training sources with the given total weight."""
+        ...

@@ -1,0 +1,123 @@
+"""What peers, clients and servers have in common: messages of parameters, and their state."""
+
+from collections.abc import Hashable, Iterable, Sequence
+from dataclasses import replace
+from functools import partial
+from typing import TypeAlias
+
+import numpy as np
+
+from ....games import Batch, BatchError
+from ....games.adversaries import Poisoner
+from ....games.exchange.context import Vector
+from ...edges import Edges
+from ...mailbox import Mailbox
+from ...messages import Message
+from ...models.protocol import State
+from ...sender import Generate, Move, Speaker
+from ..interface import Exchanger, Participant, ReceivedRows
+from ..plan import ExchangePlan
+from .local_model import LocalModel
+from .method import Method
+from .payload import packed, parameters_in, payload_space
+
+_Audience: TypeAlias = tuple[Sequence[Hashable], Generate]
+"""A group of receivers, with the content of their message."""
+
+
+class ParameterExchanger(Exchanger):
+    """The base class of the exchangers whose messages hold parameters.
+
+    Attributes:
+        space: the variables of a message.
+        method: the player's copy of the function that merges parameters.
+        local: the model that has the parameters, with its local training.
+        own: the result of the last local training, or a server's global model. It is None at the start.
+    """
+
+    sends_rows = False
+
+    def __init__(self, player: Participant, plan: ExchangePlan) -> None:
+        self._plan = plan
+        self.method = Method(player, plan)
+        self.local = LocalModel(player, plan)
+        self.network = self.local.network
+        learner = self.local.learner
+        self.space = payload_space(learner.size, learner.dtype, numbered=self.method.composes_messages)
+        attack = player.spec.conduct
+        if isinstance(attack, Poisoner):  # It has altered the training rows instead.
+            attack = None
+        spec = replace(player.spec, samples=1, conduct=attack)
+        self.speaker = Speaker(player.name, self.space, spec, player.mailbox, player.streams)
+        self.own: Vector | None = None
+        self._sent_to: tuple[Hashable, ...] = ()
+        self._revealed: tuple[tuple[Hashable, Message], ...] = ()
+
+    def edges(self, of_graph: Edges) -> Edges:
+        """Returns the edges, all of which carry the parameters."""
+        return of_graph.carrying(self.space)
+
+    def received_rows(self, player: Participant, mailbox: Mailbox, commit: bool) -> ReceivedRows:
+        """Returns no rows, because the messages hold none."""
+        return {}
+
+    def state(self, player: Participant) -> State:
+        """Returns the state of the method, of the personal network and of the sender."""
+        exchange = {
+            "own": None if self.own is None else self.own.copy(),
+            "network": None if self.network is None else self.network.state(),
+            "method": self.method.plugin.state(player.name, player.moves),
+            "sent_to": [name in self._sent_to for name in self.speaker.listeners],
+        }
+        return {"exchange": exchange, **self.speaker.state()}
+
+    def load(self, player: Participant, state: State) -> None:
+        """Restores the entries of `state`."""
+        saved = state["exchange"]
+        self.own = None if saved["own"] is None else np.array(saved["own"], self.local.learner.dtype)
+        if self.network is not None:
+            self.network.load(saved["network"])
+        self.local.cancel_training()
+        self.method.plugin.load(saved["method"], player.name, player.moves)
+        was_sent = zip(self.speaker.listeners, saved["sent_to"], strict=False)
+        self._sent_to = tuple(name for name, sent in was_sent if sent)
+        self.speaker.load(state)
+
+    def _require_parameters(self, content: Batch) -> None:
+        """Raises `BatchError` unless a message holds one vector that the method can merge."""
+        if len(content) != 1:
+            raise BatchError("size", f"got {len(content)} vectors of parameters, expected one")
+        fault = self.local.learner.fault(parameters_in(content))
+        if fault == "range" and self.method.composes_messages:  # Its `send` may return any array.
+            return
+        if fault is not None:
+            raise BatchError(fault, "got parameters that the model cannot have")
+
+    def _trains_generator(self, player: Participant, number: int) -> bool:
+        """Returns whether the generator has been fitted, to private rows or by a merge, after a given move."""
+        return self.network is None and (number > 0 or bool(player.data))
+
+    def _content(self, parameters: Vector, number: float = 0.0) -> Generate:
+        """Returns the function from which the sender, or an attack, gets the content of a message."""
+        pack = partial(packed, self.space, parameters, number)
+        return lambda rows: (pack(rows), None)
+
+    def _same_for_all(self, receivers: Sequence[Hashable], parameters: Vector) -> list[_Audience]:
+        if not receivers:
+            return []
+        return [(receivers, self._content(parameters))]
+
+    def _send(self, number: int, audiences: Sequence[_Audience], requests: tuple[Hashable, ...] = ()) -> Move:
+        """Ends a move with one message for each group of receivers."""
+        move = self.speaker.send(number, audiences, requests)
+        self._sent_to = tuple(move.messages)
+        return replace(move, revealed=self._revealed)
+
+    def _reveal(self, player: Participant, number: int, observers: Iterable[Hashable]) -> None:
+        """Generates rows for an audit from the parameters that the last move sent, which `observers` can have seen."""
+        self._revealed = ()
+        sent_generator = bool(self._sent_to) and self.network is None
+        if player.audited and sent_generator and self.own is not None:
+            rows = self.local.generate_with(self.own, number)
+            message = Message.of(rows, sender=player.name, sequence=number)
+            self._revealed = tuple((one, message) for one in observers if one != player.name)

@@ -1,0 +1,129 @@
+"""Federated learning, in which a server aggregates the parameters that its clients train.
+
+A round has four steps:
+
+1. Each client with a new global model trains it on its private rows, and uploads the result.
+2. Every client requests the next global model.
+3. At the first request, the server aggregates the uploads, and samples the clients of the next round.
+4. The server answers the requests of these clients.
+
+`games/exchange/fedavg.py` defines the aggregation of FedAvg.
+
+Source: McMahan et al., *Communication-Efficient Learning of Deep Networks from Decentralized Data*, 2017, algorithm 1.
+"""
+
+from collections.abc import Hashable
+from typing import NamedTuple, final
+
+from ....games import Batch
+from ....games.exchange.context import Vector
+from ...messages import Message
+from ...sender import Move
+from ...streams import PURPOSES, keyed_stream
+from ..interface import Participant, Work
+from .base import ParameterExchanger
+from .payload import packed, parameters_in
+
+
+@final
+class Client(ParameterExchanger):
+    """Trains the global model on the private rows, whenever the server has sampled this player."""
+
+    def learn(self, player: Participant, number: int, alone: bool) -> bool:
+        """Begins the local training, if this is the first move or a new global model has arrived."""
+        self._reveal(player, number, self._plan.players)  # The global model reaches everybody.
+        if self.own is None:
+            self.local.begin_first_training(player, number, self.method.gain)
+        elif player.mailbox.has_unread:
+            download = player.mailbox.take_unread()[self._plan.server]
+            self.local.begin_training(player, number, parameters_in(download.batch), self.method.gain)
+        return self._trains_generator(player, number)
+
+    def publish(self, player: Participant, number: int) -> Move:
+        """Uploads the result of the local training, if there was one, and requests the next global model."""
+        requests = (self._plan.server,)
+        trained = self.local.finish_training(number)
+        if trained is None:
+            return self._send(number, [], requests)
+        self.own = trained
+        return self._send(number, self._same_for_all(self.speaker.receivers(number), trained), requests)
+
+    def answer(self, player: Participant, asker: Hashable) -> None:
+        """Gives no answer, because only the server gets requests."""
+
+    def admit(self, content: Batch) -> None:
+        """Rejects a global model that the local model cannot have."""
+        self._require_parameters(content)
+
+    def next_work(self, player: Participant) -> Work:
+        """Returns the work of one local training, or none if the server has not sampled this client."""
+        trains = self.own is None or player.mailbox.has_unread
+        return Work(idle=not trains, examples=self.local.learner.examples)
+
+
+class _Round(NamedTuple):
+    """The global model that the server sends after move `number`, its message, and the sampled clients."""
+
+    number: int
+    parameters: Vector
+    content: Batch
+    clients: frozenset[Hashable]
+
+
+@final
+class Server(ParameterExchanger):
+    """Aggregates the uploads, and sends the global model to a sample of the clients. Its moves only count rounds."""
+
+    serves = True
+    _round: _Round | None = None
+
+    def answer(self, player: Participant, asker: Hashable) -> Message | None:
+        """Returns the global model, or None unless the client is sampled for the next round."""
+        round_ = self._current_round(player)
+        if asker not in round_.clients:
+            return None
+        return self.speaker.answer(asker, round_.number, lambda _: (round_.content, None))
+
+    def admit(self, content: Batch) -> None:
+        """Rejects an upload that the model cannot have. Any other upload outdates the global model."""
+        self._require_parameters(content)
+        self._round = None
+
+    def learn(self, player: Participant, number: int, alone: bool) -> bool:
+        """Trains nothing, because the server has no rows."""
+        return self._trains_generator(player, number)
+
+    def publish(self, player: Participant, number: int) -> Move:
+        """Sends nothing, because the server only answers requests."""
+        return Move(number, {})
+
+    def next_work(self, player: Participant) -> Work:
+        """Returns no work."""
+        return Work(idle=True)
+
+    def _current_round(self, player: Participant) -> _Round:
+        """Returns the round. It is prepared again after a move, an upload, or a checkpoint that has replaced `own`."""
+        round_ = self._round
+        if round_ is not None and round_.number == player.moves and round_.parameters is self.own:
+            return round_
+        self.own = self._aggregated(player)
+        self._round = _Round(player.moves, self.own, packed(self.space, self.own), self._sampled_clients(player))
+        return self._round
+
+    def _aggregated(self, player: Participant) -> Vector:
+        """Returns the aggregate of the new uploads, or the last global model if there is no valid aggregate."""
+        learner = self.local.learner
+        last = learner.get() if self.own is None else self.own
+        if not player.mailbox.has_unread:
+            return last
+        aggregate = self.method.merge(player, player.moves, last, 0.0, player.mailbox.take_unread())
+        if learner.fault(aggregate) is not None:
+            return last
+        return aggregate
+
+    def _sampled_clients(self, player: Participant) -> frozenset[Hashable]:
+        """Samples the clients of the next round, without replacement."""
+        clients = self._plan.players
+        rng = keyed_stream(*player.key, PURPOSES.index("gossip"), player.moves)
+        count = max(1, round(self.method.fraction * len(clients)))
+        return frozenset(clients[k] for k in rng.permutation(len(clients))[:count])

@@ -1,0 +1,66 @@
+"""Decentralised learning, in which each player merges its neighbours' parameters, trains locally and sends the result.
+
+D-PSGD, gossip learning and push-sum share this move. Their files in `games/exchange` define the merge and the messages.
+"""
+
+from collections.abc import Hashable
+from typing import final
+
+from ....games import Batch
+from ....games.exchange.context import Vector
+from ...sender import Move
+from ..interface import Participant, Work
+from .base import ParameterExchanger
+
+
+@final
+class Peer(ParameterExchanger):
+    """Exchanges parameters with the neighbours in the graph."""
+
+    def learn(self, player: Participant, number: int, alone: bool) -> bool:
+        """Merges the new messages into the player's parameters, and begins the local training from the result."""
+        self._reveal(player, number, self._sent_to)
+        if self.own is None:
+            self.local.begin_first_training(player, number, self.method.gain)
+        else:
+            merged = self._merged(player, number, self.own)
+            self.local.begin_training(player, number, merged, self.method.gain)
+        return self._trains_generator(player, number)
+
+    def publish(self, player: Participant, number: int) -> Move:
+        """Finishes the local training, and sends its result to the receivers that the gossip policy chooses."""
+        trained = self.local.finish_training(number)
+        if trained is None:
+            return self._send(number, [])
+        self.own = trained
+        receivers = self.speaker.receivers(number)
+        if self.method.skips_offline:
+            receivers = tuple(one for one in receivers if one not in player.offline)
+        if not self.method.composes_messages:
+            return self._send(number, self._same_for_all(receivers, trained))
+        contents = self.method.compose(number, trained, receivers, self.space)
+        return self._send(number, [((one,), self._content(*contents[one])) for one in receivers])
+
+    def answer(self, player: Participant, asker: Hashable) -> None:
+        """Gives no answer, because peers only push."""
+
+    def admit(self, content: Batch) -> None:
+        """Rejects parameters that the method cannot merge."""
+        self._require_parameters(content)
+
+    def next_work(self, player: Participant) -> Work:
+        """Returns the work of one local training."""
+        return Work(examples=self.local.learner.examples)
+
+    def _merged(self, player: Participant, number: int, own: Vector) -> Vector:
+        """Returns the merged parameters, or `own` if the model cannot have them."""
+        new = player.mailbox.take_unread()
+        self_weight = player.self_weight
+        if not new or len(new) < len(player.senders):  # The weight of a silent neighbour stays with the player.
+            self_weight = max(self_weight, 1 - sum(player.senders[sender].alpha for sender in new))
+        merged = self.method.merge(player, number, own, self_weight, new)
+        fault = self.local.learner.fault(merged)
+        if fault is not None:
+            player.rejected[fault] += 1
+            return own
+        return merged

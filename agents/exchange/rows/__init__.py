@@ -1,0 +1,1 @@
+"""The game, in which players exchange synthetic rows."""

@@ -1,0 +1,115 @@
+"""The move of the game: fit the model to the private and the received rows, then send rows that it generates."""
+
+from collections.abc import Hashable, Sequence
+from functools import partial
+from typing import final
+
+from ....games import Batch
+from ....games.messages.balanced import ClassWeights
+from ...balancing import generate_balanced
+from ...deferred_calls import call_model, flush
+from ...edges import Edges
+from ...mailbox import Mailbox
+from ...messages import Message
+from ...models.protocol import ModelError, Request, Source, State
+from ...sender import Generate, Move, Speaker
+from ..interface import Exchanger, Participant, ReceivedRows, Work
+from .mixture import training_mixture
+
+_ONE_FIT = Work()
+
+
+@final
+class BestResponse(Exchanger):
+    """Plays the game, in which player i maximises α_ii E_π_i[log p_i(x)] + Σ_j α_ij E_p_j[log p_i(x)].
+
+    Its private rows are a sample of π_i, and the messages of neighbour j are samples of that neighbour's model p_j.
+
+    Source: Schlesinger & Flach, *Game-theoretic distributed learning of generative models for heterogeneous data
+    collections*, 2025.
+    """
+
+    sends_rows = True
+
+    def __init__(self, player: Participant) -> None:
+        self.speaker = Speaker(player.name, player.model.space, player.spec, player.mailbox, player.streams)
+
+    def learn(self, player: Participant, number: int, alone: bool) -> bool:
+        """Trains the model on the mixture of private and received rows. Move 0 has only the private rows."""
+        if number == 0 and player.ready:  # The model starts from its reference.
+            return False
+        private_only = number == 0 or alone
+        sources = player.private_sources(1.0) if private_only else training_mixture(player, self, commit=True)
+        if not sources:
+            return False
+        rng = player.streams["learn"]
+        call_model(Request(player.name, number, player.model, "learn", [*sources], rng, player.threads))
+        if player.awaited:
+            player.awaited = _unseen(player.awaited, sources)
+        return True
+
+    def publish(self, player: Participant, number: int) -> Move:
+        """Generates rows for the receivers that the gossip policy chooses."""
+        return self.speaker.publish(number, player.neighbours, self._generator(player))
+
+    def answer(self, player: Participant, asker: Hashable) -> Message | None:
+        """Generates rows for a player that has asked for them."""
+        generate = self._generator(player)
+        if generate is None:
+            return None
+        return self.speaker.answer(asker, player.moves, generate)
+
+    def admit(self, content: Batch) -> None:
+        """Accepts all valid rows. Verifiers and defences judge them when a move reads them."""
+
+    def edges(self, of_graph: Edges) -> Edges:
+        """Returns the edges unchanged, because each carries the variables that its two players share."""
+        return of_graph
+
+    def received_rows(self, player: Participant, mailbox: Mailbox, commit: bool) -> ReceivedRows:
+        """Returns the stored messages, without the rows that the player's verifier drops."""
+        verifier = player.spec.verifier
+        if verifier is None:
+            return mailbox.read(commit=commit)
+        flush(player.model)  # The verifier may use the model.
+        try:
+            passed, emptied = mailbox.verified(lambda rows: verifier.passes(rows, player.model), commit=commit)
+        except Exception as error:
+            raise ModelError.of(player.name, player.moves + 1, "verifier", error) from error
+        if commit and emptied:
+            player.rejected["verifier"] += emptied
+        return passed
+
+    def next_work(self, player: Participant) -> Work:
+        """Returns the work of an ordinary move."""
+        return _ONE_FIT
+
+    def state(self, player: Participant) -> State:
+        """Returns the state of the sender. The rest of the game's state is in the model and the mailbox."""
+        return self.speaker.state()
+
+    def load(self, player: Participant, state: State) -> None:
+        """Restores the sender."""
+        self.speaker.load(state)
+
+    def _generator(self, player: Participant) -> Generate | None:
+        """Returns the function that generates the rows of a message, or None while the player may send nothing."""
+        if not player.ready or player.awaited:
+            return None
+        return partial(self._generate, player)
+
+    def _generate(self, player: Participant, n: int) -> tuple[Batch, ClassWeights | None]:
+        rng = player.streams["generate"]
+        is_honest = player.spec.conduct is None
+        rounding = self.speaker.rounding if is_honest else None  # The output of an attack is rounded instead.
+        request = Request(player.name, player.moves, player.model, "generate", n, rng, player.threads, rounding)
+        if player.spec.balanced:
+            return generate_balanced(request)
+        return call_model(request), None
+
+
+def _unseen(variables: Sequence[str], sources: Sequence[Source]) -> tuple[str, ...]:
+    """Returns those of the variables on which the sources do not train a model."""
+    used = [source.batch for source in sources if source.weight > 0 and len(source.batch)]
+    seen = {name for batch in used for name in batch.space.names}
+    return tuple(name for name in variables if name not in seen)

@@ -1,0 +1,122 @@
+"""The training mixture of a player, which consists of its private rows and the received rows, with their weights."""
+
+from collections.abc import Hashable, Mapping, Sequence
+from typing import TypeAlias
+
+from ....games import Batch
+from ....games.former_edges import weights_with_former
+from ....games.player_spec import Stream
+from ...mailbox import Received
+from ...models.protocol import Source
+from ...models.sampling import own_sources
+from ...streams import PURPOSES, keyed_stream
+from ...weighting.rules import Weights
+from ..interface import Exchanger, Participant, ReceivedRows
+from .move_log import log_move
+
+_Weighted: TypeAlias = Mapping[Hashable, tuple[float, Sequence[Received]]]
+"""The weight and the stored messages of each sender."""
+
+_new_tuple = tuple.__new__
+"""Creates a named tuple from all its fields, in half the time of its constructor. It is used once per message."""
+
+
+def training_mixture(player: Participant, exchanger: Exchanger, *, commit: bool) -> list[Source]:
+    """Returns the sources on which the player's next move trains; see `Player.mixture`."""
+    received = exchanger.received_rows(player, player.mailbox, commit)
+    if commit:
+        log_move(player, received, exchanger.speaker.sequence)
+    own, weighted = mixture_weights(player, received, commit=commit)
+    return mixture_sources(player, own, weighted, commit=commit)
+
+
+def mixture_weights(player: Participant, received: ReceivedRows, *, commit: bool) -> tuple[float, _Weighted]:
+    """Returns the weight of the private rows and of each sender. They need not sum to 1."""
+    by_rows = player.spec.gossip.weights == "rows"
+    if by_rows and player.weighting is None:
+        return _weights_by_rows(player, received)
+    senders = player.senders
+    own = player.self_weight
+    weighted: _Weighted = {sender: (senders[sender].alpha, messages) for sender, messages in received.items()}
+    if player.former and not by_rows:
+        own, weighted = _with_former_neighbours(player, weighted)
+    if player.weighting is None:
+        return own, weighted
+    chosen = player.weighting.weigh(Weights(own, weighted), commit=commit)
+    if commit and chosen.refused:
+        player.rejected["screened"] += chosen.refused
+    return chosen.own, chosen.heard
+
+
+def mixture_sources(player: Participant, own: float, weighted: _Weighted, *, commit: bool) -> list[Source]:
+    """Returns the private rows and the given messages as training sources, with weights that sum to 1."""
+    if commit and player.spec.stream is not None:
+        private = own_sources(new_rows(player.data, player.spec.stream, *player.key, player.moves + 1), own)
+    else:
+        private = player.private_sources(own)
+    received = _received_sources(weighted)
+    sources = [*private, *received]
+    if private and player.spec.privacy is not None:
+        # The last bits of a sum over the private sources would show how missing values divide the private rows.
+        total = sum([weight for _, weight, _ in received], own)
+    else:
+        total = sum([weight for _, weight, _ in sources])
+    if not total > 0:
+        return []
+    return [_new_tuple(Source, (batch, weight / total, is_own)) for batch, weight, is_own in sources]
+
+
+def new_rows(parts: Sequence[Batch], drawn: Stream, seed: int, index: int, move: int) -> list[Batch]:
+    """Samples, with replacement, the private rows on which a player trains in one move.
+
+    Arguments:
+        parts: all private rows.
+        drawn: the sampling settings, which give the number of rows and whether all players use the same random numbers.
+        seed: the seed of the run.
+        index: the position of the player in the graph's order.
+        move: the number of the move.
+    """
+    rng = keyed_stream(seed, 0 if drawn.shared else index + 1, PURPOSES.index("rows"), move)
+    chosen = rng.integers(sum(map(len, parts)), size=drawn.rows)
+    batches = []
+    for part in parts:
+        batches.append(part.select(chosen[(chosen >= 0) & (chosen < len(part))]))
+        chosen = chosen - len(part)  # positions now count from the start of the next part
+    return [batch for batch in batches if batch]
+
+
+def _weights_by_rows(player: Participant, received: ReceivedRows) -> tuple[float, _Weighted]:
+    """Weights each source by its number of rows. A self-weight of 0 still excludes the private rows."""
+    spec = player.spec
+    own = 0.0
+    if player.self_weight > 0:
+        own = float(spec.rows if spec.stream is None else spec.stream.rows)
+    return own, {sender: (float(_rows_in(messages)), messages) for sender, messages in received.items()}
+
+
+def _with_former_neighbours(player: Participant, weighted: _Weighted) -> tuple[float, _Weighted]:
+    """Rescales the weights if they include messages of former neighbours, as `games.former_edges` describes."""
+    former_self_weights = [player.former[sender].self_weight for sender in weighted if sender in player.former]
+    if not former_self_weights:
+        return player.self_weight, weighted
+    total = sum(alpha for alpha, _ in weighted.values())
+    own, factor = map(float, weights_with_former(player.self_weight, min(former_self_weights), total))
+    return own, {sender: (alpha * factor, messages) for sender, (alpha, messages) in weighted.items()}
+
+
+def _received_sources(weighted: _Weighted) -> list[tuple[Batch, float, bool]]:
+    """Returns the fields of a `Source` for each message. A sender's messages share its weight by their sizes."""
+    sources = []
+    for alpha_ij, messages in weighted.values():
+        if len(messages) == 1 and messages[0].weights is None:  # This is the usual case, which needs no count of rows.
+            sources.append((messages[0].batch, alpha_ij, False))
+            continue
+        rows = _rows_in(messages)
+        for message in messages:
+            weight = alpha_ij * (len(message.batch) / rows)
+            sources += [(part, weight * share, False) for part, share in message.parts()]
+    return sources
+
+
+def _rows_in(messages: Sequence[Received]) -> int:
+    return sum([len(message.batch) for message in messages])

@@ -1,0 +1,76 @@
+"""The log of the messages on which each move has trained, from which the theory replays a run."""
+
+from collections import deque
+from collections.abc import Sequence
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ...mailbox import Received
+from ..interface import Participant, ReceivedRows
+
+MOST_LOGGED = 10_000
+"""The maximum number of moves that a player's log holds between two observations."""
+
+_LARGEST = 2**31 - 1
+"""The largest value that a log can store, because it has the type int32.
+
+Larger sequence numbers, which occur after a restart or in an attack, are clipped to this value.
+"""
+
+
+def log_move(player: Participant, received: ReceivedRows, sequence: int) -> None:
+    """Appends a row to the player's log. The row records which messages the coming move trains on.
+
+    The row starts with the move number, the graph index and `sequence`, the number of the player's next message. The
+    rest of the row depends on whether the mailbox keeps a fixed number of messages per sender (a window).
+
+    Without a window, each neighbour contributes the number of its new messages, followed by their sequence numbers.
+    With a window, each neighbour contributes the sequence numbers of its stored messages, padded with -1. The former
+    neighbours then follow in the same form, up to the last former neighbour whose message is used.
+    """
+    row = [player.moves + 1, player.graph, sequence]
+    window = player.mailbox.memory.window
+    if window is None:
+        for neighbour in player.neighbours:
+            news = player.mailbox.news.get(neighbour, ())
+            row += [len(news), *news]
+    else:
+        for neighbour in player.neighbours:
+            messages = received.get(neighbour, ())
+            if len(messages) == window == 1:  # This is the usual case, which needs no list.
+                row.append(messages[0].sequence)
+            else:
+                row += _sequences(messages, window)
+        if player.former:
+            row += _of_former_neighbours(player, received, window)
+    if max(row) > _LARGEST:
+        row = [min(number, _LARGEST) for number in row]
+    player.log.append(row)
+
+
+def log_as_array(log: deque[Sequence[int]]) -> NDArray[np.int32]:
+    """Returns a log with one row per move, padded with -1."""
+    rows = tuple(log)  # Another thread may append to the log meanwhile.
+    if len(rows) == 1:
+        return np.array(rows, np.int32)
+    width = max(map(len, rows), default=3)
+    padded = [[*row, *[-1] * (width - len(row))] for row in rows]
+    return np.array(padded, np.int32).reshape(-1, width)
+
+
+def _sequences(messages: Sequence[Received], window: int) -> list[int]:
+    return [message.sequence for message in messages] + [-1] * (window - len(messages))
+
+
+def _of_former_neighbours(player: Participant, received: ReceivedRows, window: int) -> list[int]:
+    entries: list[int] = []
+    left = sum(sender in player.former for sender in received)
+    for neighbour in player.former:
+        if not left:
+            break
+        left -= neighbour in received
+        entries += _sequences(received.get(neighbour, ()), window)
+    while entries and entries[-1] == -1:
+        entries.pop()
+    return entries

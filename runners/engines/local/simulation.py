@@ -1,0 +1,330 @@
+"""The simulation, in which players train and publish, and the simulated network delivers their messages.
+
+`World` schedules the events, `LocalExecutor` computes the moves, and `Simulation` connects the two. It supports any
+clocks and any network. In `rounds` all clocks tick together and nothing else takes time. A message takes this path:
+
+    Player.publish → Exchanger.publish → Speaker → World.send … World.until → Player.receive → Mailbox
+
+The receiver's next `Player.learn` reads it from the mailbox. Sent rows are computed lazily: models generate them when
+the `DeferredCalls` block ends, or as soon as their values are needed. `Request.answer` makes the call to the model.
+"""
+
+import time as wall
+from collections import Counter
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from functools import lru_cache, partial
+from typing import Any, TypeAlias
+
+import numpy as np
+
+from ....agents import Message, Player, blueprints
+from ....agents.exchange.plan import require_exchange, server_of
+from ....agents.metrics.view_table import ViewTable
+from ....agents.personal.building import has_personal, require_personal
+from ....agents.placement import Placements
+from ....games import Game
+from ....games.phases import present_game
+from ....topology import GraphSequence
+from ...network.settings import Network, edges_of
+from ...storage.checkpoints import CheckpointError
+from ..observation import Measurements, Observation, measured
+from .event_queue import MOVE
+from .executor import LocalExecutor
+from .traffic import Traffic
+from .waiting import Mode, require_mode
+from .world import Delivery, Event, World
+
+OnDelivery: TypeAlias = Callable[[Hashable, Hashable, Message], None]
+"""A callback that gets the sender, the receiver and the message of a delivery."""
+
+
+class Simulation:
+    """The players of a game and the simulated network between them.
+
+    Arguments:
+        seed: the seed of all random streams.
+        network: compute times, latencies and failures.
+        graphs: a sequence of graphs that replace each other, or None.
+        each: a function like `map`. It applies a function to all players that move at one moment. The `map` of a thread
+            pool runs these calls in parallel.
+        alone: whether players train on their private rows only.
+        timed: whether observations report the simulated time.
+        mode, deadline: the rule by which players wait for each other, and the longest wait in a round; see `Virtual`.
+
+    Raises:
+        ValueError: the network or the graphs name players or edges that are not in the game.
+    """
+
+    every = 1.0
+    """The time between observations."""
+
+    def __init__(
+        self,
+        game: Game,
+        seed: int,
+        network: Network,
+        graphs: GraphSequence | None = None,
+        *,
+        each: Callable[..., Iterable[Any]] = map,
+        alone: bool = False,
+        timed: bool = False,
+        mode: Mode = "asynchronous",
+        deadline: float | None = None,
+    ) -> None:
+        require_mode(mode, deadline, changing=graphs is not None)
+        require_personal(game)
+        require_exchange(game)
+        server = server_of(game)
+        edges = _possible_edges(game, network, graphs)
+        network.require_players(list(game.graph), edges)
+        if server is not None:
+            edges = {edge for player in game.graph for edge in ((player, server), (server, player))}
+
+        self._executor = LocalExecutor(game, seed, len(edges), each=each, alone=alone)
+        self._nodes = self._executor.nodes
+        self.players = self._nodes if server is None else {name: self._nodes[name] for name in game.graph}
+        self._world = World(
+            self._nodes,
+            edges,
+            seed,
+            network.with_server(server),
+            graphs,
+            _moves_of(self._nodes),
+            mode,
+            deadline,
+            server=server,
+            work_of=partial(_work_of, self._nodes, network) if timed else None,
+        )
+        for player in self._nodes.values():
+            player.offline = self._world.offline
+
+        self._alone = alone
+        self._personal = has_personal(game)
+        self._unit = network.compute.average if timed else None
+        self._message_size = network.message_size
+        self._on_delivery: OnDelivery | None = None
+        self._observed_at = 0.0  # The time on the clock at the last observation.
+        self.began = wall.perf_counter()
+        self._graphs = graphs
+        self._placements = None if graphs is None else _placements(game, graphs, seed)
+        self._connect()
+
+    @property
+    def on_delivery(self) -> OnDelivery | None:
+        """The callback of an audit. It gets the delivered messages that hold rows, and the rows of `Move.revealed`."""
+        return self._on_delivery
+
+    @on_delivery.setter
+    def on_delivery(self, callback: OnDelivery | None) -> None:
+        self._on_delivery = callback
+        for player in self._nodes.values():
+            player.audited = callback is not None
+
+    def _play(self, events: Iterable[Event]) -> None:
+        """Processes events in order, so that players train, publish, answer requests and receive messages."""
+        traffic = Traffic(self._message_size)
+        with self._executor.batching():
+            for kind, data in events:
+                if kind == "deliver":
+                    self._deliver(data)
+                    traffic.add(data)
+                elif kind in ("move", "open"):
+                    self._move(data, first=kind == "open")
+                elif kind == "request":
+                    self._answer(data)
+                elif kind == "graph":
+                    self._connect()
+        self._world.counts.update(traffic.counts())
+
+    def _move(self, names: Sequence[Hashable], *, first: bool) -> None:
+        for name, move in self._executor.move(names, first):
+            self._world.send(name, (*move.messages.items(), *move.more))
+            if move.requests:
+                self._world.request(name, move.requests)
+            if self._on_delivery is not None:
+                for observer, rows in move.revealed:
+                    self._on_delivery(name, observer, rows)
+
+    def _answer(self, requests: Iterable[tuple[Hashable, Hashable]]) -> None:
+        for asker, neighbour in requests:
+            answer = self._nodes[neighbour].answer(asker)
+            if answer is not None:
+                self._world.send(neighbour, [(asker, answer)], answer=True)
+
+    def _deliver(self, deliveries: Iterable[Delivery]) -> None:
+        for sender, receiver, message, in_transit in deliveries:
+            self._nodes[receiver].receive(message, in_transit)
+            if self._on_delivery is not None and self._nodes[sender].sends_rows:
+                self._on_delivery(sender, receiver, message)
+
+    def _connect(self) -> None:
+        """Updates the neighbours and weights of all players to the current graph."""
+        graphs = self._graphs
+        if graphs is None or self._placements is None:
+            return
+        number = graphs.number_at(self._world.graph_at)
+        for name, placement in self._placements.at(number).items():
+            placement.apply(self.players[name], number)
+        for name in graphs.absent[number]:
+            self.players[name].connect(1.0, {}, {}, number)
+
+    @property
+    def time(self) -> float:
+        """How far the run has been played, in rounds or in mean compute times; see `Observation.time`."""
+        return self._world.progress
+
+    @property
+    def counts(self) -> Counter[str]:
+        """The message counts of the run so far.
+
+        `delivered` counts the messages that arrived, and `bytes` is their total size. `lost` counts the transfers that
+        the network lost. `replaced` counts the queued messages that a newer message replaced. `missed` counts the
+        transfers that were dropped because the receiver was offline or the sender had left.
+        """
+        return self._world.counts
+
+    @property
+    def number(self) -> int:
+        """The number of the next round. The first round has the number 1."""
+        return int(self.time) + 1
+
+    @property
+    def observations(self) -> int:
+        """The number of observations so far, not counting the initial one before the first move."""
+        return int(np.floor(self.time / self.every + 1e-9))
+
+    @property
+    def next_observation(self) -> float:
+        """The time of the next observation."""
+        return (self.observations + 1) * self.every
+
+    def open(self, every: float) -> None:
+        """Makes the first publication of every present player, and sets the time between observations."""
+        self.every = every
+        self._play(self._world.open())
+        self.began = wall.perf_counter()
+
+    def hear(self) -> None:
+        """Delivers the messages of the previous round, and stops before any player moves in the next round."""
+        self._play(self._world.until(self.number, MOVE))
+
+    def advance(self, until: float) -> None:
+        """Processes all events that precede the observation at time `until`."""
+        self._play(self._world.advance(until))
+
+    def read_clock(self) -> None:
+        """Notes the time on the clock for the coming observation; see `scaled_clock`."""
+        self._observed_at = self._world.time
+
+    def scaled_clock(self, moves: int, time_limit: float) -> float:
+        """Returns the share of a time limit that had passed at the last `read_clock`, multiplied by `moves`."""
+        return moves * self._observed_at * (self._unit or 1.0) / time_limit
+
+    def observe(
+        self,
+        began: float,
+        measurements: Measurements | None,
+        *,
+        first: bool = False,
+        last: bool = False,
+        keep_states: bool = False,
+    ) -> Observation:
+        """Returns an observation of all players, with a measurement of the present players if `measurements` is given.
+
+        `began` is the wall-clock time at which play started.
+        """
+        answers = {}
+        if measurements is not None:
+            answers = measured(
+                self._present(), measurements, first=first, last=last, streamed=not self._alone, personal=self._personal
+            )
+        return Observation(
+            time=self.time,
+            seconds=wall.perf_counter() - began,
+            messages=self.counts["delivered"],
+            bytes=self.counts["bytes"],
+            players=ViewTable.of_players(list(self.players.values()), map(self._world.has_read, self.players)),
+            undelivered=self.counts["lost"] + self.counts["missed"] + self.counts["replaced"],
+            close=measurements is not None,
+            states={name: p.state() for name, p in self.players.items()} if last and keep_states else {},
+            simulated_time=None if self._unit is None else self._world.time * self._unit,
+            **answers,
+        )
+
+    def _present(self) -> dict[Hashable, Player]:
+        """Returns the players of the current graph."""
+        absent = () if self._graphs is None else self._graphs.absent_at(self._world.graph_at)
+        return {name: player for name, player in self.players.items() if name not in absent}
+
+    def state(self) -> dict[str, Any]:
+        """Returns the complete state, including messages in transit. Players are identified by index."""
+        players = self._nodes.values()
+        return {
+            **self._world.state(),
+            "every": self.every,
+            "observed_at": self._observed_at,
+            "seconds": wall.perf_counter() - self.began,
+            "players": [player.state() for player in players],
+            "heard": [player.logged for player in players],
+        }
+
+    def load(self, state: Mapping[str, Any]) -> None:
+        """Restores the `state()` of a simulation with the same game, seed and network.
+
+        Raises:
+            CheckpointError: the state does not belong to such a simulation.
+        """
+        try:
+            self._restore(state)
+        except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
+            raise CheckpointError(
+                f"the state does not belong to this game ({type(error).__name__}: {error!s:.200}); remove the "
+                "checkpoint to resume from the previous one"
+            ) from error
+
+    def _restore(self, state: Mapping[str, Any]) -> None:
+        self.every = state["every"]
+        self.began = wall.perf_counter() - state["seconds"]
+        self._observed_at = state["observed_at"]
+        self._world.load(state)
+        self._connect()
+        for player, saved in zip(self._nodes.values(), state["players"], strict=True):
+            player.load(saved)
+        for player, log in zip(self._nodes.values(), state["heard"], strict=False):
+            player.logged = log
+
+
+def _possible_edges(game: Game, network: Network, graphs: GraphSequence | None) -> set[tuple[Hashable, Hashable]]:
+    """Returns every pair (sender, receiver) that is an edge at some time."""
+    edges = edges_of(game, graphs)
+    if graphs is not None and graphs.recurrence is not None and network.link_churn is not None:
+        # Include every edge that the recurring graphs can have, so that the random link failures do not depend on the
+        # length of the run.
+        edges |= {(a, b) for a, b in graphs.recurrence.mean_graph().edges if a != b}
+    return edges
+
+
+_CACHED_GRAPHS = 16
+"""The number of graphs for which the players' blueprints are cached.
+
+If a run cycles through at most this many graphs, the blueprints of each graph are built only once.
+"""
+
+
+def _placements(game: Game, graphs: GraphSequence, seed: int) -> Placements:
+    built = lru_cache(_CACHED_GRAPHS)(lambda graph, absent: blueprints(present_game(game, graph, absent), seed))
+    return Placements(lambda k: built(graphs.graphs[k], graphs.absent[k]), graphs.absent)
+
+
+def _moves_of(players: Mapping[Hashable, Player]) -> Callable[[Hashable], int]:
+    return lambda name: players[name].moves
+
+
+def _work_of(players: Mapping[Hashable, Player], network: Network, name: Hashable) -> float:
+    """Returns the duration of a player's next move, relative to `network.compute`."""
+    work = players[name].next_work()
+    if work.idle:
+        return 0.0
+    if network.example_time is None or not work.examples:
+        return 1.0
+    return work.examples * network.example_time / network.compute.average

@@ -6,7 +6,7 @@ from collections.abc import Hashable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from itertools import compress, pairwise
-from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeAlias
+from typing import Any, Literal, NamedTuple, Protocol, TypeAlias
 
 import networkx as nx
 import numpy as np
@@ -30,9 +30,6 @@ from .graph import (
     require_simple,
     validate,
 )
-
-if TYPE_CHECKING:
-    from .recurring import Recurrence
 
 Event: TypeAlias = tuple[float, Any, str]
 """A membership event: the time, the player, and `join` or `leave`."""
@@ -60,6 +57,27 @@ class Piece(NamedTuple):
     start: float
     end: float
     graph: DiGraph
+
+
+class Recurrence(Protocol):
+    """The rule that continues a sequence of graphs indefinitely, such as a repeating cycle or random draws."""
+
+    @property
+    def every(self) -> float:
+        """The time for which each graph applies."""
+
+    @property
+    def description(self) -> str:
+        """A description of the graphs, for reports."""
+
+    def sequence(self, until: float) -> "GraphSequence":
+        """Returns the graphs up to and including the time `until`."""
+
+    def independent(self) -> "Recurrence":
+        """Returns the same rule with random draws that are independent of those of any run."""
+
+    def mean_graph(self) -> DiGraph:
+        """Returns a graph whose weights α are averaged over time."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -97,7 +115,7 @@ class GraphSequence:
     graphs: tuple[DiGraph, ...]
     absent: tuple[frozenset[Hashable], ...] = ()
     rule: str | None = None
-    recurrence: "Recurrence | None" = field(default=None, kw_only=True)
+    recurrence: Recurrence | None = field(default=None, kw_only=True)
 
     def __post_init__(self) -> None:
         times = tuple(_nonnegative(time, "a time of the sequence") for time in self.times)

@@ -13,6 +13,7 @@ import numpy as np
 
 from ._support.names import require_name
 from .changing import GraphSequence, SequenceError, sequence
+from .changing import Recurrence as Recurrence
 from .graph import AnyGraph, DiGraph, Scheme, attach_alpha, is_nonnegative, keep_company, name_some
 from .matrices import self_weights
 
@@ -220,10 +221,6 @@ class Draws:
     def description(self) -> str:
         """A description of the graphs, for reports."""
         return "random matchings" if self.kind == "matching" else f"random {self.degree}-{self.kind} graphs"
-
-
-Recurrence: TypeAlias = Cycle | Draws
-"""The rule that continues a sequence of graphs indefinitely: a repeating cycle, or independent random draws."""
 
 
 def _positive(every: float) -> float:

@@ -92,7 +92,9 @@ def long_run_in_rounds(
         closed_form = replace(closed_form, self_weights=own, listening=w)
         if not all(np.allclose(d + w.sum(axis=1), 1.0) for d, w in weights):
             return None  # A player without private rows skips the rounds in which it receives nothing.
-    elif rounds > 1 or recurrence.kind == "out" or not all(recurrence.self_weights.values()):
+    elif isinstance(recurrence, Draws) and _independent_rounds(recurrence, rounds):
+        draws = recurrence
+    else:
         return None
     if decreasing == {True}:  # Ever smaller steps average over all graphs, and over the noise.
         return long_run_of(closed_form, closed_form.equilibrium, np.zeros(len(specs)), None, schedule, "formula")
@@ -105,7 +107,7 @@ def long_run_in_rounds(
         steps = [_step(w, eta) for _, w in weights]
     else:
         mean, step = closed_form.equilibrium, _step(closed_form.listening, eta)
-        if (solved := _independent(game, closed_form, recurrence, eta, fresh=schedule.fresh)) is None:
+        if (solved := _independent(game, closed_form, draws, eta, fresh=schedule.fresh)) is None:
             return None
         moments, rate = solved, _log_radius(step)
         # If the sums of the columns are the same in the mean graph and in one of the draws, they are so in all.
@@ -213,6 +215,11 @@ def _periodic(
         return None
     swing = sum((mu - mean) @ (mu - mean).T for mu in orbit) / (len(orbit) * mean.shape[1])
     return mean, covariance + swing, None if rate is None else (rate + log_scale) / len(steps)
+
+
+def _independent_rounds(draws: Draws, rounds: int) -> bool:
+    """Returns whether the weights of each round are independent of those of the previous round."""
+    return rounds <= 1 and draws.kind != "out" and all(draws.self_weights.values())
 
 
 def _independent(game: Game, closed_form: ClosedForm, draws: Draws, eta: Array, *, fresh: bool) -> Array | None:

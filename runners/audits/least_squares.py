@@ -1,15 +1,11 @@
 """The least-squares membership inference attack, which infers the training rows from the published mean."""
 
-from typing import TYPE_CHECKING
-
 import numpy as np
 
 from ...games import Batch
 from .findings import RowScores
+from .row_encoder import RowEncoder
 from .table_attacks import Matrix
-
-if TYPE_CHECKING:
-    from .audit import RowEncoder
 
 _RIDGE = 0.1
 """The ridge penalty of the least-squares attack.
@@ -25,7 +21,7 @@ This keeps statistics of rare values from dominating the regression.
 
 
 def least_squares(
-    encoder: "RowEncoder", members: Batch, others: Batch, published: Batch, label: str | None = None
+    encoder: RowEncoder, members: Batch, others: Batch, published: Batch, label: str | None = None
 ) -> RowScores:
     """Scores each row for membership by how much it contributes to the mean statistics of the published rows.
 

@@ -10,13 +10,11 @@ from ...games.fleet.prediction import FleetSchedule
 from ...games.phases import Phases
 from ...games.theory.schedule import Schedule
 from ...topology import GraphSequence
+from .checkpointing import Checkpointing, RunStorage
 from .compatibility import already_warned
 from .functions import ENGINES
 from .observation import Measurements, Observation
 from .published import PublishedBatches
-
-if TYPE_CHECKING:
-    from .checkpointing import Checkpointing, RunStorage
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -127,7 +125,7 @@ class BaseEngine(ABC):
         """
 
     @abstractmethod
-    def checkpointing(self, storage: "RunStorage") -> "Checkpointing | None":
+    def checkpointing(self, storage: RunStorage) -> "Checkpointing[BaseEngine] | None":
         """Returns the object that saves and restores a run, or None if the engine saves no checkpoints."""
 
     @abstractmethod

@@ -5,12 +5,11 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import Any, Protocol, TypeAlias, final
+from typing import Any, Generic, Protocol, Self, TypeAlias, TypeVar, final
 
 from ...agents.saved_rows import sharing_rows
 from ..storage.checkpoints import CheckpointError, CheckpointStore
 from ..storage.paths import RunPath
-from .base import BaseEngine, BuiltInEngine
 
 _REST = 10.0
 """The minimum pause after an upload or a slow checkpoint, as a multiple of that step's duration.
@@ -75,7 +74,17 @@ class RunStorage:
         return time.monotonic() + max(interval, _REST * (time.monotonic() - begun))
 
 
-class Checkpointing(Protocol):
+class Configurable(Protocol):
+    """What checkpointing needs of an engine."""
+
+    def with_options(self, **options: Any) -> Self:
+        """Returns a copy of the engine in which the given settings are replaced."""
+
+
+Engine_co = TypeVar("Engine_co", bound=Configurable, covariant=True)
+
+
+class Checkpointing(Protocol[Engine_co]):
     """Saves and restores one run of one engine."""
 
     def restore(self, say: Callable[[str], None]) -> dict[str, Any] | None:
@@ -89,7 +98,7 @@ class Checkpointing(Protocol):
             CheckpointError: the checkpoint does not fit the run.
         """
 
-    def engine(self, flush: Flush, stop_requested: Callable[[], bool]) -> BaseEngine:
+    def engine(self, flush: Flush, stop_requested: Callable[[], bool]) -> Engine_co:
         """Returns an engine that saves checkpoints. If `restore` found a checkpoint, the engine resumes from it.
 
         Arguments:
@@ -100,7 +109,7 @@ class Checkpointing(Protocol):
 
 
 @final
-class LocalCheckpointing:
+class LocalCheckpointing(Generic[Engine_co]):
     """Saves the whole state of an engine whose players are in this process.
 
     A checkpoint is saved at regular intervals, and when a stop is requested. Another checkpoint is saved shortly before
@@ -110,10 +119,21 @@ class LocalCheckpointing:
         storage: the settings and storage locations of the run.
         engine: an engine that has the option `resume`.
         hooks: a function that returns the options with which the engine calls a `Save` wherever it can be saved.
+        lazy_resume: whether the option `resume` accepts a function that returns the state.
     """
 
-    def __init__(self, storage: RunStorage, engine: BaseEngine, *, hooks: Callable[[Save], dict[str, Any]]) -> None:
-        self._storage, self._engine, self._hooks = storage, engine, hooks
+    def __init__(
+        self,
+        storage: RunStorage,
+        engine: Engine_co,
+        *,
+        hooks: Callable[[Save], dict[str, Any]],
+        lazy_resume: bool = True,
+    ) -> None:
+        self._storage = storage
+        self._engine = engine
+        self._hooks = hooks
+        self._lazy_resume = lazy_resume
         self._store = CheckpointStore(storage.folder, "checkpoints")
         self._saved: Any = None
 
@@ -132,7 +152,7 @@ class LocalCheckpointing:
             )
         return {"rows": self._saved["rows"], "evaluation": self._saved.get("evaluation")}
 
-    def engine(self, flush: Flush, stop_requested: Callable[[], bool]) -> BaseEngine:
+    def engine(self, flush: Flush, stop_requested: Callable[[], bool]) -> Engine_co:
         """Returns an engine that saves checkpoints of its simulation, as `Checkpointing.engine` specifies."""
         moves, interval = self._storage.moves, self._storage.interval
         due = time.monotonic() + interval
@@ -157,7 +177,7 @@ class LocalCheckpointing:
             # A built-in engine removes the saved state from this object, so that the restored messages can be freed
             # when newer ones arrive.
             take = partial(self._saved.pop, "play")
-            engine = engine.with_options(resume=take if isinstance(engine, BuiltInEngine) else take())
+            engine = engine.with_options(resume=take if self._lazy_resume else take())
         return engine.with_options(**self._hooks(save))
 
 

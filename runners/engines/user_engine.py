@@ -85,12 +85,12 @@ class UserEngine(BaseEngine):
     def stand_in(self, game: Game) -> None:
         """Returns None, because the timing of a user's engine is unknown and cannot be simulated."""
 
-    def checkpointing(self, storage: RunStorage) -> Checkpointing:
+    def checkpointing(self, storage: RunStorage) -> Checkpointing[BaseEngine]:
         """Returns the object that saves and restores a run.
 
         That object works by passing the options `on_observation` and `resume` to the user's engine function.
         """
-        return LocalCheckpointing(storage, self, hooks=at_observations)
+        return LocalCheckpointing(storage, self, hooks=at_observations, lazy_resume=False)
 
     def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
         """Returns a copy of the engine that adds every delivered batch to `published`, unless `published` is None.

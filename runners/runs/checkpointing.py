@@ -16,7 +16,7 @@ from .run import Run
 
 def checkpointing_of(
     plan: Experiment, run: Run, engine: BaseEngine, evaluation: Callable[[], dict[str, Any]] = dict
-) -> Checkpointing | None:
+) -> Checkpointing[BaseEngine] | None:
     """Returns the object that saves and restores an engine's checkpoints in a run directory.
 
     The result is None if the engine saves no checkpoints. `evaluation` is as for `RunStorage`.

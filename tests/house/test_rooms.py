@@ -86,13 +86,10 @@ DATA = ["space", "families", "data"]
 
 
 def imported(path: Path) -> set[str]:
-    """The files of ours that a file imports, wherever the import stands, unless it is for annotations only."""
+    """The files of ours that a file imports, wherever the import stands, even if only for annotations."""
     package = path.parent
     found = set()
     tree = ast.parse(path.read_text("utf-8"))
-    tree.body = [
-        node for node in tree.body if not (isinstance(node, ast.If) and ast.unparse(node.test) == "TYPE_CHECKING")
-    ]
     for node in ast.walk(tree):
         if not isinstance(node, ast.ImportFrom) or not node.level:
             continue

@@ -9,7 +9,7 @@ from ....games.theory.schedule import Schedule
 from ....topology import GraphSequence, require_name
 from ...network.durations import Duration
 from ...network.settings import Network, schedule_of
-from ..base import BuiltInEngine, StandIn, Traits
+from ..base import BaseEngine, BuiltInEngine, StandIn, Traits
 from ..checkpointing import Checkpointing, RunStorage
 from ..compatibility import Setup, require_support
 from ..local.engine import Rounds, Virtual
@@ -81,7 +81,7 @@ class Cluster(BuiltInEngine):
             return StandIn(Virtual(_POISSON, self.graphs))
         return StandIn(Rounds() if self.graphs is None else Virtual(graphs=self.graphs))
 
-    def checkpointing(self, storage: RunStorage) -> Checkpointing:
+    def checkpointing(self, storage: RunStorage) -> Checkpointing[BaseEngine]:
         """Returns the object that saves and restores a run on Ray, where each actor saves its own state."""
         return ClusterCheckpointing(storage, self, self._deployment, in_rounds=self.mode == "synchronous")
 

@@ -9,7 +9,7 @@ from ....games.fleet.prediction import FleetSchedule
 from ....games.theory.schedule import Schedule
 from ...network.durations import Duration
 from ...network.settings import Link, Network
-from ..base import BuiltInEngine, StandIn, Traits
+from ..base import BaseEngine, BuiltInEngine, StandIn, Traits
 from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage, at_pauses
 from ..local.engine import Virtual
 from ..local.loop import Resume
@@ -64,7 +64,7 @@ class Fleet(BuiltInEngine):
         network = Network(compute=clock, link=Link(Duration("constant", schedule.delay), loss=schedule.loss))
         return StandIn(Virtual(network), gossip={"fan_out": schedule.fan_out, "fresh": schedule.fresh})
 
-    def checkpointing(self, storage: RunStorage) -> Checkpointing:
+    def checkpointing(self, storage: RunStorage) -> Checkpointing[BaseEngine]:
         """Returns the object that saves and restores a run. A run shorter than the interval saves no checkpoint."""
         return LocalCheckpointing(storage, self, hooks=at_pauses)
 

@@ -11,7 +11,7 @@ from ....games.theory.schedule import Schedule
 from ....topology import GraphSequence
 from ....topology._support.units import Timed, quantity
 from ...network.settings import Link, Network, schedule_of
-from ..base import BuiltInEngine, StandIn, Traits
+from ..base import BaseEngine, BuiltInEngine, StandIn, Traits
 from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage, at_observations_and_pauses, before_rounds
 from ..compatibility import Setup, require_support
 from ..observation import Measurements
@@ -70,7 +70,7 @@ class Rounds(BuiltInEngine):
         """Returns a plain `Rounds` engine with the same timing, or None if players exchange parameters."""
         return StandIn(Rounds()) if self.exchange == "data" else None
 
-    def checkpointing(self, storage: RunStorage) -> Checkpointing:
+    def checkpointing(self, storage: RunStorage) -> Checkpointing[BaseEngine]:
         """Returns the object that saves and restores a run. It saves checkpoints before the moves of a round."""
         return LocalCheckpointing(storage, self, hooks=before_rounds)
 
@@ -178,7 +178,7 @@ class Virtual(BuiltInEngine):
         engine = Virtual(network, self.graphs, mode=self.mode, deadline=self.deadline)
         return StandIn(engine, sizes_matter=network.has_bandwidth and network.message_size is None)
 
-    def checkpointing(self, storage: RunStorage) -> Checkpointing:
+    def checkpointing(self, storage: RunStorage) -> Checkpointing[BaseEngine]:
         """Returns the object that saves and restores a run. It saves checkpoints at and between observations."""
         return LocalCheckpointing(storage, self, hooks=at_observations_and_pauses)
 

@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
+from .experiment_view import ExperimentView
+
 if TYPE_CHECKING:
     from ....games import Game
-    from ..experiment import Experiment
 
 
 class ExperimentError(ValueError):
@@ -47,7 +48,7 @@ class Conflict:
         stage: when it is checked: before the `game` is built, if a player has a privacy `budget`, or before `play`.
     """
 
-    when: "Callable[[Any, Experiment], object]"
+    when: Callable[[Any, ExperimentView], object]
     error: str
     stage: Literal["game", "budget", "play"] = "game"
 
@@ -63,7 +64,7 @@ class NoEffect:
         remedy: what makes the key take effect, with the same placeholders.
     """
 
-    when: "Callable[[Any, Experiment], object]"
+    when: Callable[[Any, ExperimentView], object]
     reason: str
     remedy: str = ""
 
@@ -72,7 +73,7 @@ class NoEffect:
 class NoEffectInGame:
     """A `NoEffect` whose condition needs the game, which it takes as a third argument."""
 
-    when: "Callable[[Any, Experiment, Game], object]"
+    when: "Callable[[Any, ExperimentView, Game], object]"
     reason: str
     remedy: str = ""
 

@@ -53,16 +53,15 @@ FEATURES: dict[str, Feature] = {
         Feature("alpha.rule", "a weighting rule", lambda spec: spec.rule is not None),
         Feature("commons", "a shared data pool", lambda spec: spec.commons),
         Feature("privacy", "a privacy budget", lambda spec: spec.private is not None),
-        Feature(
-            "private curve",
-            "model.personal.curve under a privacy budget, where training must not delay messages",
-            lambda spec: spec.private is not None and spec.personal is not None and spec.personal.curve,
-            keys="",
-        ),
         Feature("play.metrics", "a custom player metric", lambda spec: spec.metrics),
     )
 }
 """The features of players, by name."""
+
+PERSONAL_CURVE = Feature(
+    "model.personal.curve", "model.personal.curve", lambda spec: spec.personal is not None and spec.personal.curve
+)
+"""An option of `model.personal`, which needs no declaration of its own."""
 
 
 def features_of(game: Game, among: Iterable[str] = FEATURES) -> dict[str, Hashable]:
@@ -70,14 +69,30 @@ def features_of(game: Game, among: Iterable[str] = FEATURES) -> dict[str, Hashab
 
     Only the features named in `among` are tested.
     """
-    found, wanted = {}, set(among)
-    for name, feature in FEATURES.items():
-        if name in wanted and feature.used is not None:
-            for player in game.graph:
-                if feature.used(game.specs[player]):
-                    found[name] = player
-                    break
+    wanted = set(among)
+    return first_users(game, (feature for name, feature in FEATURES.items() if name in wanted))
+
+
+def first_users(game: Game, features: Iterable[Feature]) -> dict[str, Hashable]:
+    """Returns the name of each given feature that a player uses, with the first such player."""
+    found = {}
+    for feature in features:
+        if feature.used is None:
+            continue
+        for player in game.graph:
+            if feature.used(game.specs[player]):
+                found[feature.name] = player
+                break
     return found
+
+
+def pair(name: str, first: Feature, second: Feature, title: str) -> Feature:
+    """Returns the combination of two features in one player, which a part may refuse although it supports each."""
+    uses_first = first.used
+    uses_second = second.used
+    if uses_first is None or uses_second is None:
+        raise ValueError(f"the pair {name!r} has a feature that no single player uses, expected features of players")
+    return Feature(name, title, lambda spec: uses_first(spec) and uses_second(spec), keys="")
 
 
 @dataclass(frozen=True)

@@ -4,21 +4,19 @@ from collections import deque
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from dataclasses import asdict, dataclass, replace
 from functools import partial
-from itertools import islice
 from typing import Any, final, get_args
 
 from ..agents.metrics.view_table import ViewTable
 from ..agents.releases import releases_of
 from ..games import Batch, FleetGame, Game, Prediction, Space, Variable
 from ..games.game import sampling_warning
-from ..games.phases import Change
+from ..games.phases import Change, Phases
 from ..games.releases.privacy_warning import warn_of_privacy
 from ..games.rounding_warning import warn_of_rounding
 from ..games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ..topology._support.ignored import warn_ignored
-from .engines.base import BaseEngine
+from .engines.base import BaseEngine, Traits
 from .engines.clocks import Clock
-from .engines.compatibility import already_warned
 from .engines.observation import Measurements, Observation
 from .engines.registry import engine_and_game
 from .evaluation.columns import metric_names
@@ -154,43 +152,75 @@ class Playthrough:
         cares_about: CaresAbout | None = None,
         **options: Any,
     ) -> None:
+        engine, game = engine_and_game(runner, options, game)
+        engine.require(game, measurements)
+        metric_names(game)
+        if isinstance(game, Game) and (warning := sampling_warning(game)):
+            warn_ignored(warning)
+        self._set_up(
+            game,
+            engine,
+            seed=seed,
+            moves=moves,
+            measurements=measurements,
+            examiner=examiner,
+            keep_states=keep_states,
+            history=history,
+            earlier_measurements=earlier_measurements,
+            cares_about=cares_about,
+        )
+
+    @classmethod
+    def _of_checked(cls, game: Game | FleetGame, engine: BaseEngine, **arguments: Any) -> "Playthrough":
+        """Returns the playthrough of a game that the caller has checked against its engine, as `prepare` does."""
+        steps = cls.__new__(cls)
+        steps._set_up(game, engine, **arguments)
+        return steps
+
+    def _set_up(
+        self,
+        game: Game | FleetGame,
+        engine: BaseEngine,
+        *,
+        seed: int,
+        moves: int,
+        measurements: Measurements | None,
+        examiner: Examiner | None,
+        keep_states: bool = False,
+        history: Iterable[Record] = (),
+        earlier_measurements: Iterable[Measurement] = (),
+        cares_about: CaresAbout | None,
+    ) -> None:
         if moves < 1:
             raise ValueError(f"moves is {moves}, expected at least 1")
         if cares_about not in (None, *get_args(CaresAbout)):
             raise ValueError(f"cares_about is {cares_about!r}, expected 'own', 'all' or None")
+        self._game = game
+        self._runner = engine.traits.name
+        self._seed = seed
+        self._moves = moves
         self._cares_about = cares_about
-        engine, game = engine_and_game(runner, options, game)
-        self._warned = engine.require(game, measurements)
-        metric_names(game)
-        if isinstance(game, Game) and (warning := sampling_warning(game)):
-            warn_ignored(warning)
-        self._game, self._runner, self._seed, self._moves = game, engine.traits.name, seed, moves
         self._clock = Clock.of(engine)
-        self._examiner = examiner or (Examiner(game) if isinstance(game, Game) else None)
-        graphs = engine.traits.graphs
-        if graphs is not None and graphs.recurrence is not None:
-            end = moves * engine.traits.time_unit
-            if graphs.times[-1] + graphs.recurrence.every < end * (1 - 1e-9):
-                raise ValueError(
-                    f"the graphs stop changing at time {graphs.times[-1]:g}, expected them to last until the end of "
-                    f"the run; make them with until={end:g}"
-                )
-        self._monitor = monitor_of(engine, game, examiner=self._examiner)
+        if examiner is None and isinstance(game, Game):
+            examiner = Examiner(game)
+        self._examiner = examiner
+        _require_graphs_until_end(engine.traits, moves)
+        self._monitor = monitor_of(engine, game, examiner=examiner)
         if isinstance(game, Game):
             warn_of_rounding(game.specs.values())
             warn_of_privacy(game.specs)
             releases_of(game)  # An engine may copy the game to other processes, which must not draw their own.
-        phases = self._monitor.reference.phases
-        if phases is not None and phases.starts[-1] >= moves:
-            raise ValueError(
-                f"players join or leave at time {phases.starts[-1]:g}, expected before the end of the run at {moves}; "
-                "play longer, or remove this change"
-            )
+        _require_changes_before_end(self._monitor.reference.phases, moves)
         for record in history:
             self._monitor.remember(record)
         self._monitor.measurements.extend(earlier_measurements)
         self._observe = partial(
-            engine, game, seed=seed, moves=moves, measurements=measurements or Measurements(), keep_states=keep_states
+            engine._observe,
+            game,
+            seed=seed,
+            moves=moves,
+            measurements=measurements or Measurements(),
+            keep_states=keep_states,
         )
         self._before: Mapping[Hashable, Batch | None] = {}  # the rows generated before the first move
         self._last: Observation | None = None
@@ -206,11 +236,12 @@ class Playthrough:
 
     def _steps(self) -> Iterator[Step]:
         """Yields the steps with the players as the engine gives them, which creates no object for each player."""
-        monitor, phases = self._monitor, self._monitor.reference.phases
+        monitor = self._monitor
+        phases = monitor.reference.phases
         if self.ended:
             return
         # Only this loop holds the generator, so leaving the loop stops the engine.
-        for observed in _without_warning_again(self._observe()) if self._warned else self._observe():
+        for observed in self._observe():
             if self._last is None and observed.time == 0:
                 self._before = observed.samples
             self._last = observed
@@ -222,7 +253,7 @@ class Playthrough:
 
     def _observe_end(self) -> Observation:
         """Returns the last observation of an engine that resumes at the end of the run. It adds no record."""
-        self._last = deque(_without_warning_again(self._observe()), maxlen=1).pop()
+        self._last = deque(self._observe(), maxlen=1).pop()
         return self._last
 
     @property
@@ -280,18 +311,29 @@ class Playthrough:
         self._before = {player: _batch(**before[str(player)]) for player in self._game.players if str(player) in before}
 
 
+def _require_graphs_until_end(traits: Traits, moves: int) -> None:
+    graphs = traits.graphs
+    if graphs is None or graphs.recurrence is None:
+        return
+    end = moves * traits.time_unit
+    if graphs.times[-1] + graphs.recurrence.every < end * (1 - 1e-9):
+        raise ValueError(
+            f"the graphs stop changing at time {graphs.times[-1]:g}, expected them to last until the end of "
+            f"the run; make them with until={end:g}"
+        )
+
+
+def _require_changes_before_end(phases: Phases | None, moves: int) -> None:
+    if phases is not None and phases.starts[-1] >= moves:
+        raise ValueError(
+            f"players join or leave at time {phases.starts[-1]:g}, expected before the end of the run at {moves}; "
+            "play longer, or remove this change"
+        )
+
+
 def _with_list(record: Record) -> Record:
     """Replaces a table of players by a list of their views, which is what programs of released versions expect."""
     return replace(record, players=list(record.players)) if isinstance(record.players, ViewTable) else record
-
-
-def _without_warning_again(observations: Iterator[Observation]) -> Iterator[Observation]:
-    """Yields the observations of an engine, without the warnings about features that it issues when it starts."""
-    with already_warned():
-        first = list(islice(observations, 1))
-    while first:
-        yield first.pop()
-    yield from observations
 
 
 def _batch(space: Iterable[Mapping[str, Any]], arrays: Iterable[Any]) -> Batch:

@@ -4,7 +4,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from nashgossip.games.game_features import Feature
-from nashgossip.runners.engines.capabilities import ENGINE_SUPPORT, RUN_FEATURES
+from nashgossip.runners.engines.capabilities import ENGINE_SUPPORT, PAIRS, RUN_FEATURES
 from nashgossip.runners.engines.compatibility import Setup
 
 PAGE = Path(__file__).resolve().parents[1] / "capabilities.md"
@@ -44,12 +44,20 @@ def page() -> str:
     setups = [setup for modes in engines.values() for setup in modes]
     rows = [["feature", *(f"`{name}`" for name in engines), *others]]
     for feature in RUN_FEATURES.values():
-        if feature.name not in ("arrays", "model.start=common", "no parameters"):
+        if feature.name not in ("arrays", "model.start=common", "no parameters", *PAIRS):
             by_engine = (_by_mode(feature, modes) for modes in engines.values())
             by_part = (_best(feature, [replace(one, **part) for one in setups]) for part in others.values())
             rows.append([_title(feature), *by_engine, *by_part])
     lines = [f"| {' | '.join(row)} |" for row in rows]
-    return "\n".join([INTRODUCTION, lines[0], "|---" * len(rows[0]) + "|", *lines[1:], ""])
+    return "\n".join([INTRODUCTION, lines[0], "|---" * len(rows[0]) + "|", *lines[1:], "", *_conflicts(setups), ""])
+
+
+def _conflicts(setups: list[Setup]) -> list[str]:
+    lines = ["An engine may support two features, but not both in one player:", ""]
+    for name, pair in PAIRS.items():
+        for runner in dict.fromkeys(setup.runner for setup in setups if setup.obstacle(name)):
+            lines.append(f"- `{runner}` refuses {pair.title}.")
+    return lines
 
 
 def _title(feature: Feature) -> str:

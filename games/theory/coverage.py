@@ -9,7 +9,6 @@ THEORY = Support(
         *(f"gossip.{name}" for name in ("style", "fan_out", "order", "every", "fresh", "memory", "echo", "weights")),
         *("gossip.sampling", "gossip.encoding", "rounding", "model.kind", "data.stream", "commons", "privacy"),
         *("conduct", "defence", "verifier", "alpha.rule", "play.metrics", "gossip.balanced", "model.personal"),
-        "private curve",
     },
 )
 """The features for which each predictor either is correct or knows that it has no result.

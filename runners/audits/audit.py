@@ -577,7 +577,7 @@ def _play_shadow(
     game, settings = Game(game.graph, specs, anchored=game.anchored), experiment.play
     kept = PublishedBatches.of(game, experiment.audit.batches, experiment.audit.stride)
     engine = prepare(experiment, game=game, examined=False).engine.with_options(every=settings.moves)
-    for _ in engine.with_outputs(kept)(game, seed=seed, moves=settings.moves):
+    for _ in engine.with_outputs(kept)._observe(game, seed=seed, moves=settings.moves):
         pass
     return kept.batches
 

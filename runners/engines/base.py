@@ -11,10 +11,10 @@ from ...games.phases import Phases
 from ...games.theory.schedule import Schedule
 from ...topology import GraphSequence
 from .checkpointing import Checkpointing, RunStorage
-from .compatibility import already_warned
-from .functions import ENGINES
+from .functions import unchecked
 from .observation import Measurements, Observation
 from .published import PublishedBatches
+from .usage import Usage
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -73,7 +73,6 @@ class BaseEngine(ABC):
     Code outside `engines` and `experiments` uses only this interface, and never checks the type of the engine.
     """
 
-    @abstractmethod
     def __call__(
         self,
         game: Game | FleetGame,
@@ -83,7 +82,21 @@ class BaseEngine(ABC):
         measurements: Measurements | None = None,
         keep_states: bool = False,
     ) -> Iterator[Observation]:
-        """Plays a game and yields its observations, as `Engine` specifies."""
+        """Checks a game with `require`, plays it, and yields its observations, as `Engine` specifies."""
+        self.require(game, measurements)
+        return self._observe(game, seed=seed, moves=moves, measurements=measurements, keep_states=keep_states)
+
+    @abstractmethod
+    def _observe(
+        self,
+        game: Game | FleetGame,
+        *,
+        seed: int,
+        moves: int,
+        measurements: Measurements | None = None,
+        keep_states: bool = False,
+    ) -> Iterator[Observation]:
+        """Plays a game that the caller has checked, and yields its observations."""
 
     @property
     @abstractmethod
@@ -102,13 +115,16 @@ class BaseEngine(ABC):
     def require(self, game: Game | FleetGame, measurements: Measurements | None = None) -> bool:
         """Checks that this engine supports the features of a game, and returns whether any has no effect.
 
-        Each feature without effect causes an `IgnoredSettingWarning`. An engine without a declaration in
-        `capabilities` accepts every game.
+        Each feature without effect causes an `IgnoredSettingWarning`.
 
         Raises:
             ValueError: the engine does not support a feature. The message names an engine that does.
         """
-        return False
+        return self._usage(game, measurements).check()
+
+    @abstractmethod
+    def _usage(self, game: Game | FleetGame, measurements: Measurements | None = None) -> Usage:
+        """Returns the features that a game uses on this engine."""
 
     @abstractmethod
     def played_schedule(self, game: Game) -> Schedule:
@@ -173,7 +189,7 @@ class BuiltInEngine(BaseEngine):
     if TYPE_CHECKING:
         __dataclass_fields__: ClassVar[dict[str, Field[Any]]]
 
-    def __call__(
+    def _observe(
         self,
         game: Game | FleetGame,
         *,
@@ -182,10 +198,7 @@ class BuiltInEngine(BaseEngine):
         measurements: Measurements | None = None,
         keep_states: bool = False,
     ) -> Iterator[Observation]:
-        """Plays a game and yields its observations, as `Engine` specifies."""
-        with already_warned():  # The function warns, but only when it is iterated.
-            self.require(game, measurements)
-        return ENGINES[self.traits.name](
+        return unchecked(self.traits.name)(
             game, seed=seed, moves=moves, measurements=measurements, keep_states=keep_states, **self.options
         )
 

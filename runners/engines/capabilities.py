@@ -1,6 +1,6 @@
 """The declarations of which features each engine, exchange method and kind of graph supports.
 
-`compatibility` checks a run against these declarations, and docs/capabilities.md is generated from them.
+`usage` checks a run against these declarations, and docs/capabilities.md is generated from them.
 """
 
 from collections.abc import Iterable
@@ -8,10 +8,25 @@ from dataclasses import replace
 
 from ...games.exchange.settings import ExchangeError
 from ...games.fleet.support import AS_ARRAYS
-from ...games.game_features import FEATURES, Feature, Support
+from ...games.game_features import FEATURES, PERSONAL_CURVE, Feature, Support, pair
 
 MOST_MEASURED = 1000
 """The largest number of players for which a fleet generates sample rows and computes the held-out density."""
+
+# --- the pairs of features that conflict on some engine ---------------------------------------------------------------
+
+_CONFLICTS_IN_REAL_TIME = (
+    # A simulated clock stands still while a personal model trains, but a real clock does not.
+    pair(
+        "private curve",
+        PERSONAL_CURVE,
+        FEATURES["privacy"],
+        "model.personal.curve under a privacy budget, where training must not delay messages",
+    ),
+)
+
+PAIRS = {one.name: one for one in _CONFLICTS_IN_REAL_TIME}
+"""All pairs, by name. Unlike a single feature, a pair is supported unless an engine names it in its `conflicts`."""
 
 # --- the features that belong to a run, and not to its players --------------------------------------------------------
 
@@ -74,6 +89,7 @@ RUN_FEATURES: dict[str, Feature] = {
     feature.name: feature
     for feature in (
         *FEATURES.values(),
+        *PAIRS.values(),
         *_SCHEDULING,
         Feature("data.where", "rows that the players' own processes read"),
         *_EXECUTION,
@@ -115,9 +131,12 @@ _PLAYER = _names(_EVALUATION) | {
 """The features that `agents.Player` implements, and that all engines with player objects therefore support."""
 
 
-def _engine(name: str, features: Iterable[str], ignored: Iterable[str] = ()) -> Support:
+def _engine(
+    name: str, features: Iterable[str], ignored: Iterable[str] = (), conflicts: Iterable[Feature] = ()
+) -> Support:
     """Declares an engine. Features that only affect how a game is built need no support from it."""
-    supported = frozenset({*features, *_names(_CONSTRUCTION), "model.start=common"})
+    pairs = PAIRS.keys() - _names(conflicts)
+    supported = frozenset({*features, *pairs, *_names(_CONSTRUCTION), "model.start=common"})
     return Support(f"the runner {name!r}", supported, dict.fromkeys((EXECUTION | set(ignored)) - supported, ""))
 
 
@@ -128,8 +147,7 @@ def _in_mode(mode: str, support: Support) -> Support:
 _BUILT_IN = _PLAYER | {"model.personal", "play.exchange", "play.mode", "audit.batches", "play.checkpoint_seconds"}
 _NETWORK = {feature.name for feature in _SCHEDULING if feature.name.startswith("network")} - {"network.read_at"}
 _CHANGES = {"changes.kind=membership", "changes.kind=recurring"}
-_LOCAL = _BUILT_IN | {"private curve"}  # A simulated clock stands still while a personal model trains.
-_VIRTUAL = _LOCAL | _NETWORK | {"play.time_limit"}
+_VIRTUAL = _BUILT_IN | _NETWORK | {"play.time_limit"}
 _RAY = _BUILT_IN | _CHANGES | {"data.where", "cluster", "play.patience", "play.workers"}
 _FLEET = {*AS_ARRAYS.features, "arrays", "play.mode", "play.workers", "play.precision", "play.checkpoint_seconds"}
 _FLEET |= {"network.compute", "network.in_seconds"}
@@ -147,8 +165,11 @@ ENGINE_SUPPORT: dict[str, dict[str, Support]] = {
         "synchronous": _engine("virtual", _VIRTUAL | _CHANGES | {"changes.kind", "play.deadline"}, ["network.read_at"]),
         "neighbours": _engine("virtual", _VIRTUAL | {"play.mode=neighbours", "play.deadline"}, ["network.read_at"]),
     },
-    "rounds": {"synchronous": _engine("rounds", _LOCAL | {"play.workers"})},
-    "ray": {"asynchronous": _engine("ray", _RAY | {"play.rate"}), "synchronous": _engine("ray", _RAY)},
+    "rounds": {"synchronous": _engine("rounds", _BUILT_IN | {"play.workers"})},
+    "ray": {
+        "asynchronous": _engine("ray", _RAY | {"play.rate"}, conflicts=_CONFLICTS_IN_REAL_TIME),
+        "synchronous": _engine("ray", _RAY, conflicts=_CONFLICTS_IN_REAL_TIME),
+    },
     "fleet": {
         "asynchronous": _fleet(
             _FLEET | {"network.latency", "network.loss", "network.compute.kind=exponential"}, _FLEET_IGNORES
@@ -169,7 +190,7 @@ def engine_support(runner: str, mode: str, feature: str | None = None) -> Suppor
     and an exchange of parameters.
     """
     modes = ENGINE_SUPPORT.get(runner) or {
-        mode: _engine(runner, {*FEATURES, *_PLAYER} - {"model.personal", "private curve", "play.exchange"})
+        mode: _engine(runner, {*FEATURES, *_PLAYER} - {"model.personal", "play.exchange"})
     }
     mode = mode if mode in modes else next(iter(modes))
     differ = feature is not None and len({support.status(feature) for support in modes.values()}) > 1
@@ -196,7 +217,6 @@ _CHANGING = {name for name in RUN_FEATURES if name.startswith("changes.")}
 
 def _of_parameters(name: str, more: Iterable[str] = (), less: Iterable[str] = ()) -> Support:
     features = {*_OF_RUNS, "play.exchange", "model.kind", "model.personal", "conduct", "privacy", "play.metrics", *more}
-    features.add("private curve")
     ignored = dict.fromkeys(_OF_ROWS - features, "")
     ignored["data.stream"] = "players learn from all of their rows, which are the rows of all if it is shared"
     return Support(f"the exchange {name!r}", features - set(less), ignored, {"defence", "verifier"}, ExchangeError)

@@ -1,24 +1,11 @@
-"""The one check of a run's features against the declarations in `capabilities`, and the advice that it computes."""
+"""Looks up the declarations in `capabilities` for the parts of a run, and finds other parts to recommend."""
 
-from collections.abc import Collection, Iterator
-from contextlib import contextmanager
-from contextvars import ContextVar
+from collections.abc import Collection
 from dataclasses import dataclass, replace
 from itertools import product
-from typing import TYPE_CHECKING
 
-from ...agents.exchange.unused_settings import review_personal_settings
-from ...games import Game
-from ...games.exchange.settings import ExchangeError
-from ...games.game_features import FEATURES, Support, features_of
-from ...games.spreading import spreading_warning
-from ...topology._support.ignored import warn_ignored
+from ...games.game_features import Support
 from .capabilities import ENGINE_SUPPORT, EXECUTION, GRAPH_SUPPORT, RUN_FEATURES, engine_support, exchange_support
-
-if TYPE_CHECKING:
-    from ...games import FleetGame
-
-_SILENT = ContextVar("silent", default=False)
 
 
 @dataclass(frozen=True)
@@ -118,6 +105,13 @@ def changes(before: Setup, after: Setup) -> dict[str, str]:
     return {key: value for key, value in values.items() if value != getattr(before, key)}
 
 
+def reason_ignored(setup: Setup, feature: str) -> str:
+    """Returns the reason why an ignored feature has no effect."""
+    part = setup.obstacle(feature)
+    assert part is not None
+    return part.ignored.get(feature) or f"{part.part} does not use it"
+
+
 def _lost(setup: Setup, features: Collection[str]) -> set[str]:
     return set(setup.having("ignored", features)) - EXECUTION
 
@@ -132,93 +126,3 @@ def _alternatives(setup: Setup, possible: Collection[str]) -> list[Setup]:
     safe = (other for other in others if other.runner == setup.runner or not any(map(other.obstacle, possible)))
     safe = (other for other in safe if not other.lacks_rounds)
     return sorted([setup, *safe], key=lambda other: (len(changes(setup, other)), other.exchange != setup.exchange))
-
-
-# --- in Python -------------------------------------------------------------------------------------------------------
-
-
-def require_support(
-    setup: Setup, game: "Game | FleetGame | None", settings: Collection[str] = (), overridden: Collection[str] = ()
-) -> bool:
-    """Checks that a setup supports a game, and warns about each feature that has no effect.
-
-    Arguments:
-        settings: the features that the arguments of the engine use.
-        overridden: supported features of the game that an argument of the engine replaces.
-
-    Returns:
-        Whether any feature has no effect.
-
-    Raises:
-        ValueError: a feature is refused. The message names an engine that supports the run.
-    """
-    if game is not None and not isinstance(game, Game):
-        setup = replace(setup, graph="arrays")
-    warnings: list[str] = []
-    if isinstance(game, Game) and (exchange := game.exchange) is not None:
-        setup = replace(setup, exchange=exchange.name, has_server=exchange.has_server)
-        if setup.lacks_rounds:
-            raise ExchangeError(
-                f"the exchange {exchange.name!r} has a server, which needs rounds, but the runner {setup.runner!r} is "
-                "asynchronous; set the mode to synchronous, or use the exchange 'gossip-learning'"
-            )
-        if all(spec.personal is None or spec.personal.like_generator for spec in game.specs.values()):
-            traits = (spec.traits for spec in game.specs.values())  # This may build a model, so it is done only here.
-            settings = [*settings, *["no parameters"] * any(one and one.lacks_parameters for one in traits)]
-        warnings += filter(None, [spreading_warning(game), *review_personal_settings(game).values()])
-    suspects = [name for name in FEATURES if name in overridden or setup.obstacle(name)]
-    players = features_of(game, suspects) if isinstance(game, Game) else {}
-    if not players and not warnings and not any(map(setup.obstacle, (*setup.features, *settings))):
-        return False
-    players = (
-        features_of(game, (name for name in FEATURES if name != "play.exchange")) if isinstance(game, Game) else {}
-    )
-    features = [*players, *settings]
-
-    def subject(name: str) -> str:
-        return RUN_FEATURES[name].title + (f" (player {players[name]})" if name in players else "")
-
-    if refused := setup.having("refused", features):
-        part = setup.obstacle(refused[0])
-        assert part is not None
-        subjects = ", ".join(subject(name) for name in refused if setup.stops(part, name))
-        advice = ", or ".join(_advice(setup, remedy) for remedy in remedies(setup, features))
-        raise part.error(f"{part.part} does not support {subjects}; {advice}")
-    messages = warnings + [
-        f"{subject(name)} has no effect: the engine's schedule replaces it; set it there, or leave it out"
-        for name in overridden
-        if name in players and not setup.obstacle(name)
-    ]
-    for name in setup.having("ignored", features):
-        if name == "rounding":  # The warning about `gossip.encoding` covers it.
-            continue
-        other = supporting(setup, features, name)
-        advice = "" if other is None else f"{_advice(setup, Remedy(other))}, or "
-        messages.append(f"{subject(name)} has no effect: {reason_ignored(setup, name)}; {advice}leave it out")
-    if not _SILENT.get():
-        for message in messages:
-            warn_ignored(message)
-    return bool(messages)
-
-
-def reason_ignored(setup: Setup, feature: str) -> str:
-    """Returns the reason why an ignored feature has no effect."""
-    part = setup.obstacle(feature)
-    assert part is not None
-    return part.ignored.get(feature) or f"{part.part} does not use it"
-
-
-@contextmanager
-def already_warned() -> Iterator[None]:
-    """A context manager within which `require_support` does not warn, because its caller has done so."""
-    token = _SILENT.set(True)
-    try:
-        yield
-    finally:
-        _SILENT.reset(token)
-
-
-def _advice(setup: Setup, remedy: Remedy) -> str:
-    changed = " and ".join(f"the {key} {value!r}" for key, value in changes(setup, remedy.setup).items())
-    left = ", ".join(RUN_FEATURES[name].title for name in remedy.without)
-    return " and ".join(filter(None, [changed and f"use {changed}", left and f"leave out {left}"]))

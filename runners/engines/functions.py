@@ -1,6 +1,7 @@
 """The engine functions by name."""
 
 from collections.abc import Iterator
+from inspect import unwrap
 from typing import Any
 
 from ...games import Game
@@ -10,9 +11,13 @@ from .observation import Engine, Observation
 
 
 def _ray(game: Game, **options: Any) -> Iterator[Observation]:
+    return _import_cluster()(game, **options)
+
+
+def _import_cluster() -> Engine:
     from .cluster.play import cluster  # Ray is slow to import.
 
-    return cluster(game, **options)
+    return cluster
 
 
 ENGINES: dict[str, Engine] = {"fleet": fleet, "ray": _ray, "rounds": rounds, "virtual": virtual}
@@ -20,3 +25,13 @@ ENGINES: dict[str, Engine] = {"fleet": fleet, "ray": _ray, "rounds": rounds, "vi
 
 The built-in engine objects call these functions. If a user adds an entry, `play` can also select that entry by name.
 """
+
+
+def unchecked(name: str) -> Engine:
+    """Returns the function of an engine without its support check, or the user's function that has replaced it."""
+    function = ENGINES[name]
+    if function is _ray:
+        function = unwrap(_import_cluster())
+    elif function in (fleet, rounds, virtual):
+        function = unwrap(function)
+    return function

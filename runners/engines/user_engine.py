@@ -11,10 +11,11 @@ from ...games.theory.schedule import Schedule
 from ..network.settings import Network
 from .base import BaseEngine, Traits
 from .checkpointing import Checkpointing, LocalCheckpointing, RunStorage, at_observations
-from .compatibility import Setup, require_support
+from .compatibility import Setup
 from .fleet.simulation import fleet
 from .observation import Engine, Measurements, Observation
 from .published import PublishedBatches
+from .usage import Usage
 
 
 @final
@@ -37,7 +38,7 @@ class UserEngine(BaseEngine):
     function: Engine
     arguments: Mapping[str, Any]
 
-    def __call__(
+    def _observe(
         self,
         game: Game | FleetGame,
         *,
@@ -72,11 +73,11 @@ class UserEngine(BaseEngine):
         """Returns a copy of the engine in which some keyword arguments are added or replaced."""
         return replace(self, arguments={**self.arguments, **options})
 
-    def require(self, game: Game | FleetGame, measurements: Measurements | None = None) -> bool:
-        """Refuses personal models, which only the built-in engines train, and accepts all other features."""
+    def _usage(self, game: Game | FleetGame, measurements: Measurements | None = None) -> Usage:
+        """Refuses personal models, which only the built-in engines train, and leaves other games to the function."""
         if isinstance(game, Game) and has_personal(game):
-            require_support(Setup(self.name), game)
-        return False
+            return Usage.of(Setup(self.name), game)
+        return Usage(Setup(self.name))
 
     def played_schedule(self, game: Game) -> Schedule:
         """Returns a schedule that is marked as unknown, because no formula covers the timing of a user's engine."""

@@ -49,9 +49,12 @@ def require_budgets(experiment: Experiment) -> None:
     _refuse(experiment, "budget")
 
 
-def require_play(experiment: Experiment) -> None:
-    """Raises `ExperimentError` for settings that the engine of an experiment does not support or would ignore."""
-    require_capabilities(experiment)
+def require_play(experiment: Experiment, game: Game | FleetGame | None = None) -> None:
+    """Raises `ExperimentError` for settings that the engine of an experiment does not support or would ignore.
+
+    The few features that depend on the data are checked only if the `game` is given.
+    """
+    require_capabilities(experiment, game)
     _refuse(experiment, "play")
 
 

@@ -1,9 +1,7 @@
 """Builds the game, the engine, the measurements and the examiner of an experiment."""
 
-import re
-import warnings
 from collections.abc import Hashable, Iterator, Sequence
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from inspect import signature
 from typing import Any, Literal
@@ -24,7 +22,6 @@ from ..engines.base import BaseEngine
 from ..engines.cluster.deployment import Deployment
 from ..engines.cluster.engine import Cluster
 from ..engines.cluster.session import call_where_players_live, ray_session
-from ..engines.compatibility import already_warned
 from ..engines.fleet.engine import Fleet
 from ..engines.fleet.simulation import require_listeners
 from ..engines.functions import ENGINES
@@ -36,7 +33,6 @@ from ..evaluation.quality.examiner import Examiner, References
 from ..network.settings import edges_of
 from ..playing import Playthrough
 from .building import game_and_parts
-from .capabilities import require_capabilities
 from .conditions import require_game, require_play, review_for_game, review_settings, warnings_of
 from .data_view import data_notes
 from .experiment import Experiment, ExperimentError, inputs_of
@@ -106,6 +102,7 @@ class Prepared:
 
         Arguments:
             more: arguments of `Playthrough` or options of the engine, which override those of the experiment.
+                Options make another engine, which is checked as in `play`.
         """
         own = {
             "seed": self.plan.seed,
@@ -114,13 +111,9 @@ class Prepared:
             "examiner": self.examiner,
             "cares_about": self.plan.cares_about,
         }
-        with warnings.catch_warnings():
-            for message in self.ignored.values():  # `prepare` has issued these
-                warnings.filterwarnings("ignore", re.escape(message))
-            if more.keys() <= signature(Playthrough).parameters.keys():
-                with already_warned():
-                    return Playthrough(self.game, self.engine, **{**own, **more})
-            return Playthrough(self.game, self.engine.traits.name, **{**own, **self.options, **more})
+        if more.keys() <= signature(Playthrough).parameters.keys():
+            return Playthrough._of_checked(self.game, self.engine, **{**own, **more})
+        return Playthrough(self.game, self.engine.traits.name, **{**own, **self.options, **more})
 
 
 def prepare(
@@ -145,35 +138,29 @@ def prepare(
 
 
 def _prepare(plan: Experiment, read: SpecReader | None, game: Game | FleetGame | None, *, examined: bool) -> Prepared:
-    static, supplied = warnings_of(review_settings(plan)), game is not None
-    warned = static if game is None else {}  # Building the game issues these warnings, so they are not repeated here.
-    if game is None and plan.data.where == "players":
-        if read is None:
-            raise ExperimentError(
-                "data.where is 'players', but no process was given to read the players' data; call build_lean_game "
-                "with a `SpecReader`, or set data.where=driver"
-            )
-        plan, game = lean_plan_and_game(plan, read)
+    of_keys = warnings_of(review_settings(plan))
+    supplied = game is not None
     notes: tuple[str, ...] = ()
     if game is None:
-        game, parts = game_and_parts(plan)
-        notes = data_notes(plan, game.players, parts)
-        del parts  # The players have copies of their rows, so the whole data set is freed before test rows are loaded.
+        plan, game, notes = _build_game(plan, read)
     elif isinstance(game, Game):
         game = with_exchange(game, plan.play.exchange)
     metric_names(game)
     timeline = read_timeline(plan)
     engine = build_engine(plan, game, timeline)
-    with nullcontext() if supplied else already_warned():  # The experiment's keys do not describe a supplied game.
-        engine.require(game)
-    if isinstance(game, Game):
-        require_personal(game)
-        require_exchange(game)
+    usage = engine._usage(game)
+    usage.require_support()  # The keys do not show what the models can do, or what one player combines.
+    _require_playable(game, engine)
     game = on_mean_graph(game, engine.traits.graphs)
-    ignored = warnings_of(review_for_game(plan, game, timeline)) | static
-    for key, message in ignored.items():
-        if key not in warned:
-            warn_ignored(message)
+
+    ignored = warnings_of(review_for_game(plan, game, timeline)) | of_keys
+    if supplied:  # The keys do not describe this game, so its own features are reviewed too.
+        warnings = usage.ignored() | ignored
+    else:  # Building the game warns about the keys, before it loads any data.
+        warnings = {key: message for key, message in ignored.items() if key not in of_keys}
+    for message in warnings.values():
+        warn_ignored(message)
+
     timing = (
         *network_notes(plan, engine),
         *timeline.notes,
@@ -184,6 +171,33 @@ def _prepare(plan: Experiment, read: SpecReader | None, game: Game | FleetGame |
         return Prepared(plan, game, engine, Measurements(plan.play.measure), None, ignored, notes, timing)
     measurements = build_measurements(plan, game.players)
     return Prepared(plan, game, engine, measurements, build_examiner(plan, game), ignored, notes, timing)
+
+
+def _build_game(plan: Experiment, read: SpecReader | None) -> tuple[Experiment, Game | FleetGame, tuple[str, ...]]:
+    """Returns the experiment with which players read their rows, its game, and the notes on its data.
+
+    The players have copies of their rows, so the whole data set is freed on return, before test rows are loaded.
+    """
+    if plan.data.where == "driver":
+        game, parts = game_and_parts(plan)
+        return plan, game, data_notes(plan, game.players, parts)
+    if read is None:
+        raise ExperimentError(
+            "data.where is 'players', but no process was given to read the players' data; call build_lean_game "
+            "with a `SpecReader`, or set data.where=driver"
+        )
+    plan, game = lean_plan_and_game(plan, read)
+    return plan, game, ()
+
+
+def _require_playable(game: Game | FleetGame, engine: BaseEngine) -> None:
+    """Raises the errors about players and models that the engine would raise only when it starts."""
+    if isinstance(engine, Fleet):
+        arrays = game if isinstance(game, FleetGame) else as_arrays(game)
+        require_listeners(arrays, engine.array_schedule())
+    if isinstance(game, Game):
+        require_personal(game)
+        require_exchange(game)
 
 
 @contextmanager
@@ -220,35 +234,47 @@ def build_engine(plan: Experiment, game: Game | FleetGame, timeline: Timeline | 
     """Builds the engine of an experiment, and checks its settings against the game."""
     settings = plan.play
     named("runner", settings.runner, ENGINES)  # An unknown name is reported before any setting that depends on it.
-    require_play(plan)
-    require_capabilities(plan, game)
+    require_play(plan, game)
     if settings.runner == "fleet":
-        fleet = Fleet(**fleet_options(plan))
-        with already_warned():
-            fleet.require(game)
-        require_listeners(game if isinstance(game, FleetGame) else as_arrays(game), fleet.array_schedule())
-        return fleet
+        return Fleet(**fleet_options(plan))
     assert isinstance(game, Game)  # `require_game` has refused a game of arrays on every other engine.
-    if settings.runner == "rounds" or (settings.runner in ("ray", "virtual") and settings.mode != "asynchronous"):
-        require_whole(every=settings.every or 1)
     if settings.runner == "rounds":
-        return Rounds(int(settings.every or 1), settings.workers or 1)
+        return _build_rounds(plan)
     if settings.runner == "virtual":
-        network = build_network(plan, game.players, timeline)
-        unit = network.compute.average
-        changes = build_changes(plan, game, settings.moves * unit, timeline, unit=unit)
-        network.require_players(game.players, edges_of(game, changes))
-        for role, duration in network.durations():
-            duration.load(role)
-        return Virtual(
-            network, changes, settings.every or 1.0, settings.mode, settings.deadline, time_limit=settings.time_limit
-        )
+        return _build_virtual(plan, game, timeline)
     if settings.runner == "ray":
-        assert settings.mode != "neighbours"  # `require_play` has refused it.
-        deployment = deployment_of(plan)
-        changes = build_changes(plan, game, float(settings.moves), timeline)
-        return Cluster(deployment, settings.mode, changes, settings.every)
+        return _build_cluster(plan, game, timeline)
     return engine_of(settings.runner, {} if settings.every is None else {"every": settings.every})
+
+
+def _build_rounds(plan: Experiment) -> Rounds:
+    every = plan.play.every or 1
+    require_whole(every=every)
+    return Rounds(int(every), plan.play.workers or 1)
+
+
+def _build_virtual(plan: Experiment, game: Game, timeline: Timeline | None) -> Virtual:
+    settings = plan.play
+    every = settings.every or 1.0
+    if settings.mode != "asynchronous":
+        require_whole(every=every)
+    network = build_network(plan, game.players, timeline)
+    unit = network.compute.average
+    changes = build_changes(plan, game, settings.moves * unit, timeline, unit=unit)
+    network.require_players(game.players, edges_of(game, changes))
+    for role, duration in network.durations():
+        duration.load(role)
+    return Virtual(network, changes, every, settings.mode, settings.deadline, time_limit=settings.time_limit)
+
+
+def _build_cluster(plan: Experiment, game: Game, timeline: Timeline | None) -> Cluster:
+    settings = plan.play
+    assert settings.mode != "neighbours"  # `require_play` has refused it.
+    if settings.mode == "synchronous":
+        require_whole(every=settings.every or 1)
+    deployment = deployment_of(plan)
+    changes = build_changes(plan, game, float(settings.moves), timeline)
+    return Cluster(deployment, settings.mode, changes, settings.every)
 
 
 def deployment_of(plan: Experiment) -> Deployment:

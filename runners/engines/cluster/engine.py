@@ -9,12 +9,13 @@ from ....games.theory.schedule import Schedule
 from ....topology import GraphSequence, require_name
 from ...network.durations import Duration
 from ...network.settings import Network, schedule_of
+from ..arguments import cluster_usage
 from ..base import BaseEngine, BuiltInEngine, StandIn, Traits
 from ..checkpointing import Checkpointing, RunStorage
-from ..compatibility import Setup, require_support
 from ..local.engine import Rounds, Virtual
 from ..observation import Measurements
 from ..published import PublishedBatches
+from ..usage import Usage
 from .checkpointing import ClusterCheckpointing
 from .deployment import Deployment
 
@@ -58,9 +59,8 @@ class Cluster(BuiltInEngine):
         waits = self.mode == "synchronous"
         return Traits(name="ray", graphs=self.graphs, waits=waits, in_process=False, ray_run=self._deployment.run)
 
-    def require(self, game: Game | FleetGame, measurements: Measurements | None = None) -> bool:
-        """Checks that this engine supports the features of a game, and returns whether any has no effect."""
-        return require_support(Setup("ray", self.mode), game)
+    def _usage(self, game: Game | FleetGame, measurements: Measurements | None = None) -> Usage:
+        return cluster_usage(game, self.mode)
 
     def played_schedule(self, game: Game) -> Schedule:
         """Returns the schedule for predictions: rounds in synchronous mode, and otherwise Poisson clocks.

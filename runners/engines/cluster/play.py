@@ -18,8 +18,9 @@ from ....agents.personal.building import require_personal
 from ....games import Game
 from ....topology import GraphSequence
 from ....topology._support.ignored import warn_unknown
-from ..compatibility import Setup, require_support
+from ..arguments import cluster_usage
 from ..observation import Measurements, Observation, require_whole
+from ..usage import checked
 from .capacity import estimate_start, require_room
 from .deployment import Deployment, as_saved, packed
 from .driver.actors import ActorPool, Rollback
@@ -42,6 +43,7 @@ _LEAST_SPACING = 20.0
 """The minimum interval between synchronous checkpoints, as a multiple of the time that the last save took."""
 
 
+@checked(cluster_usage)
 def cluster(
     game: Game,
     *,
@@ -83,7 +85,6 @@ def cluster(
     """
     warn_unknown("mode", mode, ("asynchronous", "synchronous"), treated_as="asynchronous")
     synchronous = mode == "synchronous"
-    require_support(Setup("ray", "synchronous" if synchronous else "asynchronous"), game)
     require_personal(game)
     require_exchange(game)
     require_whole(moves=moves, every=(every or 1) if synchronous else 1)

@@ -9,13 +9,15 @@ from ....games.fleet.prediction import FleetSchedule
 from ....games.theory.schedule import Schedule
 from ...network.durations import Duration
 from ...network.settings import Link, Network
+from ..arguments import fleet_usage
 from ..base import BaseEngine, BuiltInEngine, StandIn, Traits
 from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage, at_pauses
 from ..local.engine import Virtual
 from ..local.loop import Resume
 from ..observation import Measurements
 from ..published import PublishedBatches
-from .simulation import FleetRun, fleet_schedule, prediction_schedule, require_fleet
+from ..usage import Usage
+from .simulation import FleetRun, fleet_schedule, prediction_schedule
 
 
 @final
@@ -49,9 +51,8 @@ class Fleet(BuiltInEngine):
         """The properties of this engine that determine how a run is monitored and recorded."""
         return Traits(name="fleet", has_states=False, array_schedule=self.schedule or FleetSchedule())
 
-    def require(self, game: Game | FleetGame, measurements: Measurements | None = None) -> bool:
-        """Checks that this engine supports the features of a game, and returns whether any has no effect."""
-        return require_fleet(game, self.schedule, measurements)
+    def _usage(self, game: Game | FleetGame, measurements: Measurements | None = None) -> Usage:
+        return fleet_usage(game, self.schedule, measurements)
 
     def played_schedule(self, game: Game) -> Schedule:
         """Returns the fleet's schedule, converted to the `Schedule` that theoretical predictions take."""

@@ -21,10 +21,11 @@ from ....games.fleet.prediction import FleetSchedule
 from ....games.theory.schedule import Schedule
 from ....topology._support.machine_limits import usable_cpus
 from ...storage.checkpoints import CheckpointError
+from ..arguments import fleet_usage
 from ..capabilities import MOST_MEASURED
-from ..compatibility import Setup, require_support
 from ..local.loop import Resume
 from ..observation import Measurements, Observation, PlayerArrays
+from ..usage import checked
 
 Ints: TypeAlias = NDArray[np.int64]
 
@@ -39,6 +40,7 @@ _ROUNDING = 1e-6
 """The tolerance for comparing times, which keeps a rounding error from adding an extra time slice."""
 
 
+@checked(fleet_usage)
 def fleet(
     game: Game | FleetGame,
     *,
@@ -92,7 +94,6 @@ def fleet(
         raise ValueError(f"precision is {precision!r}, expected float32 or float64")
     if not every > 0:
         raise ValueError(f"every is {every}, expected above 0")
-    require_fleet(game, schedule, measurements)
     arrays = game if isinstance(game, FleetGame) else as_arrays(game)
     schedule = schedule or fleet_schedule(game)
     require_listeners(arrays, schedule)
@@ -201,27 +202,6 @@ def _measured(
                 held_out = None
             figures[player] = {"held_out": held_out}
     return {"samples": samples, "figures": figures}
-
-
-def require_fleet(game: Game | FleetGame, schedule: FleetSchedule | None, measurements: Measurements | None) -> bool:
-    """Checks the features of a game as `require_support` does, for a fleet with these arguments."""
-    poisson, asked = schedule is not None and schedule.clock == "poisson", measurements or Measurements()
-    settings = {
-        "network.latency": schedule is not None and schedule.delay,
-        "network.loss": schedule is not None and schedule.loss,
-    }
-    overridden = []
-    if isinstance(game, Game):
-        settings |= {"play.measurements": asked.count > 2, "play.regret_steps": asked.regret_steps}
-        settings |= {"play.baseline": asked.baseline is True, "data.test": asked.test is not None}
-        policies = {spec.gossip for spec in game.specs.values()}
-        if schedule is not None and any(one.fan_out not in (None, schedule.fan_out) for one in policies):
-            overridden.append("gossip.fan_out")
-        if schedule is not None and not schedule.fresh:
-            overridden.append("gossip.fresh")
-    # A schedule replaces the players' gossip policies. Without one, no release accepted a policy that it cannot play.
-    setup = Setup("fleet", "asynchronous" if poisson else "synchronous", strict=schedule is None)
-    return require_support(setup, game, [name for name, used in settings.items() if used], overridden)
 
 
 def require_listeners(game: FleetGame, schedule: FleetSchedule) -> None:

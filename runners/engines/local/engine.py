@@ -11,12 +11,13 @@ from ....games.theory.schedule import Schedule
 from ....topology import GraphSequence
 from ....topology._support.units import Timed, quantity
 from ...network.settings import Link, Network, schedule_of
+from ..arguments import rounds_game, rounds_usage, virtual_usage
 from ..base import BaseEngine, BuiltInEngine, StandIn, Traits
 from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage, at_observations_and_pauses, before_rounds
-from ..compatibility import Setup, require_support
 from ..observation import Measurements
 from ..published import PublishedBatches
-from .loop import Resume, Simulation, require_virtual, rounds_game
+from ..usage import Usage
+from .loop import Resume, Simulation
 from .waiting import Mode, require_mode
 
 
@@ -53,9 +54,8 @@ class Rounds(BuiltInEngine):
         """The properties of this engine that determine how a run is monitored and recorded."""
         return Traits(name="rounds")
 
-    def require(self, game: Game | FleetGame, measurements: Measurements | None = None) -> bool:
-        """Checks that this engine supports the features of a game, and returns whether any has no effect."""
-        return require_support(Setup("rounds", "synchronous"), self._played(game))
+    def _usage(self, game: Game | FleetGame, measurements: Measurements | None = None) -> Usage:
+        return rounds_usage(game, self.exchange)
 
     def _played(self, game: Game | FleetGame) -> Game | FleetGame:
         """Returns the game with the option `exchange` applied to its players."""
@@ -151,9 +151,8 @@ class Virtual(BuiltInEngine):
             mean_outage=_mean_outage(network),
         )
 
-    def require(self, game: Game | FleetGame, measurements: Measurements | None = None) -> bool:
-        """Checks that this engine supports the features of a game, and returns whether any has no effect."""
-        return require_virtual(game, self.network, self.mode, self.deadline)
+    def _usage(self, game: Game | FleetGame, measurements: Measurements | None = None) -> Usage:
+        return virtual_usage(game, self.network, self.mode, self.deadline)
 
     def played_schedule(self, game: Game) -> Schedule:
         """Returns the `Schedule` that theoretical predictions assume.

@@ -28,16 +28,14 @@ from ....agents.metrics.view_table import ViewTable
 from ....agents.models.protocol import limited_threads
 from ....agents.personal.building import has_personal, require_personal
 from ....agents.placement import Placements
-from ....games import FleetGame, Game
-from ....games.exchange.methods import METHODS
-from ....games.game import with_exchange
+from ....games import Game
 from ....games.phases import present_game
 from ....topology import GraphSequence
-from ....topology._support.ignored import warn_unknown
 from ...network.settings import Network, edges_of
 from ...storage.checkpoints import CheckpointError
-from ..compatibility import Setup, require_support
+from ..arguments import rounds_game, rounds_usage, virtual_usage
 from ..observation import Measurements, Observation, measured, require_whole
+from ..usage import checked
 from .event_queue import MOVE
 from .waiting import Mode, require_mode
 from .world import Event, World
@@ -407,6 +405,7 @@ def _work_of(players: Mapping[Hashable, Player], network: Network, name: Hashabl
     return party.examples * network.example_time / network.compute.average
 
 
+@checked(virtual_usage)
 def virtual(
     game: Game,
     *,
@@ -466,7 +465,6 @@ def virtual(
         raise ValueError(f"time_limit is {time_limit}, expected a finite time above 0")
     if mode != "asynchronous":
         require_whole(every=every)
-    require_virtual(game, network, mode, deadline)
     simulation = Simulation(game, seed, network or Network(), graphs, timed=True, mode=mode, deadline=deadline)
     simulation.on_delivery = on_delivery
 
@@ -486,6 +484,7 @@ def virtual(
             on_observation(simulation)
 
 
+@checked(rounds_usage)
 def rounds(
     game: Game,
     *,
@@ -521,7 +520,6 @@ def rounds(
     """
     require_whole(moves=moves, every=every, workers=workers)
     game = rounds_game(game, exchange)
-    require_support(Setup("rounds", "synchronous"), game)
     pool = ThreadPoolExecutor(workers)  # It starts no thread until it is used.
 
     def side_by_side(function: Callable[[Player], Any], players: Sequence[Player]) -> list[Any]:
@@ -544,17 +542,3 @@ def rounds(
         yield from simulation._run(advance, moves, every, measurements, resume, keep_states, {"every": every})
     finally:
         pool.shutdown(wait=False, cancel_futures=True)  # An interrupted run does not wait for training to finish.
-
-
-def require_virtual(game: Game | FleetGame, network: Network | None, mode: Mode, deadline: object) -> bool:
-    """Checks the features of a game as `require_support` does, for a simulation with these arguments."""
-    used = {"network.read_at": network is not None and network.read_at != "end", "play.deadline": deadline is not None}
-    return require_support(Setup("virtual", mode), game, [name for name in used if used[name]])
-
-
-def rounds_game(game: Game, exchange: Any) -> Game:
-    """Returns the game with the option `exchange` of `rounds`, which treats an unknown name as `parameters`."""
-    if isinstance(exchange, str) and ":" not in exchange and exchange not in (known := ("data", *METHODS)):
-        warn_unknown("exchange", exchange, known, treated_as="parameters")
-        exchange = "parameters"
-    return with_exchange(game, exchange)

@@ -1,0 +1,90 @@
+"""Translates the arguments of each built-in engine into the features that they use.
+
+Each `…_usage` function takes the arguments of its engine's function, and ignores those that need no support.
+"""
+
+from collections.abc import Mapping
+from typing import Any
+
+from ...games import FleetGame, Game
+from ...games.exchange.methods import METHODS
+from ...games.fleet.prediction import FleetSchedule
+from ...games.game import with_exchange
+from ...topology._support.ignored import warn_unknown
+from ..network.settings import Network
+from .compatibility import Setup
+from .observation import Measurements
+from .usage import Usage
+
+
+def rounds_usage(game: Game | FleetGame, exchange: Any = "data", **_: object) -> Usage:
+    """Returns what a run on `rounds` uses. It warns about an unknown exchange at once: that may explain a refusal."""
+    if _is_unknown(exchange):
+        warn_unknown("exchange", exchange, ("data", *METHODS), treated_as="parameters")
+    if isinstance(game, Game):
+        game = rounds_game(game, exchange)
+    return Usage.of(Setup("rounds", "synchronous"), game)
+
+
+def virtual_usage(
+    game: Game | FleetGame,
+    network: Network | None = None,
+    mode: str = "asynchronous",
+    deadline: object = None,
+    **_: object,
+) -> Usage:
+    """Returns what a run on `virtual` uses."""
+    settings = {
+        "network.read_at": network is not None and network.read_at != "end",
+        "play.deadline": deadline is not None,
+    }
+    return Usage.of(Setup("virtual", mode), game, _used(settings))
+
+
+def cluster_usage(game: Game | FleetGame, mode: str = "asynchronous", **_: object) -> Usage:
+    """Returns what a run on `ray` uses. An unknown mode is asynchronous."""
+    return Usage.of(Setup("ray", "synchronous" if mode == "synchronous" else "asynchronous"), game)
+
+
+def fleet_usage(
+    game: Game | FleetGame, schedule: FleetSchedule | None = None, measurements: Measurements | None = None, **_: object
+) -> Usage:
+    """Returns what a run on `fleet` uses."""
+    evaluation = _evaluation(measurements or Measurements()) if isinstance(game, Game) else []
+    if schedule is None:
+        # Only a schedule replaces the players' gossip policies. Without one, an unsupported policy is refused.
+        return Usage.of(Setup("fleet", "synchronous", strict=True), game, evaluation)
+    mode = "asynchronous" if schedule.clock == "poisson" else "synchronous"
+    network = _used({"network.latency": schedule.delay, "network.loss": schedule.loss})
+    return Usage.of(Setup("fleet", mode), game, [*network, *evaluation], _overridden(game, schedule))
+
+
+def rounds_game(game: Game, exchange: Any) -> Game:
+    """Returns the game with the option `exchange` of `rounds`, which treats an unknown name as `parameters`."""
+    return with_exchange(game, "parameters" if _is_unknown(exchange) else exchange)
+
+
+def _is_unknown(exchange: Any) -> bool:
+    return isinstance(exchange, str) and ":" not in exchange and exchange not in ("data", *METHODS)
+
+
+def _evaluation(measurements: Measurements) -> list[str]:
+    settings = {
+        "play.measurements": measurements.count > 2,
+        "play.regret_steps": measurements.regret_steps,
+        "play.baseline": measurements.baseline is True,
+        "data.test": measurements.test is not None,
+    }
+    return _used(settings)
+
+
+def _overridden(game: Game | FleetGame, schedule: FleetSchedule) -> list[str]:
+    """Returns the gossip settings of the players that the schedule of a fleet replaces."""
+    if not isinstance(game, Game):
+        return []
+    other_fan_out = any(spec.gossip.fan_out not in (None, schedule.fan_out) for spec in game.specs.values())
+    return _used({"gossip.fan_out": other_fan_out, "gossip.fresh": not schedule.fresh})
+
+
+def _used(settings: Mapping[str, object]) -> list[str]:
+    return [name for name, value in settings.items() if value]

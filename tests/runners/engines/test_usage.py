@@ -1,0 +1,149 @@
+"""Each way into a run checks support once: it refuses early, and issues each warning once."""
+
+import warnings
+from dataclasses import replace
+
+import pytest
+
+from nashgossip import Game, play
+from nashgossip.games import FleetGame
+from nashgossip.games.fleet import FleetSchedule
+from nashgossip.games.game_features import FEATURES, pair
+from nashgossip.games.personal import Personal
+from nashgossip.runners import ENGINES, Cluster, Rounds, Virtual, build_game, load_experiment, run_experiment
+from nashgossip.runners.engines.capabilities import RUN_FEATURES
+from nashgossip.runners.engines.registry import engine_of
+from nashgossip.runners.engines.usage import Usage
+from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.topology import IgnoredSettingWarning
+
+TINY = {
+    "name": "tiny",
+    "topology": {"generator": "complete", "arguments": {"n": 3}},
+    "model": {"family": "gaussian"},
+    "play": {"moves": 2, "samples": 10},
+}
+UNUSED_ECHO = ["play.exchange=d-psgd", "gossip.echo=0.2"]
+
+
+def by_play(name, game, **options):
+    play(game, name, moves=2, **options)
+
+
+def by_object(name, game, **options):
+    list(engine_of(name, options)(game, seed=0, moves=2))
+
+
+def by_function(name, game, **options):
+    list(ENGINES[name](game, seed=0, moves=2, **options))
+
+
+each_way = pytest.mark.parametrize("way", [by_play, by_object, by_function])
+
+
+def game_with(*settings):
+    with warnings.catch_warnings(action="ignore", category=IgnoredSettingWarning):
+        return build_game(load_experiment(TINY, settings))
+
+
+def warnings_from(call, *arguments, **options):
+    with warnings.catch_warnings(record=True, action="always") as caught:
+        call(*arguments, **options)
+    return [str(one.message) for one in caught if one.category is IgnoredSettingWarning]
+
+
+@pytest.fixture
+def checks(monkeypatch):
+    """The engines against which a game has been checked so far."""
+    engines = []
+    require_support = Usage.require_support
+
+    def counted(usage):
+        if usage.game is not None:
+            engines.append(usage.setup.runner)
+        require_support(usage)
+
+    monkeypatch.setattr(Usage, "require_support", counted)
+    return engines
+
+
+@each_way
+@pytest.mark.parametrize(
+    ("name", "settings", "options", "start"),
+    [
+        ("rounds", UNUSED_ECHO, {}, "gossip.echo (player 0) has no effect"),
+        ("rounds", [], {"exchange": "weights"}, "exchange is 'weights'"),
+        ("virtual", UNUSED_ECHO, {}, "gossip.echo (player 0) has no effect"),
+        ("fleet", ["gossip.every=2"], {"schedule": FleetSchedule()}, "gossip.every (player 0) has no effect"),
+    ],
+)
+def test_python_checks_and_warns_once(way, name, settings, options, start, checks):
+    (message,) = warnings_from(way, name, game_with(*settings), **options)
+    assert message.startswith(start)
+    assert checks == [name]
+
+
+@each_way
+def test_ray_checks_and_warns_once_before_it_starts(way, checks):
+    def until_the_first_error():
+        with pytest.raises(ValueError, match="every is 0.5"):
+            way("ray", game_with(*UNUSED_ECHO), mode="synchronous", every=0.5)
+
+    assert len(warnings_from(until_the_first_error)) == 1
+    assert checks == ["ray"]
+
+
+@each_way
+@pytest.mark.parametrize("name", ["rounds", "virtual", "ray", "fleet"])
+def test_python_refuses_on_each_way(way, name):
+    game = game_with("defence.clip=0.1") if name == "fleet" else FleetGame.of(game_with())
+    with pytest.raises(ValueError, match=f"the runner '{name}' does not support"):
+        way(name, game)
+
+
+def test_require_returns_whether_it_warned():
+    assert Rounds().require(game_with()) is False
+    with pytest.warns(IgnoredSettingWarning):
+        assert Rounds().require(game_with(*UNUSED_ECHO)) is True
+
+
+def test_a_stored_run_checks_once_and_warns_by_key(checks, tmp_path):
+    (message,) = warnings_from(run_experiment, TINY, UNUSED_ECHO, out=tmp_path / "run", progress=False)
+    assert message.startswith("gossip.echo has no effect")
+    assert checks == ["rounds"]
+
+
+def test_a_setting_of_both_the_experiment_and_a_supplied_game_warns_once():
+    plan = load_experiment(TINY, UNUSED_ECHO)
+    game = game_with(*UNUSED_ECHO)
+    (message,) = warnings_from(lambda: list(prepare(plan, game=game).playthrough()))
+    assert message.startswith("gossip.echo has no effect")
+
+
+def test_a_pair_conflicts_only_in_one_player_and_on_the_engine_that_declares_it():
+    plain = game_with()
+    private = game_with("privacy={epsilon: 1, clip: 3}")
+    curve = Personal("same", curve=True)
+    apart = Game(plain.graph, {**private.specs, 1: replace(plain.specs[1], personal=curve)})
+    together = Game(plain.graph, {**private.specs, 1: replace(private.specs[1], personal=curve)})
+    Cluster().require(apart)
+    Virtual().require(together)
+    with pytest.raises(ValueError, match=r"curve under a privacy budget.* \(player 1\); use the runner 'virtual'"):
+        Cluster().require(together)
+
+
+def test_an_experiment_refuses_a_pair_before_it_writes_anything(tmp_path):
+    settings = [
+        "play.runner=ray",
+        "play.measurements=3",
+        "privacy={epsilon: 1, clip: 3}",
+        "model.personal={kind: same, curve: true}",
+    ]
+    with pytest.raises(ValueError, match="'ray' does not support model.personal.curve under a privacy budget"):
+        run_experiment(TINY, settings, out=tmp_path / "run")
+    assert not (tmp_path / "run").exists()
+
+
+def test_a_pair_needs_features_of_players():
+    with pytest.raises(ValueError, match="expected features of players"):
+        pair("lossy privacy", FEATURES["privacy"], RUN_FEATURES["network.loss"], "privacy with message loss")

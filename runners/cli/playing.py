@@ -4,6 +4,7 @@ import contextlib
 import logging
 import os
 from collections.abc import Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import typer
@@ -15,6 +16,7 @@ if TYPE_CHECKING:
     from ..experiments.experiment import Experiment
     from ..experiments.prepare import Prepared
     from ..runs.run import Run
+    from ..runs.session import Session
 
 
 def prepare_run(stack: contextlib.ExitStack, plan: "Experiment", out: str | None = None) -> "Prepared":
@@ -42,57 +44,19 @@ def play_run(
         resumed: whether the run continues from its latest checkpoint.
         changed: whether the settings differ from the stored settings, for example because the run is extended.
     """
-    from ...agents import ModelError
     from ...agents.garbage import space_out_collections
     from ...games import Game
-    from ..engines.cluster.errors import StartError, TooLargeError
-    from ..runs.checkpointing import Interrupted
     from ..runs.progress import ProgressDisplay
     from ..runs.session import Session
-    from ..storage.checkpoints import CheckpointError
-    from ..storage.credentials import without_credentials
-    from ..storage.growing_table import RecordsError
-    from ..storage.paths import StorageError
-
-    def how_to_resume() -> str:
-        if not directory.resumable:
-            return " before its first record"
-        command = _resume_command(directory)
-        if not directory.has_records:
-            return f"; a new run would spend ε again, so resume with: {command}"
-        return f"; the records so far are in {directory.path}; resume with: {command}"
-
-    def abandon() -> None:
-        term.console.show_cursor()  # the progress bar hides it
-        with contextlib.suppress(typer.Exit):
-            term.fail(f"interrupted{how_to_resume()}", INTERRUPTED)
-        os._exit(INTERRUPTED)
 
     if isinstance(ready.game, Game):
         space_out_collections(len(ready.game.specs))
     with ProgressDisplay(term.console) as progress:
-        session = Session(ready, directory, progress, abandon)
+        session = Session(ready, directory, progress, partial(_abandon, directory, term))
         if resumed:
             with term.request():
                 session.restore(changed=changed)
-        try:
-            outcome = session.play()
-        except ModelError as error:
-            for note in getattr(error, "__notes__", ()):
-                term.say(without_credentials(note), "dim")
-            term.fail(f"{error}{how_to_resume()}", 1)
-        except (StartError, StorageError) as error:
-            term.fail(str(error), 2 if isinstance(error, TooLargeError) else 1)
-        except (TooLargeError, CheckpointError, RecordsError) as error:
-            term.fail(str(error), 2)
-        except (KeyboardInterrupt, Interrupted):
-            term.fail(f"interrupted{how_to_resume()}", INTERRUPTED)
-        except Exception as error:
-            if isinstance(error, ValueError) and not directory.has_records:  # e.g. a model that cannot be built
-                term.fail(str(error), 2)
-            logging.getLogger(__name__).debug("the run failed", exc_info=True)
-            when, then = ("", how_to_resume()) if directory.resumable else (how_to_resume(), "")
-            term.fail(f"the run failed{when}: {type(error).__name__}: {error}{then}", 1)
+        outcome = _play_or_exit(session, directory, term)
     show_run(outcome, ready, directory, term, incomplete=directory._incomplete)
 
 
@@ -125,6 +89,56 @@ def show_run(
         term.say(f"next: nashgossip audit {directory.path}")
     if not written:
         term.fail(f"free disk space, then run: nashgossip conclude {directory.path}", 1)
+
+
+def _play_or_exit(session: "Session", directory: "Run", term: Terminal) -> "Outcome":
+    """Plays a session. If it fails, the program exits with the message and the status of that kind of failure."""
+    from ...agents import ModelError
+    from ..engines.cluster.errors import StartError, TooLargeError
+    from ..runs.checkpointing import Interrupted
+    from ..storage.checkpoints import CheckpointError
+    from ..storage.credentials import without_credentials
+    from ..storage.growing_table import RecordsError
+    from ..storage.paths import StorageError
+
+    try:
+        return session.play()
+    except ModelError as error:
+        for note in getattr(error, "__notes__", ()):
+            term.say(without_credentials(note), "dim")
+        term.fail(f"{error}{_how_to_resume(directory)}", 1)
+    except (TooLargeError, CheckpointError, RecordsError) as error:  # first: a shortage is a `StartError` too
+        term.fail(str(error), 2)
+    except (StartError, StorageError) as error:
+        term.fail(str(error), 1)
+    except (KeyboardInterrupt, Interrupted):
+        term.fail(f"interrupted{_how_to_resume(directory)}", INTERRUPTED)
+    except Exception as error:
+        if isinstance(error, ValueError) and not directory.has_records:  # e.g. a model that cannot be built
+            term.fail(str(error), 2)
+        logging.getLogger(__name__).debug("the run failed", exc_info=True)
+        cause = f"{type(error).__name__}: {error}"
+        if not directory.resumable:
+            term.fail(f"the run failed before its first record: {cause}", 1)
+        term.fail(f"the run failed: {cause}{_how_to_resume(directory)}", 1)
+
+
+def _abandon(directory: "Run", term: Terminal) -> None:
+    """Ends the process at once, because a model blocks it after a stop signal."""
+    term.console.show_cursor()  # the progress bar hides it
+    with contextlib.suppress(typer.Exit):
+        term.fail(f"interrupted{_how_to_resume(directory)}", INTERRUPTED)
+    os._exit(INTERRUPTED)
+
+
+def _how_to_resume(directory: "Run") -> str:
+    """Returns the end of the message about a run that has stopped early."""
+    if not directory.resumable:
+        return " before its first record"
+    command = _resume_command(directory)
+    if not directory.has_records:
+        return f"; a new run would spend ε again, so resume with: {command}"
+    return f"; the records so far are in {directory.path}; resume with: {command}"
 
 
 def _resume_command(directory: "Run") -> str:

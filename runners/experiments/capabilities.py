@@ -96,24 +96,15 @@ class _Check:
 
     @staticmethod
     def of(experiment: Experiment, game: Game | FleetGame | None) -> "_Check":
-        play, graph = experiment.play, "arrays" if experiment.topology.generator in ARRAY_GRAPHS else "networkx"
-        keys: dict[str, list[str]] = {"arrays": ["topology.generator"]} if graph == "arrays" else {}
-        for key, value in _settings(experiment, ""):
-            if (name := _feature_of(experiment, key, value)) is not None:
-                keys.setdefault(name, []).append(key)
-        rounds = experiment.gossip.encoding not in ("plain", "compact")
+        keys = _keys_by_feature(experiment)
         if isinstance(game, Game):
-            if rounds and features_of(game, ["rounding"]):
-                keys["rounding"] = ["gossip.encoding"]
-            if len(game.graph) > MOST_MEASURED:
-                used = [key for some in keys.values() for key in some]
-                keys["many measured"] = [key for key in ("play.measure", "data.judge") if key in used]
-        setup = Setup(play.runner, play.mode, graph=graph, strict=True)
-        if (exchange := Exchange.of(play.exchange)) is not None:
-            has_server = isinstance(game, Game) and exchange.has_server  # It imports a user's method.
-            setup = replace(setup, exchange=exchange.name, has_server=has_server)
-        possible = {"rounding": rounds, "no parameters": "model.kind" in keys}
-        return _Check(experiment, setup, keys, tuple(name for name in possible if possible[name]))
+            keys |= _features_in_game(experiment, game, keys)
+        possible = []
+        if _may_round(experiment):
+            possible.append("rounding")
+        if "model.kind" in keys:
+            possible.append("no parameters")
+        return _Check(experiment, _setup_of(experiment, game), keys, tuple(possible))
 
     @property
     def features(self) -> list[str]:
@@ -127,15 +118,8 @@ class _Check:
         part = self.setup.obstacle(refused[0])
         assert part is not None
         subjects = " and ".join(self._subject(name) for name in refused if self.setup.stops(part, name))
-        advice = ", or ".join(map(self._advice, remedies(self.setup, self.features, self.possible)))
-        if not advice:  # No engine plays these features on a graph of arrays.
-            plain = replace(self.setup, graph="networkx")
-            remedy = remedies(plain, self.features, self.possible)[0]
-            advice = "use a generator of networkx" + (
-                "" if remedy == Remedy(plain) else f", and {self._advice(remedy)}"
-            )
         error = _FleetExperimentError if part.error is NoShortcutError else ExperimentError
-        raise error(f"{subjects}, which {part.part} does not support; {advice}")
+        raise error(f"{subjects}, which {part.part} does not support; {self._advice_if_refused()}")
 
     def warning(self, key: str, name: str) -> str:
         """Returns the warning that a key of an ignored feature has no effect."""
@@ -149,10 +133,61 @@ class _Check:
         shown = f"{value!r:.60}" if isinstance(value, str | int | float) else "set"
         return f"{key} is {shown}" + ("" if feature.removable else f" ({feature.title})")
 
+    def _advice_if_refused(self) -> str:
+        if found := remedies(self.setup, self.features, self.possible):
+            return ", or ".join(map(self._advice, found))
+        # No engine plays these features on a graph of arrays.
+        plain = replace(self.setup, graph="networkx")
+        remedy = remedies(plain, self.features, self.possible)[0]
+        if remedy == Remedy(plain):
+            return "use a generator of networkx"
+        return f"use a generator of networkx, and {self._advice(remedy)}"
+
     def _advice(self, remedy: Remedy) -> str:
         settings = [f"play.{key}={value}" for key, value in changes(self.setup, remedy.setup).items()]
         settings += [_reset(self.experiment, key) for name in remedy.without for key in self.keys[name]]
         return f"set {' and '.join(dict.fromkeys(settings))}"
+
+
+def _setup_of(experiment: Experiment, game: Game | FleetGame | None) -> Setup:
+    play = experiment.play
+    graph = "arrays" if _has_array_graph(experiment) else "networkx"
+    setup = Setup(play.runner, play.mode, graph=graph, strict=True)
+    exchange = Exchange.of(play.exchange)
+    if exchange is None:
+        return setup
+    has_server = isinstance(game, Game) and exchange.has_server  # It imports a user's method.
+    return replace(setup, exchange=exchange.name, has_server=has_server)
+
+
+def _keys_by_feature(experiment: Experiment) -> dict[str, list[str]]:
+    """Returns the features that the settings alone turn on, each with its keys."""
+    keys: dict[str, list[str]] = {}
+    if _has_array_graph(experiment):
+        keys["arrays"] = ["topology.generator"]
+    for key, value in _settings(experiment, ""):
+        if (name := _feature_of(experiment, key, value)) is not None:
+            keys.setdefault(name, []).append(key)
+    return keys
+
+
+def _features_in_game(experiment: Experiment, game: Game, keys: dict[str, list[str]]) -> dict[str, list[str]]:
+    """Returns the features beyond those in `keys` that depend on the variables or the size of the game."""
+    found = {}
+    if _may_round(experiment) and features_of(game, ["rounding"]):
+        found["rounding"] = ["gossip.encoding"]
+    if len(game.graph) > MOST_MEASURED:
+        used = {key for some in keys.values() for key in some}
+        found["many measured"] = [key for key in ("play.measure", "data.judge") if key in used]
+    return found
+
+
+def _has_array_graph(experiment: Experiment) -> bool:
+    return experiment.topology.generator in ARRAY_GRAPHS
+
+
+def _may_round(experiment: Experiment) -> bool:
+    return experiment.gossip.encoding not in ("plain", "compact")
 
 
 def _settings(section: Any, prefix: str) -> Iterator[tuple[str, Any]]:
@@ -170,26 +205,48 @@ def _settings(section: Any, prefix: str) -> Iterator[tuple[str, Any]]:
 
 def _feature_of(experiment: Experiment, key: str, value: Any) -> str | None:
     """Returns the name of the feature that a setting turns on, or None."""
-    section, _, name = key.partition(".")
-    latency = experiment.network.latency.mean
-    inert = {
+    section = key.partition(".")[0]
+    if section in ("conduct", "defence", "verifier", "privacy") and _has_array_graph(experiment):
+        return _FEATURE_OF[section]  # These sections are never built for arrays, so nothing else checks their keys.
+    if _is_neutral(experiment, key, value) or _only_adjusts(key, value):
+        return None
+    for name in _spellings(key, value):
+        if name in _FEATURE_OF:
+            return _FEATURE_OF[name]
+    return None
+
+
+def _is_neutral(experiment: Experiment, key: str, value: Any) -> bool:
+    """Returns whether a setting needs no support, although it differs from its default."""
+    has_latency = bool(experiment.network.latency.mean)
+    neutral: dict[str, bool] = {
         "alpha.scheme": value == "uniform",
         "alpha.self_weight": not isinstance(value, dict),
         "gossip.memory": experiment.gossip.keeps.window == 1,
-        "network.latency": not latency,
-        "network.compute.mean": latency,  # It is then the unit of the latency.
+        "network.latency": not has_latency,
+        "network.compute.mean": has_latency,  # It is then the unit of the latency.
     }
-    if section in ("conduct", "defence", "verifier", "privacy") and experiment.topology.generator in ARRAY_GRAPHS:
-        return _FEATURE_OF[section]  # These sections are never built for arrays, so nothing else checks their keys.
-    if name == "players" and section in ("defence", "verifier", "privacy"):
-        inert[key] = not any(given(one).keys() & set(_SWITCHES[section]) for one in value.values())
-    if inert.get(key) or (section in _SWITCHES and name.partition(".")[0] not in _SWITCHES[section]):
-        return None
+    return neutral.get(key, False)
+
+
+def _only_adjusts(key: str, value: Any) -> bool:
+    """Returns whether a setting belongs to a section of `_SWITCHES`, but does not turn that section on."""
+    section, _, name = key.partition(".")
+    if section not in _SWITCHES:
+        return False
+    switches = set(_SWITCHES[section])
+    if key in ("defence.players", "verifier.players", "privacy.players"):
+        return all(switches.isdisjoint(given(override)) for override in value.values())
+    return name.partition(".")[0] not in switches
+
+
+def _spellings(key: str, value: Any) -> list[str]:
+    """Returns the names by which `_FEATURE_OF` may list a setting, the most specific first."""
     if key == "changes.kind" and value in RECURRING_KINDS:
         value = "recurring"
+    exact = f"{key}={value}" if isinstance(value, str) else key
     parts = key.split(".")
-    names = [f"{key}={value}" if isinstance(value, str) else key, *(".".join(parts[:n]) for n in (3, 2, 1))]
-    return next((_FEATURE_OF[name] for name in names if name in _FEATURE_OF), None)
+    return [exact, *(".".join(parts[:depth]) for depth in (3, 2, 1))]
 
 
 def _value(experiment: Experiment, key: str) -> Any:
@@ -208,5 +265,15 @@ def _reset(experiment: Experiment, key: str) -> str:
         return f"{section}=[]"
     owner = type(getattr(experiment, section))
     default = owner.model_fields[name].default if issubclass(owner, Section) else getattr(owner(), name)
-    plain = default.mean if isinstance(default, Duration) else {} if isinstance(default, Section) else default
-    return f"{section}.{name}={plain if isinstance(plain, str) else json.dumps(plain)}"
+    return f"{section}.{name}={_as_text(default)}"
+
+
+def _as_text(default: Any) -> str:
+    """Returns a default as it is written after `--set key=`."""
+    if isinstance(default, str):
+        return default
+    if isinstance(default, Section):
+        return "{}"
+    if isinstance(default, Duration):
+        return json.dumps(default.mean)
+    return json.dumps(default)

@@ -59,12 +59,11 @@ from .sections.network.timeline import Timeline, read_timeline
 from .sections.player_names import players_named
 from .sections.topology.graph import topology_graph
 
-_MOST_TESTS, _MOST_REFERENCES = 10_000, 20_000
-"""Two limits on the number of rows that are used for evaluation.
+_MOST_TESTS = 10_000
+"""The largest number of test rows of each data set."""
 
-`_MOST_TESTS` limits the test rows of each data set. `_MOST_REFERENCES` limits the real rows with which generated rows
-are compared.
-"""
+_MOST_REFERENCES = 20_000
+"""The largest number of real rows with which generated rows are compared."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -314,6 +313,14 @@ def build_measurements(experiment: Experiment, players: Sequence[Hashable]) -> M
     datasets = load_tests(experiment, players)
     if datasets is None:
         return Measurements(play.measure, play.measurements, play.regret_steps, baseline=baseline)
+    tests, label = _tests_and_label(experiment, players, datasets)
+    return Measurements(play.measure, play.measurements, play.regret_steps, tests, label, baseline)
+
+
+def _tests_and_label(
+    experiment: Experiment, players: Sequence[Hashable], datasets: Sequence[Dataset | None]
+) -> tuple[dict[Hashable, Batch | tuple[Batch, ...]], str]:
+    """Returns the test rows of each player that has a test set, and the name of their common label."""
     distinct = {id(dataset): dataset for dataset in datasets if dataset is not None}
     rows = {key: _test_rows(experiment, dataset) for key, dataset in distinct.items()}
     labels = {dataset.label or "" for dataset in distinct.values()}
@@ -325,7 +332,7 @@ def build_measurements(experiment: Experiment, players: Sequence[Hashable]) -> M
         for player, (_, names) in zip(players, observed, strict=True):
             if names is not None and player in tests:
                 tests[player] = _restricted(tests[player], {*names, *labels})
-    return Measurements(play.measure, play.measurements, play.regret_steps, tests, labels.pop(), baseline)
+    return tests, labels.pop()
 
 
 def _restricted(rows: Batch | tuple[Batch, ...], names: set[str]) -> tuple[Batch, ...]:
@@ -368,25 +375,50 @@ def _test_rows(experiment: Experiment, dataset: Dataset) -> Batch | tuple[Batch,
 def build_examiner(experiment: Experiment, game: Game) -> Examiner:
     """Builds the `Examiner`, which evaluates generated rows. With `data.judge` it gets an evaluation classifier."""
     if not experiment.data.judge:
-        several = any(sum(v.kind == "categorical" for v in game.space(p)) > 1 for p in game.players)
-        label_names = {spec.label for spec in game.specs.values()}
-        needs_label = several and not experiment.model.family and len(label_names) == 1
-        return Examiner(game, label=label_names.pop() if needs_label else None)
+        return Examiner(game, label=_ambiguous_label(experiment, game))
     if experiment.data.source == "words":
         # The language identifier is trained on a separate sample of words, not on the players' private words.
         lexicon = lexicon_of(experiment)
         drawn = lexicon.dataset(_MOST_REFERENCES, seed=Purpose.REFERENCES.value)
         return Examiner(game, LanguageIdentifier.train(drawn.batch, str(drawn.label)), alphabets=lexicon.alphabets)
     dataset = load_data(experiment)
-    space, labels = dataset.batch.space, dataset.labels
-    words = [v for v in space if v.kind == "categorical" and len(v.shape) == 1 and not is_text(v)]
-    if words and labels is not None and not any(len(v.shape) == 2 or is_text(v) for v in space):
+    if _has_labelled_words(dataset):
         return Examiner(game, LanguageIdentifier.train(dataset.batch, str(dataset.label)))
+    return Examiner(game, _references(experiment, dataset), dataset.label)
+
+
+def _ambiguous_label(experiment: Experiment, game: Game) -> str | None:
+    """Returns the common label of black-box players if it is one of several categorical variables, or None."""
+    labels = {spec.label for spec in game.specs.values()}
+    if experiment.model.family or len(labels) != 1:
+        return None
+    for player in game.players:
+        if sum(variable.kind == "categorical" for variable in game.space(player)) > 1:
+            return labels.pop()
+    return None
+
+
+def _has_labelled_words(dataset: Dataset) -> bool:
+    """Returns whether a data set has labels and sequences of letters, but neither images nor texts."""
+    space = dataset.batch.space
+    has_words = any(v.kind == "categorical" and len(v.shape) == 1 for v in space)
+    has_images_or_texts = any(len(v.shape) == 2 or is_text(v) for v in space)
+    return has_words and dataset.labels is not None and not has_images_or_texts
+
+
+def _references(experiment: Experiment, dataset: Dataset) -> References:
+    """Returns the evaluation classifier of a data set, with its features of a sample of real rows."""
     judge, name = judge_of(dataset)
-    rng = spawned_rng(experiment, Purpose.REFERENCES)
-    classes = np.asarray(labels, np.int64)
-    chosen = rng.permutation(len(classes))[:_MOST_REFERENCES]
-    column = next((c for c in dataset.columns if c.variable == dataset.label), None)
-    names = () if column is None or column.words == tuple(map(str, range(len(column.words)))) else column.words
-    references = References(judge, name, judge.features(dataset.batch[name][chosen]), classes[chosen], names)
-    return Examiner(game, references, dataset.label)
+    classes = np.asarray(dataset.labels, np.int64)
+    chosen = spawned_rng(experiment, Purpose.REFERENCES).permutation(len(classes))[:_MOST_REFERENCES]
+    features = judge.features(dataset.batch[name][chosen])
+    return References(judge, name, features, classes[chosen], _class_names(dataset))
+
+
+def _class_names(dataset: Dataset) -> tuple[str, ...]:
+    """Returns the names of the classes, or an empty tuple if they are only numbered."""
+    for column in dataset.columns:
+        if column.variable == dataset.label:
+            numbers = tuple(map(str, range(len(column.words))))
+            return () if column.words == numbers else column.words
+    return ()

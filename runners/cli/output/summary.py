@@ -1,6 +1,7 @@
 """The summary of a run in the terminal."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from typing import Any
 
 from rich.console import Group
 from rich.filesize import decimal
@@ -28,31 +29,21 @@ def run_summary(outcome: Outcome) -> Group:
     table, it also shows the quality report.
     """
     summary = outcome.summary()
-    predicted, error, gap = summary["predicted"], summary["equilibrium_error"], summary["nash_gap"]
     lines = Table.grid(padding=(0, 2, 0, 0))
     lines.add_row("outcome", outcome.outcome)
     if outcome.outcome != "converged":
         lines.add_row("reason", outcome.diagnosis.reasons[0])
     # With Byzantine players, the headline already reports the error.
-    if error["rms"] is not None and outcome.honest_error is None and not outcome.diagnosis.by_quality:
-        floor = "0 in the long run" if predicted["noise_floor_rms"] == 0 else number(predicted["noise_floor_rms"])
-        method = outcome.prediction.long_run
-        reference, by = reference_name(method), "" if method is None else f" by {method}"
-        lines.add_row("distance", f"{number(error['rms'])} from the {reference}, predicted {floor}{by}")
-        lines.add_row("speed", _speed(outcome, predicted["rate"]))
-        expected = _expected_regret(outcome)
-        noise = "" if expected is None else f"; message noise alone causes {number(expected)}"
-        lines.add_row("regret", f"at most {number(gap['max'])} nats, {number(gap['mean'])} on average{noise}")
+    reported = outcome.honest_error is not None
+    if summary["equilibrium_error"]["rms"] is not None and not reported and not outcome.diagnosis.by_quality:
+        lines.add_row("distance", _distance(outcome, summary))
+        lines.add_row("speed", _speed(outcome, summary["predicted"]["rate"]))
+        lines.add_row("regret", _regret(outcome, summary["nash_gap"]))
     if outcome.gain["note"] is not None:
         lines.add_row("gain", Text(harmless(outcome.gain["note"])))
-    setting = f"{counted(summary['players'], 'player')} on {summary['runner']}, seed {summary['seed']}"
-    traffic = f"{summary['moves']:,} moves and {summary['messages']:,} messages ({decimal(summary['bytes'])})"
-    late = outcome.last.undelivered
-    replaced = f"; {late:,} more were lost or replaced by newer ones" if late else ""
-    lines.add_row("played", f"{setting}: {traffic} in {summary['seconds']:.1f} s{replaced}")
+    lines.add_row("played", _played(outcome, summary))
     if summary["simulated_time"] is not None:
-        each = "" if outcome.time_per_round is None else f", {outcome.clock.duration(outcome.time_per_round)} per round"
-        lines.add_row("simulated", f"{outcome.clock.duration(summary['simulated_time'])}{each}")
+        lines.add_row("simulated", _simulated(outcome, summary["simulated_time"]))
     if privacy := privacy_sentence(summary["privacy"], summary["players"]):
         lines.add_row("privacy", privacy)
     for caveat in outcome.privacy_caveats:
@@ -62,6 +53,41 @@ def run_summary(outcome: Outcome) -> Group:
         lines.add_row("warning", f"{warnings[0]}{more}", style="yellow")
     tables = (*_accuracies(outcome), *_gains(outcome), *_table_quality(outcome))
     return Group(Text(harmless(outcome.headline), style="bold"), "", lines, *tables)
+
+
+def _distance(outcome: Outcome, summary: Mapping[str, Any]) -> str:
+    """Formats the measured and the predicted distance from the reference."""
+    measured = number(summary["equilibrium_error"]["rms"])
+    floor = summary["predicted"]["noise_floor_rms"]
+    predicted = "0 in the long run" if floor == 0 else number(floor)
+    method = outcome.prediction.long_run
+    if method is not None:
+        predicted += f" by {method}"
+    return f"{measured} from the {reference_name(method)}, predicted {predicted}"
+
+
+def _regret(outcome: Outcome, gap: Mapping[str, Any]) -> str:
+    text = f"at most {number(gap['max'])} nats, {number(gap['mean'])} on average"
+    expected = _expected_regret(outcome)
+    if expected is not None:
+        text += f"; message noise alone causes {number(expected)}"
+    return text
+
+
+def _played(outcome: Outcome, summary: Mapping[str, Any]) -> str:
+    setting = f"{counted(summary['players'], 'player')} on {summary['runner']}, seed {summary['seed']}"
+    traffic = f"{summary['moves']:,} moves and {summary['messages']:,} messages ({decimal(summary['bytes'])})"
+    text = f"{setting}: {traffic} in {summary['seconds']:.1f} s"
+    if outcome.last.undelivered:
+        text += f"; {outcome.last.undelivered:,} more were lost or replaced by newer ones"
+    return text
+
+
+def _simulated(outcome: Outcome, time: float) -> str:
+    text = outcome.clock.duration(time)
+    if outcome.time_per_round is not None:
+        text += f", {outcome.clock.duration(outcome.time_per_round)} per round"
+    return text
 
 
 def _accuracies(outcome: Outcome) -> Iterator[Table | Text]:
@@ -129,21 +155,34 @@ def _expected_regret(outcome: Outcome) -> float | None:
 
 def _warnings(outcome: Outcome) -> Iterator[str]:
     """Yields the warnings of a run, the most serious first."""
-    listed = () if isinstance(outcome.players, LazySequence) else outcome.players
     for player, why in outcome.aside.items():
         yield f"player {player} was set aside, and the others continued: {why}"
     for signature in outcome.diagnosis.signatures:
         yield f"{signature.name}: {signature.sentence}; {signature.remedy}"
-    for c in outcome.diagnosis.comparisons:
-        if c.verdict != "agrees" and outcome.honest_error is None:  # predictions assume honest players
-            yield f"prediction and measurement disagree; {c.sentence}" if c.verdict == "disagrees" else c.sentence
-    spent = [(p.player, p.privacy.epsilon, p.privacy.exhausted) for p in listed if p.privacy is not None]
-    if unpaid := unpaid_sentence(spent):
-        yield unpaid
-    if rejected := sum(sum(p.rejected.values()) for p in listed):
-        yield f"{rejected} messages were rejected; players.json names the reasons"
+    yield from _prediction_warnings(outcome)
+    yield from _player_warnings(outcome)
     if outcome.copying is not None and outcome.copying.unchecked:
         yield (
             f"generated rows were not checked for copies of the private rows of {names_of(outcome.copying.unchecked)}; "
             "that needs play.measure above 0, data.where=driver and at least ten rows"
         )
+
+
+def _prediction_warnings(outcome: Outcome) -> Iterator[str]:
+    if outcome.honest_error is not None:  # Predictions assume honest players.
+        return
+    for comparison in outcome.diagnosis.comparisons:
+        if comparison.verdict == "disagrees":
+            yield f"prediction and measurement disagree; {comparison.sentence}"
+        elif comparison.verdict != "agrees":
+            yield comparison.sentence
+
+
+def _player_warnings(outcome: Outcome) -> Iterator[str]:
+    """Yields the warnings about privacy budgets and rejected messages, if the run has an object for each player."""
+    players = () if isinstance(outcome.players, LazySequence) else outcome.players
+    spent = [(p.player, p.privacy.epsilon, p.privacy.exhausted) for p in players if p.privacy is not None]
+    if unpaid := unpaid_sentence(spent):
+        yield unpaid
+    if rejected := sum(sum(p.rejected.values()) for p in players):
+        yield f"{rejected} messages were rejected; players.json names the reasons"

@@ -11,12 +11,13 @@ from ....games.theory.schedule import Schedule
 from ....topology import GraphSequence
 from ....topology._support.units import Timed, quantity
 from ...network.settings import Link, Network, schedule_of
-from ..base import BuiltInEngine, StandIn, Traits
+from ..arguments import rounds_game, rounds_usage, virtual_usage
+from ..base import BaseEngine, BuiltInEngine, StandIn, Traits
 from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage, at_observations_and_pauses, before_rounds
-from ..compatibility import Setup, require_support
 from ..observation import Measurements
 from ..published import PublishedBatches
-from .loop import Resume, require_virtual, rounds_game
+from ..usage import Usage
+from .loop import Resume
 from .simulation import Simulation
 from .waiting import Mode, require_mode
 
@@ -54,9 +55,8 @@ class Rounds(BuiltInEngine):
         """The properties of this engine that determine how a run is monitored and recorded."""
         return Traits(name="rounds")
 
-    def require(self, game: Game | FleetGame, measurements: Measurements | None = None) -> bool:
-        """Checks that this engine supports the features of a game, and returns whether any has no effect."""
-        return require_support(Setup("rounds", "synchronous"), self._played(game))
+    def _usage(self, game: Game | FleetGame, measurements: Measurements | None = None) -> Usage:
+        return rounds_usage(game, self.exchange)
 
     def _played(self, game: Game | FleetGame) -> Game | FleetGame:
         """Returns the game with the option `exchange` applied to its players."""
@@ -71,7 +71,7 @@ class Rounds(BuiltInEngine):
         """Returns a plain `Rounds` engine with the same timing, or None if players exchange parameters."""
         return StandIn(Rounds()) if self.exchange == "data" else None
 
-    def checkpointing(self, storage: RunStorage) -> Checkpointing:
+    def checkpointing(self, storage: RunStorage) -> Checkpointing[BaseEngine]:
         """Returns the object that saves and restores a run. It saves checkpoints before the moves of a round."""
         return LocalCheckpointing(storage, self, hooks=before_rounds)
 
@@ -152,9 +152,8 @@ class Virtual(BuiltInEngine):
             mean_outage=_mean_outage(network),
         )
 
-    def require(self, game: Game | FleetGame, measurements: Measurements | None = None) -> bool:
-        """Checks that this engine supports the features of a game, and returns whether any has no effect."""
-        return require_virtual(game, self.network, self.mode, self.deadline)
+    def _usage(self, game: Game | FleetGame, measurements: Measurements | None = None) -> Usage:
+        return virtual_usage(game, self.network, self.mode, self.deadline)
 
     def played_schedule(self, game: Game) -> Schedule:
         """Returns the `Schedule` that theoretical predictions assume.
@@ -179,7 +178,7 @@ class Virtual(BuiltInEngine):
         engine = Virtual(network, self.graphs, mode=self.mode, deadline=self.deadline)
         return StandIn(engine, sizes_matter=network.has_bandwidth and network.message_size is None)
 
-    def checkpointing(self, storage: RunStorage) -> Checkpointing:
+    def checkpointing(self, storage: RunStorage) -> Checkpointing[BaseEngine]:
         """Returns the object that saves and restores a run. It saves checkpoints at and between observations."""
         return LocalCheckpointing(storage, self, hooks=at_observations_and_pauses)
 

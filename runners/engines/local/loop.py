@@ -10,14 +10,12 @@ import numpy as np
 
 from ....agents import Message, Player
 from ....agents.models.protocol import limited_threads
-from ....games import FleetGame, Game
-from ....games.exchange.methods import METHODS
-from ....games.game import with_exchange
+from ....games import Game
 from ....topology import GraphSequence
-from ....topology._support.ignored import warn_unknown
 from ...network.settings import Network
-from ..compatibility import Setup, require_support
+from ..arguments import rounds_game, rounds_usage, virtual_usage
 from ..observation import Measurements, Observation, require_whole
+from ..usage import checked
 from .simulation import Simulation
 from .waiting import Mode
 
@@ -28,6 +26,7 @@ Passing a function allows the memory of the state to be freed once the state is 
 """
 
 
+@checked(virtual_usage)
 def virtual(
     game: Game,
     *,
@@ -87,7 +86,6 @@ def virtual(
         raise ValueError(f"time_limit is {time_limit}, expected a finite time above 0")
     if mode != "asynchronous":
         require_whole(every=every)
-    require_virtual(game, network, mode, deadline)
     simulation = Simulation(game, seed, network or Network(), graphs, timed=True, mode=mode, deadline=deadline)
     simulation.on_delivery = on_delivery
 
@@ -109,6 +107,7 @@ def virtual(
             on_observation(simulation)
 
 
+@checked(rounds_usage)
 def rounds(
     game: Game,
     *,
@@ -144,7 +143,6 @@ def rounds(
     """
     require_whole(moves=moves, every=every, workers=workers)
     game = rounds_game(game, exchange)
-    require_support(Setup("rounds", "synchronous"), game)
     pool = ThreadPoolExecutor(workers)  # It starts no thread until it is used.
 
     def side_by_side(function: Callable[[Player], Any], players: Sequence[Player]) -> list[Any]:
@@ -170,20 +168,6 @@ def rounds(
         yield from schedule.observations(simulation, advance, resumed=resume is not None)
     finally:
         pool.shutdown(wait=False, cancel_futures=True)  # An interrupted run does not wait for training to finish.
-
-
-def require_virtual(game: Game | FleetGame, network: Network | None, mode: Mode, deadline: object) -> bool:
-    """Checks the features of a game as `require_support` does, for a simulation with these arguments."""
-    used = {"network.read_at": network is not None and network.read_at != "end", "play.deadline": deadline is not None}
-    return require_support(Setup("virtual", mode), game, [name for name in used if used[name]])
-
-
-def rounds_game(game: Game, exchange: Any) -> Game:
-    """Returns the game with the option `exchange` of `rounds`, which treats an unknown name as `parameters`."""
-    if isinstance(exchange, str) and ":" not in exchange and exchange not in (known := ("data", *METHODS)):
-        warn_unknown("exchange", exchange, known, treated_as="parameters")
-        exchange = "parameters"
-    return with_exchange(game, exchange)
 
 
 @dataclass(frozen=True)

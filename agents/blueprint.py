@@ -132,57 +132,82 @@ def blueprints(
         sharing: the number of players that share the cores of a process; by default all of them.
     """
     releases_of(game)  # They are drawn here, so that all copies of a blueprint have the same release.
-    graph, plan = game.graph, plan_of(game)
+    graph = game.graph
+    plan = plan_of(game)
     if plan is not None:
         plan = plan.with_statistics({player: game.specs[player] for player in graph})
-    position = {player: index for index, player in enumerate(graph)}
+    edges = _SharedEdges(game)
     result = []
-    spaces: dict[Space, Space] = {}
-    between: dict[tuple[int, int], Space] = {}  # by the identities of the variables at both ends
-    variables = {player: spec.variables for player, spec in game.specs.items()}
-    edges: dict[tuple[float, int], Neighbour] = {}
-
-    def travels(sender: Hashable, listener: Hashable) -> Space:
-        """Returns the variables that are sent from `sender` to `listener`.
-
-        Edges with equal variables share one `Space` object, so that one message can serve all their receivers.
-        """
-        ends = id(variables[sender]), id(variables[listener])
-        if ends not in between:
-            space = game.edge_space(sender, listener)
-            between[ends] = spaces.setdefault(space, space)
-        return between[ends]
-
-    def edge(alpha: float, space: Space) -> Neighbour:
-        """Returns an incoming edge. Equal edges share one object."""
-        return edges.get((alpha, id(space))) or edges.setdefault((alpha, id(space)), Neighbour(alpha, space))
-
     for index, player in enumerate(graph):
-        outgoing = graph.succ[player]
-        weight, heard = heard_by(graph, player, Gossip() if plan else game.specs[player].gossip)
-        neighbours = {  # a player with an echo receives all of its own variables
-            sender: edge(float(heard[sender]), variables[player] if sender == player else travels(sender, player))
-            for sender in sorted(heard, key=position.__getitem__)
-        }
-        listeners = {
-            listener: travels(player, listener)
-            for listener in sorted(outgoing, key=position.__getitem__)
-            if listener != player and outgoing[listener]["alpha"] > 0
-        }
-        spec, reader = game.specs[player], None if source is None else source(player)
-        if reader is not None:
-            spec = without_rows(spec)
-        result.append(
-            Blueprint(
-                player, index, seed, spec, float(weight), neighbours, listeners, reader, sharing or len(graph), plan
-            )
+        spec = game.specs[player]
+        self_weight, weights = heard_by(graph, player, Gossip() if plan else spec.gossip)
+        reader = None if source is None else source(player)
+        blueprint = Blueprint(
+            name=player,
+            index=index,
+            seed=seed,
+            spec=spec if reader is None else without_rows(spec),
+            self_weight=float(self_weight),
+            neighbours=edges.incoming(player, weights),
+            listeners=edges.outgoing(player),
+            source=reader,
+            players=sharing or len(graph),
+            plan=plan,
         )
-    return result if plan is None or plan.server is None else _around_server(result, plan.server, plan.rows)
+        result.append(blueprint)
+    if plan is not None and plan.server is not None:
+        return _around_server(result, plan.server, plan.rows)
+    return result
+
+
+class _SharedEdges:
+    """Creates the edges of a game's players, in the order of the graph.
+
+    Equal edges share one object, which saves memory. Edges with equal variables share one `Space`, so that one message
+    can serve all their receivers.
+    """
+
+    def __init__(self, game: Game) -> None:
+        self._game = game
+        self._position = {player: index for index, player in enumerate(game.graph)}
+        self._variables = {player: spec.variables for player, spec in game.specs.items()}
+        self._spaces: dict[Space, Space] = {}
+        self._between: dict[tuple[int, int], Space] = {}  # The keys are the identities of the variables at both ends.
+        self._edges: dict[tuple[float, int], Neighbour] = {}
+
+    def incoming(self, player: Hashable, weights: Mapping[Hashable, float]) -> dict[Hashable, Neighbour]:
+        """Returns the edges from the senders in `weights`. A player with an echo receives all its own variables."""
+        neighbours = {}
+        for sender in sorted(weights, key=self._position.__getitem__):
+            space = self._variables[player] if sender == player else self._sent(sender, player)
+            alpha = float(weights[sender])
+            key = alpha, id(space)
+            if key not in self._edges:
+                self._edges[key] = Neighbour(alpha, space)
+            neighbours[sender] = self._edges[key]
+        return neighbours
+
+    def outgoing(self, player: Hashable) -> dict[Hashable, Space]:
+        """Returns the variables that each receiver of the player is sent."""
+        successors = self._game.graph.succ[player]
+        return {
+            listener: self._sent(player, listener)
+            for listener in sorted(successors, key=self._position.__getitem__)
+            if listener != player and successors[listener]["alpha"] > 0
+        }
+
+    def _sent(self, sender: Hashable, listener: Hashable) -> Space:
+        ends = id(self._variables[sender]), id(self._variables[listener])
+        if ends not in self._between:
+            space = self._game.edge_space(sender, listener)
+            self._between[ends] = self._spaces.setdefault(space, space)
+        return self._between[ends]
 
 
 def _around_server(clients: list[Blueprint], name: str, rows: Mapping[Hashable, int]) -> list[Blueprint]:
     """Connects every player to a server instead of its neighbours. The server weights each by its entry in `rows`."""
-    first, space = clients[0], clients[0].spec.variables
+    first = clients[0]
+    space = first.spec.variables
     empty = PlayerSpec(first.spec.family, first.spec.model, space=first.spec.space, exchange=first.spec.exchange)
     senders = {one.name: Neighbour(float(rows[one.name]), space) for one in clients}
     server = Blueprint(

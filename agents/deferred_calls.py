@@ -176,22 +176,27 @@ class DeferredCalls:
             kind = None if method in getattr(model, "alone", ()) else kind_of(model)
             groups.setdefault((method, id(call) if kind is None else kind), []).append(call)
         for calls in groups.values():
-            requests = [call.request for call in calls]
-            answers: Sequence[tuple[Any] | None] = [None] * len(calls)
-            if len(calls) > 1:
-                first, models = requests[0], [request.model for request in requests]
-                arguments = [(one.what, one.rng) for one in requests]
-                with WaitingFor(partial(_players, requests)):
-                    answers = first.model.at_once(first.method, models, arguments)
-            for call, request, answer in zip(calls, requests, answers, strict=True):
-                try:
-                    rows = request.answer() if answer is None else request.checked(answer[0])
-                except ModelError as error:
-                    call.error = self.failures[request.player] = error
-                    self._failed.append((call.number, error))
-                else:
-                    if request.method == "generate":
-                        call.keep(rows)
+            self._run_batch(calls)
+
+    def _run_batch(self, calls: "Sequence[_Call]") -> None:
+        """Runs calls of one method on one kind of model. A call that the batch does not answer runs alone."""
+        requests = [call.request for call in calls]
+        answers: Sequence[tuple[Any] | None] = [None] * len(calls)
+        if len(calls) > 1:
+            first = requests[0]
+            models = [request.model for request in requests]
+            arguments = [(one.what, one.rng) for one in requests]
+            with WaitingFor(partial(_players, requests)):
+                answers = first.model.at_once(first.method, models, arguments)
+        for call, request, answer in zip(calls, requests, answers, strict=True):
+            try:
+                rows = request.answer() if answer is None else request.checked(answer[0])
+            except ModelError as error:
+                call.error = self.failures[request.player] = error
+                self._failed.append((call.number, error))
+            else:
+                if request.method == "generate":
+                    call.keep(rows)
 
     def _cancel(self, stages: "Sequence[Sequence[_Call]]") -> None:
         """Marks calls that will never run as failed, so that reading their lazy rows raises an error."""

@@ -71,8 +71,13 @@ class Speaker:
         mailbox: Mailbox,
         streams: Mapping[str, np.random.Generator],
     ) -> None:
-        self._name, self._space, self._mailbox, self._streams = name, space, mailbox, streams
-        self._samples, self._gossip, self._attack = spec.samples, spec.gossip, spec.conduct
+        self._name = name
+        self._space = space
+        self._mailbox = mailbox
+        self._streams = streams
+        self._samples = spec.samples
+        self._gossip = spec.gossip
+        self._attack = spec.conduct
         self._sampler: Plugin | None = None  # the default without a fan-out takes all peers, and is not called
         if spec.gossip.fan_out is not None or spec.gossip.order != "random":
             self._sampler = Plugin("peer sampler", load_sampler(spec.gossip.order))
@@ -103,7 +108,8 @@ class Speaker:
                     f"player {self._name} is to send {', '.join(kept_back)} to player {listener}, but does not publish "
                     "it; change `publish` or the edge"
                 )
-        self.listeners, self._may_ask = dict(listeners), {**listeners, **(former or {})}
+        self.listeners = dict(listeners)
+        self._may_ask = {**listeners, **(former or {})}
 
     def publish(self, number: int, neighbours: Iterable[Hashable], generate: Generate | None) -> Move:
         """Creates the messages that the player sends in one move, and chooses the neighbours to request messages from.
@@ -114,7 +120,8 @@ class Speaker:
                 messages (an echo), it is its own neighbour.
             generate: a function that generates n rows from the model, or None while the model is not ready.
         """
-        gossip, self._move = self._gossip, number
+        gossip = self._gossip
+        self._move = number
         due = number == 0 if gossip.every is None else number % gossip.every == 0
         if not due:
             return Move(number, {})
@@ -229,7 +236,8 @@ class Speaker:
         Receivers share one message object if they are sent the same variables.
         """
         by_space: dict[int, Message] = {}
-        messages, encoding = {}, self._gossip.encoding
+        messages = {}
+        encoding = self._gossip.encoding
         for listener in listeners:
             space = self._may_ask[listener]
             if (message := by_space.get(id(space))) is None:
@@ -245,16 +253,25 @@ class Speaker:
         `side` is `listeners` to choose the receivers of a message, or `neighbours` to choose the players that are sent
         a pull request.
         """
-        sampler, name, move = self._sampler, self._name, self._move
+        sampler = self._sampler
+        name = self._name
+        move = self._move
         if sampler is None or not peers:
             return peers
-        count, turn = min(self._gossip.fan_out or len(peers), len(peers)), self._turns[side]
+        count = min(self._gossip.fan_out or len(peers), len(peers))
+        turn = self._turns[side]
         action: Literal["send", "ask"] = "send" if side == "listeners" else "ask"
         context = PeerContext(name, move, action, peers, count, turn, self._streams["gossip"], self._mailbox.ages)
         result = sampler.call(name, move, context)
         if count < len(peers):
             self._turns[side] = (turn + count) % len(peers)
+        chosen = self._named_peers(result, peers, sampler)
+        if len(chosen) > count and not isinstance(sampler.function, ByPosition):
+            raise sampler.error(name, move, f"it returned {len(chosen)} peers, expected at most the fan-out of {count}")
+        return chosen
 
+    def _named_peers(self, result: Any, peers: tuple[Hashable, ...], sampler: Plugin) -> tuple[Hashable, ...]:
+        """Returns the distinct peers that the result of a sampler names. The result is one name or several."""
         # Names are looked up, because a NumPy integer is equal to the node that it stands for but is another type.
         known = {peer: peer for peer in peers}
 
@@ -269,8 +286,6 @@ class Speaker:
         for one in names:
             if not is_peer(one):
                 listed = ", ".join(map(repr, peers[:10]))
-                raise sampler.error(name, move, f"it returned {one!r:.60}, which is not among the peers ({listed})")
-        chosen = tuple(dict.fromkeys(known[one] for one in names))
-        if len(chosen) > count and not isinstance(sampler.function, ByPosition):
-            raise sampler.error(name, move, f"it returned {len(chosen)} peers, expected at most the fan-out of {count}")
-        return chosen
+                cause = f"it returned {one!r:.60}, which is not among the peers ({listed})"
+                raise sampler.error(self._name, self._move, cause)
+        return tuple(dict.fromkeys(known[one] for one in names))

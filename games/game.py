@@ -167,37 +167,51 @@ class Game:
         """
         if (known := self._edge_spaces.get((sender, listener))) is not None:
             return known
-        edge, theirs, mine = f"edge {sender} -> {listener}", self.space(sender), self.space(listener)
+        theirs = self.space(sender)
+        mine = self.space(listener)
         if (theirs is mine or theirs == mine) and all(variable.publish for variable in mine):
             return mine
-        shared = []
-        for variable in mine:
-            if variable.name in theirs and theirs[variable.name].publish:
-                other = replace(theirs[variable.name], publish=variable.publish)
-                if other != variable:
-                    classes = other.kind == variable.kind and other.categories != variable.categories
-                    remedy = ", or set data.options.classes if a file lacks the highest class" * classes
-                    raise SpaceError(
-                        f"{edge}: variable {variable.name!r} is {_in_words(other)} at player {sender} and "
-                        f"{_in_words(variable)} at player {listener}; rename one of them{remedy}"
-                    )
-                shared.append(variable)
+        shared = self._shared_variables(sender, listener)
         lacking = [v.name for v in mine if v not in shared]
+        if not shared or (lacking and not self._completes(listener)):
+            raise self._unusable_edge(sender, listener, lacking)
+        return Space(tuple(shared))
+
+    def _shared_variables(self, sender: Hashable, listener: Hashable) -> list[Variable]:
+        """Returns the receiver's variables that the sender publishes, after checking that both mean the same."""
+        theirs = self.space(sender)
+        shared = [v for v in self.space(listener) if v.name in theirs and theirs[v.name].publish]
+        for variable in shared:
+            other = replace(theirs[variable.name], publish=variable.publish)
+            if other == variable:
+                continue
+            remedy = "rename one of them"
+            if other.kind == variable.kind and other.categories != variable.categories:
+                remedy += ", or set data.options.classes if a file lacks the highest class"
+            raise SpaceError(
+                f"edge {sender} -> {listener}: variable {variable.name!r} is {_in_words(other)} at player {sender} and "
+                f"{_in_words(variable)} at player {listener}; {remedy}"
+            )
+        return shared
+
+    def _unusable_edge(self, sender: Hashable, listener: Hashable, lacking: list[str]) -> GameError:
+        """Returns the error for an edge that does not carry the variables `lacking`, which its receiver needs."""
+        edge = f"edge {sender} -> {listener}"
+        theirs = self.space(sender)
+        mine = self.space(listener)
         private = [name for name in lacking if name in theirs]
         kept = f"player {sender} keeps {', '.join(private)} private (publish=False); publish it, or " if private else ""
-        if not shared:
+        if len(lacking) == len(mine.names):
             published = ", ".join(v.name for v in theirs if v.publish) or "nothing"
-            raise GameError(
+            return GameError(
                 f"no variable is sent along {edge}: player {sender} publishes {published}, and player {listener} has "
                 f"{', '.join(mine.names)}; {kept or 'give them a variable in common, or '}remove the edge"
             )
-        if lacking and not self._completes(listener):
-            raise GameError(
-                f"{edge} does not carry {', '.join(lacking)}, which the model of player {listener} needs, as it has no "
-                f"`complete`; {kept or f'let player {sender} publish it, '}give player {listener} a model with "
-                "`complete`, or remove the edge"
-            )
-        return Space(tuple(shared))
+        return GameError(
+            f"{edge} does not carry {', '.join(lacking)}, which the model of player {listener} needs, as it has no "
+            f"`complete`; {kept or f'let player {sender} publish it, '}give player {listener} a model with "
+            "`complete`, or remove the edge"
+        )
 
     @property
     def tables(self) -> dict[Hashable, Tabulated]:

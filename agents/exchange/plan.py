@@ -2,7 +2,7 @@
 
 from collections.abc import Hashable, Mapping
 from dataclasses import dataclass, field, replace
-from typing import Any, NamedTuple, cast
+from typing import Any, NamedTuple, TypeAlias, cast
 
 import numpy as np
 
@@ -14,6 +14,9 @@ from ...games.personal import Personal
 from ...games.privacy import PrivacyError
 from ...topology._support.ignored import warn_caller
 from ..models.protocol import HasParameters
+
+_Shapes: TypeAlias = dict[str, tuple[int, ...]]
+"""The shape of each parameter of a model, by name."""
 
 
 class SharedNetwork(NamedTuple):
@@ -123,26 +126,12 @@ def require_exchange(game: Game) -> None:
     """
     if (plan := plan_of(game)) is None:
         return
-    known: dict[Any, dict[str, tuple[int, ...]]] = {}
+    known: dict[Any, _Shapes] = {}
     first = None
     for player in game.graph:
         spec = game.specs[player]
         network = SharedNetwork.of(spec) or plan.network
-        if network is not None and spec.personal is not None and spec.personal.like_generator:
-            raise ExchangeError(
-                f"player {player} has the personal model 'same', but others exchange the parameters of a personal "
-                "network; give all players the same kind"
-            )
-        if network is not None and spec.private is not None:
-            raise PrivacyError(
-                f"player {player} has a privacy budget, but would send the parameters of a personal model, which is "
-                "trained without noise; set model.personal.kind=same, leave out the budget, or set play.exchange=data"
-            )
-        if plan.settings.fine_tune == "auto" and (network or spec.model or spec.private):
-            raise ExchangeError(
-                f"fine_tune is auto, which player {player} cannot use, because it needs an exponential family without "
-                "a privacy budget or a personal network; give a share from 0 to 1, or set model.personal.kind=same"
-            )
+        _require_consistent(player, spec, network, plan.settings)
         key: object = spec.model or spec.family
         if network is not None:
             key = id(network.personal.kind), repr(network.personal.options), network.space, network.label
@@ -150,13 +139,37 @@ def require_exchange(game: Game) -> None:
             with building_on_cpu():
                 known[key] = _shapes(player, spec, network, plan.settings)
         first = first or (player, known[key])
-        if known[key] != first[1]:
-            name = next(name for name in (*first[1], *known[key]) if first[1].get(name) != known[key].get(name))
-            found = " and ".join(str(list(one[name])) if name in one else "none" for one in (first[1], known[key]))
-            raise ExchangeError(
-                f"players {first[0]} and {player} have models of different shapes ({name}: {found}), whose parameters "
-                "cannot be averaged; give all players the same model, or set play.exchange=data"
-            )
+        _require_equal_shapes(*first, player, known[key])
+
+
+def _require_consistent(player: Hashable, spec: PlayerSpec, network: SharedNetwork | None, settings: Exchange) -> None:
+    """Refuses the settings of a player that contradict the model whose parameters it would send."""
+    if network is not None and spec.personal is not None and spec.personal.like_generator:
+        raise ExchangeError(
+            f"player {player} has the personal model 'same', but others exchange the parameters of a personal "
+            "network; give all players the same kind"
+        )
+    if network is not None and spec.private is not None:
+        raise PrivacyError(
+            f"player {player} has a privacy budget, but would send the parameters of a personal model, which is "
+            "trained without noise; set model.personal.kind=same, leave out the budget, or set play.exchange=data"
+        )
+    if settings.fine_tune == "auto" and (network or spec.model or spec.private):
+        raise ExchangeError(
+            f"fine_tune is auto, which player {player} cannot use, because it needs an exponential family without "
+            "a privacy budget or a personal network; give a share from 0 to 1, or set model.personal.kind=same"
+        )
+
+
+def _require_equal_shapes(first: Hashable, expected: _Shapes, player: Hashable, shapes: _Shapes) -> None:
+    if shapes == expected:
+        return
+    name = next(name for name in (*expected, *shapes) if expected.get(name) != shapes.get(name))
+    found = " and ".join(str(list(one[name])) if name in one else "none" for one in (expected, shapes))
+    raise ExchangeError(
+        f"players {first} and {player} have models of different shapes ({name}: {found}), whose parameters "
+        "cannot be averaged; give all players the same model, or set play.exchange=data"
+    )
 
 
 def _labelled_rows(spec: PlayerSpec, network: SharedNetwork) -> LabelledRows | None:
@@ -171,9 +184,7 @@ def _labelled_rows(spec: PlayerSpec, network: SharedNetwork) -> LabelledRows | N
     return None
 
 
-def _shapes(
-    player: Hashable, spec: PlayerSpec, network: SharedNetwork | None, settings: Exchange
-) -> dict[str, tuple[int, ...]]:
+def _shapes(player: Hashable, spec: PlayerSpec, network: SharedNetwork | None, settings: Exchange) -> _Shapes:
     """Returns the shapes of the parameters that a player exchanges, after checking that it can train them."""
     if network is not None:
         model = network.build(0)

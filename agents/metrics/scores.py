@@ -94,8 +94,17 @@ def score_model(
     texts = [v for v in model.space if is_text(v)]
     if len(texts) == len(model.space.names) == 1 and isinstance(model, HasByteDensity):
         return _score_on_texts(model, Batch.concatenate([part.restrict(Space((texts[0],))) for part in parts]))
-    has_label, total = label in model.space, max(1, sum(map(len, parts)))
-    truth, predictions, densities = [], [], []
+    return _score_on_labelled_rows(model, parts, label, held)
+
+
+def _score_on_labelled_rows(
+    model: GenerativeModel, parts: Sequence[Batch], label: str, held: Collection[str] | None
+) -> Scores:
+    has_label = label in model.space
+    total = max(1, sum(map(len, parts)))
+    truth = []
+    predictions = []
+    densities = []
     for part in parts:
         shown = _inputs(model, part, label, held)
         if not shown:
@@ -108,12 +117,24 @@ def score_model(
             predictions.append(model.class_probabilities(rows))
     if not truth:
         return Scores()
-    classes = np.concatenate(truth)
-    means = [log * (len(part) / len(classes)) for log, part in zip(densities, truth, strict=True) if log is not None]
-    mean = sum(means) if len(means) == len(truth) else None
+    log_density = _pooled_mean(densities, [len(part) for part in truth])
     if not predictions:
-        return Scores(log_density=mean)
-    probabilities: NDArray[np.float64] = np.concatenate(predictions)
+        return Scores(log_density=log_density)
+    return _classification_scores(np.concatenate(predictions), truth, log_density)
+
+
+def _pooled_mean(means: Sequence[float | None], sizes: Sequence[int]) -> float | None:
+    """Returns the mean over all rows from the means of their parts, or None if a part has none."""
+    total = sum(sizes)
+    terms = [mean * (size / total) for mean, size in zip(means, sizes, strict=True) if mean is not None]
+    return sum(terms) if len(terms) == len(means) else None
+
+
+def _classification_scores(
+    probabilities: NDArray[np.float64], truth: Sequence[NDArray[Any]], log_density: float | None
+) -> Scores:
+    """Scores the class probabilities of all rows, `[n, classes]`, against the true classes of each part."""
+    classes = np.concatenate(truth)
     with np.errstate(divide="ignore"):
         log_class = float(np.log(probabilities[np.arange(len(classes)), classes]).mean())
     right = probabilities.argmax(axis=1) == classes
@@ -124,7 +145,7 @@ def score_model(
         from sklearn.metrics import roc_auc_score  # imported late, so that players start without scikit-learn
 
         auc = float(roc_auc_score(classes, probabilities[:, 1]))
-    return Scores(float(right.mean()), auc, log_class, mean, by_part=by_part)
+    return Scores(float(right.mean()), auc, log_class, log_density, by_part=by_part)
 
 
 def own_label(model: GenerativeModel) -> str | None:

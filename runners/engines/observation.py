@@ -3,6 +3,7 @@
 import math
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from typing import TYPE_CHECKING, Any, TypeAlias, TypeVar, final, overload
 
 import numpy as np
@@ -335,34 +336,44 @@ def measured(
         steps = measurements.regret_steps
         fields["regret_estimates"] = {name: estimate_regret(p, steps) for name, p in players.items()}
     if measurements.test is not None and not personal:
-        fields["scores"] = {
-            name: score(p, rows, measurements.label)
-            for name, p in players.items()
-            if (rows := measurements.test_of(name)) is not None
-        }
+        fields["scores"] = _scores(players, measurements)
     if measurements.asks_figures(first=first, last=last):
         fields["figures"] = {name: measures.figures(p) for name, p in players.items()}
-    if personal and measurements.asks_figures(first=first, last=last):
-        results = {
-            name: measure_personal(
-                p, measurements.baseline, measurements.test_of(name), measurements.label, last=last, states=states
-            )
-            for name, p in players.items()
-        }
-        fields["scores"] = {name: one.scores for name, one in results.items() if one.scores is not None}
-        if last:
-            fields["baselines"] = {name: one.baseline for name, one in results.items()}
-            fields["personal_states"] = {name: one.state for name, one in results.items() if one.state is not None}
-    elif last:
-        fields["baselines"] = {
-            name: compare_with_baseline(
-                p,
-                measurements.baseline,
-                measurements.test_of(name),
-                measurements.label,
-                streamed=streamed,
-                states=states,
-            )
-            for name, p in players.items()
-        }
+        if personal:
+            return fields | _personal_fields(players, measurements, last=last, states=states)
+    if last:
+        compare = partial(compare_with_baseline, streamed=streamed, states=states)
+        fields["baselines"] = _on_test_rows(compare, players, measurements)
     return fields
+
+
+def _scores(players: Mapping[Hashable, Player], measurements: Measurements) -> dict[Hashable, Any]:
+    """Returns the scores of the generators of those players that have test rows."""
+    scores = {}
+    for name, player in players.items():
+        rows = measurements.test_of(name)
+        if rows is not None:
+            scores[name] = score(player, rows, measurements.label)
+    return scores
+
+
+def _personal_fields(
+    players: Mapping[Hashable, Player], measurements: Measurements, *, last: bool, states: bool
+) -> dict[str, Any]:
+    """Measures the personal models. Their baselines and states exist only at the last measurement."""
+    results = _on_test_rows(partial(measure_personal, last=last, states=states), players, measurements)
+    fields = {"scores": {name: one.scores for name, one in results.items() if one.scores is not None}}
+    if last:
+        fields["baselines"] = {name: one.baseline for name, one in results.items()}
+        fields["personal_states"] = {name: one.state for name, one in results.items() if one.state is not None}
+    return fields
+
+
+def _on_test_rows(
+    compare: Callable[..., Any], players: Mapping[Hashable, Player], measurements: Measurements
+) -> dict[Hashable, Any]:
+    """Calls `compare(player, baseline, test rows, label)` for each player."""
+    return {
+        name: compare(player, measurements.baseline, measurements.test_of(name), measurements.label)
+        for name, player in players.items()
+    }

@@ -79,13 +79,7 @@ def virtual(
         ModelError: a model failed.
         ValueError: the network or the graphs do not fit the game.
     """
-    require_whole(moves=moves)
-    if not (np.isfinite(every) and every > 0):
-        raise ValueError(f"every is {every}, expected a finite number of units of time above 0")
-    if time_limit is not None and not 0 < time_limit < math.inf:
-        raise ValueError(f"time_limit is {time_limit}, expected a finite time above 0")
-    if mode != "asynchronous":
-        require_whole(every=every)
+    _require_times(moves, every, time_limit, mode)
     simulation = Simulation(game, seed, network or Network(), graphs, timed=True, mode=mode, deadline=deadline)
     simulation.on_delivery = on_delivery
 
@@ -206,3 +200,13 @@ class _Schedule:
 
 def _saved_state(resume: Resume) -> Mapping[str, Any]:
     return resume() if callable(resume) else resume
+
+
+def _require_times(moves: int, every: float, time_limit: float | None, mode: Mode) -> None:
+    require_whole(moves=moves)
+    if not (np.isfinite(every) and every > 0):
+        raise ValueError(f"every is {every}, expected a finite number of units of time above 0")
+    if time_limit is not None and not 0 < time_limit < math.inf:
+        raise ValueError(f"time_limit is {time_limit}, expected a finite time above 0")
+    if mode != "asynchronous":
+        require_whole(every=every)

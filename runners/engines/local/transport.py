@@ -75,7 +75,8 @@ class Transport:
 
     def send(self, transfer: Transfer) -> None:
         """Sends a message or a request."""
-        shared, waiting = self._shared, self._waiting
+        shared = self._shared
+        waiting = self._waiting
         if shared is None or transfer.message is None or not shared.limit(transfer.sender, transfer.receiver):
             self._dispatch(transfer, self._queue.time)
             return
@@ -101,17 +102,22 @@ class Transport:
         transmission began.
         """
         edge = sender, receiver = transfer.sender, transfer.receiver
-        now, unit, is_request = self._queue.time, self._unit, transfer.message is None
+        now = self._queue.time
+        unit = self._unit
+        is_request = transfer.message is None
         path = self._paths.get(edge) or self._new_path(edge)
-        link, rng = path.link, path.rng
+        link = path.link
+        rng = path.rng
         remaining = max(self._size(transfer) / path.bandwidth - (now - started) * unit, 0.0) if self._sized else 0.0
         is_cut = (self.cut or self._network.partitions) and self._is_cut(edge)
         if is_cut or (link.loss and rng.random() < link.loss):
             self._counts["lost"] += 1
             if self._waiting is None or not self._waiting.has_rounds:
                 return
-            transfer.message, transfer.lost = None, True
-        for _ in (1, 2) if link.duplication and not transfer.lost and rng.random() < link.duplication else (1,):
+            transfer.message = None
+            transfer.lost = True
+        is_duplicated = link.duplication and not transfer.lost and rng.random() < link.duplication
+        for _ in (1, 2) if is_duplicated else (1,):
             at = now + (path.latency(sender, receiver, now * unit, rng, path.turn) + path.fixed + remaining) / unit
             path.turn += 1
             if link.ordered and not transfer.lost:

@@ -10,7 +10,8 @@ from pathlib import Path
 from typing import Any
 
 from ...topology._support.json_text import load_json
-from .._compat.old_keys import renewed_column
+from .._compat.mislabelled_trials import is_mislabelled, mislabelled_note
+from .._compat.old_study_keys import renewed_result
 from ..experiments.experiment import DESCRIPTIVE_KEYS
 from ..runs.run import about, parquet_bytes
 from ..storage.atomic import write_whole
@@ -20,13 +21,9 @@ from ..storage.file_names import readable
 from ..storage.paths import RunPath, listing, new_folder, run_path
 from ..storage.stored import Stored, directory_of, holds_study
 from .budgets import budget_notes, budgets_of
-from .overwrites import applying_order
 from .results import FAILED, Result, Study, tabulate
 from .study import StudyError, StudyFile, dump_study, load_study, parse_study, refuse_run
 from .tuned import Candidate, Tuning
-
-REORDERED = "reordered"
-"""The optional key that marks a trial whose varied keys were applied in another order than the study file lists."""
 
 METRIC_CODE = "metric_code"
 """The optional key under which a trial's result holds the digest of each of the user's metrics."""
@@ -99,12 +96,9 @@ def read_study(path: Stored) -> Study:
         results = [result for result in results if not edited_metrics([result], code)]
         notes += (f"trials that were measured before {edited} changed are left out; resume the study in {where}",)
         logging.getLogger(__name__).warning(notes[-1])
-    if wrong := sum(is_mislabelled(result, file) for result in results):
-        notes += (
-            f"{wrong} trials were played by an earlier version, in which a varied mapping replaced a varied key inside "
-            f"it, so the table shows values that were not played; play them again with: nashgossip study {where}",
-        )
-        logging.getLogger(__name__).warning(notes[-1])
+    if mislabelled := mislabelled_note(results, file, where):
+        notes += (mislabelled,)
+        logging.getLogger(__name__).warning(mislabelled)
     return _study_of(where, file, results, notes)
 
 
@@ -129,19 +123,6 @@ def read_tuning(where: RunPath) -> Tuning | None:
         return Tuning(stored["objective"], stored["seeds"], tuple(Candidate(**one) for one in stored["candidates"]))
     except (ValueError, LookupError, TypeError) as error:
         raise StudyError(f"{file} is damaged ({error}); remove it and resume the study") from None
-
-
-def is_mislabelled(result: Result, study: StudyFile) -> bool:
-    """Returns whether a trial's row shows one value of a varied key although the trial was played with another.
-
-    This is caused by a bug in an earlier version, in which a varied section could overwrite a varied key inside it.
-    """
-    if result.get(REORDERED) or not isinstance(study.experiment, dict):
-        return False
-    try:
-        return applying_order(study, {**study.experiment.get("variants", {}), **study.variants}) != list(study.vary)
-    except ValueError:  # a study that cannot be played again can still be read
-        return False
 
 
 def edited_metrics(results: Iterable[Result], code: Mapping[str, str]) -> str:
@@ -189,9 +170,8 @@ def read_trials(where: RunPath, study: StudyFile) -> tuple[list[Result], tuple[s
         if file.suffix != ".json":
             continue
         try:
-            result = load_json(file)
-            row = {renewed_column(name, study.vary): value for name, value in result["row"].items()}
-            results[row["trial"]] = {**result, "row": row}
+            result = renewed_result(load_json(file), study.vary)
+            results[result["row"]["trial"]] = result
         except (ValueError, LookupError, TypeError, AttributeError) as error:
             notes.append(f"{file} is damaged ({error}), and its trial counts as not played")
             logging.getLogger(__name__).warning(notes[-1])
@@ -299,34 +279,6 @@ def _writing(folder: RunPath) -> Iterator[None]:
     except OSError as error:
         why = error.strerror or error
         raise StudyError(f"{folder} cannot be written to: {why}; fix that, or choose another --out") from None
-
-
-def as_begun(study: StudyFile, path: RunPath | str) -> StudyFile:
-    """Returns a study definition with the defaults that applied when the study in `path` was first played.
-
-    These defaults determine which rows are held out, how tables are parsed, and which model is used.
-
-    Arguments:
-        study: the study definition, with its experiment written out.
-        path: its directory. If that holds no study yet, the definition is returned unchanged.
-    """
-    file = run_path(path) / "study.yaml"
-    if not file.is_file():
-        return study
-    base, stored = study.base(), load_study(file).base()
-    data = {**base["data"], "holdout_gaps": base["data"]["holdout_gaps"] and stored["data"]["holdout_gaps"]}
-    data["rules_version"] = min(data["rules_version"], stored["data"]["rules_version"])
-    if data["declared"] is None:
-        data["declared"] = stored["data"]["declared"]
-    if data["blind"] is None and stored["data"]["rules_version"] <= 3:
-        data["blind"] = stored["data"]["blind"]
-    if stored["data"]["options"].get("rules_version") == 1:  # it also keeps its reading rules and its default model
-        data["options"] = {"rules_version": 1, **data["options"]}
-        if (base["model"]["kind"], stored["model"]["kind"]) == ("trees", "naive-bayes"):
-            base = {**base, "model": {**base["model"], "kind": "naive-bayes"}}
-    if stored["topology"]["rules_version"] == 1:
-        base = {**base, "topology": {**base["topology"], "rules_version": 1}}
-    return study.model_copy(update={"experiment": {**base, "data": data}})
 
 
 def differing_keys(where: RunPath, study: StudyFile) -> list[str]:

@@ -10,6 +10,7 @@ from typing import Any, TypeAlias
 
 from ...topology._support.ignored import warn_ignored
 from ...topology._support.plugins import Reference
+from .._compat.mislabelled_trials import order_mark
 from .._compat.pooling import pooling_note
 from .._compat.study_code import upgrade_digests
 from ..experiments.conditions import warnings_of
@@ -29,7 +30,6 @@ from .columns.metric_references import metric_entries, stored_entries
 from .columns.metrics import StudyMetric, load_metric, loaded_metrics
 from .directory import (
     METRIC_CODE,
-    REORDERED,
     REVIEW,
     TUNING_FOLDER,
     edited_metrics,
@@ -269,7 +269,7 @@ class _Session:
     ) -> Generator[Result]:
         """Reuses or plays the trials that `finished` lacks, and adds them to it and to `folder`. Yields new ones."""
         unrecorded = dict(plans.inputs)
-        reordered = folder == self.where and applying_order(plans.file, plans.base["variants"]) != list(plans.file.vary)
+        mark = order_mark(plans.file, plans.base["variants"]) if folder == self.where else {}
 
         def pending() -> list[Trial]:
             numbers = {result["row"]["trial"] for result in finished}
@@ -280,7 +280,7 @@ class _Session:
             if result["row"]["outcome"] != FAILED:
                 record_inputs(self.where, unrecorded.pop(result["row"]["point"], ()))
             finished.append(result)
-            write_trial(folder, result | ({REORDERED: True} if reordered else {}))
+            write_trial(folder, result | mark)
 
         def play(trials: Sequence[Trial]) -> Generator[Result]:
             arguments = plans.file, plans.base, self.measures, trials, plans.with_actors, plans.devices

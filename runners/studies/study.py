@@ -11,8 +11,8 @@ import yaml
 from pydantic import AfterValidator, BeforeValidator, Field, ValidationError, field_validator, model_validator
 
 from ...topology import UnknownNameError
-from .._compat.old_keys import is_whole_of_format_1, renewed, renewed_column, renewed_settings, renewed_variants
-from .._compat.stored_settings import with_stored_roles, with_stored_split, with_stored_variables
+from .._compat.old_study_keys import renewed_study
+from .._compat.stored_studies import as_study_was_stored
 from ..engines.clocks import Axis
 from ..experiments.experiment import Experiment
 from ..experiments.files.built_in import built_in_names, built_in_text
@@ -22,7 +22,6 @@ from ..experiments.files.loading import (
     experiment_of,
     file_name,
     load_experiment,
-    used_by,
 )
 from ..experiments.files.plain_yaml import YamlError, dump_yaml, read_yaml
 from ..experiments.files.python_values import Settings, setting_texts
@@ -382,7 +381,7 @@ def parse_study(content: str | Mapping[str, Any], source: str = "the study", set
     for setting in setting_texts(settings):
         _apply_setting(tree, setting)
     try:
-        return StudyFile.model_validate(_renewed(tree))
+        return StudyFile.model_validate(renewed_study(tree))
     except ValidationError as error:
         raise StudyError(f"{source}: " + "; ".join(_explain(e) for e in error.errors()[:5])) from None
 
@@ -411,12 +410,9 @@ def _file_content(text: str, where: RunPath) -> str | dict[str, Any]:
     name = content.get("name", file_name(where))
     if "experiment" not in content and "topology" in content:
         return {"name": name, "experiment": str(where)}
-    if stored and isinstance(content.get("experiment"), dict):
-        content["experiment"] = with_stored_variables(with_stored_split(content["experiment"]))
-        content["experiment"] = with_stored_roles(
-            content["experiment"], [content.get(key) for key in ("set", "vary", "variants")]
-        )
-    if "experiment" in content and not stored:
+    if stored:
+        content = as_study_was_stored(content)
+    elif "experiment" in content:
         try:
             content["experiment"] = experiment_beside(content["experiment"], where)
         except FileNotFoundError as error:
@@ -445,36 +441,6 @@ def _apply_setting(tree: dict[str, Any], setting: str) -> None:
         tree[first] = {**(inner if isinstance(inner, dict) else {}), rest: value}
     else:
         tree[first] = value
-
-
-def _renewed(tree: dict[str, Any]) -> dict[str, Any]:
-    """Replaces deprecated names of keys and columns in a study by the current names; see `experiments.old_keys`."""
-    study, experiment = dict(tree), tree.get("experiment")
-    whole = isinstance(experiment, dict) and is_whole_of_format_1(experiment)
-    if isinstance(experiment, dict):
-        study["experiment"] = renewed(experiment)
-    for key in ("set", "vary"):
-        if key in tree:
-            study[key] = renewed_settings(tree[key], warn=not whole)
-    if "variants" in tree:
-        study["variants"] = renewed_variants(tree["variants"], warn=not whole)
-    fixed, vary = study.get("set") or {}, study.get("vary") or {}
-    if isinstance(experiment, dict) and whole and "play.runner" not in vary:
-        runner = fixed.get("play.runner") or fixed.get("runner") or experiment["play"].get("runner")
-        study["experiment"] = used_by(study["experiment"], runner, network=True)
-    if isinstance(vary, dict) and isinstance(figures := tree.get("figures"), dict):
-        study["figures"] = {name: _renewed_figure(vary, figure) for name, figure in figures.items()}
-    return study
-
-
-def _renewed_figure(vary: Mapping[str, Any], figure: Any) -> Any:
-    """Returns a figure's definition with the deprecated names of varied keys replaced by their current names."""
-    if not isinstance(figure, dict):
-        return figure
-    section = {key: renewed_column(value, vary) if key in ("x", "by") else value for key, value in figure.items()}
-    if isinstance(where := figure.get("where"), dict):
-        section["where"] = {renewed_column(key, vary): value for key, value in where.items()}
-    return section
 
 
 def _explain(error: Any) -> str:

@@ -13,6 +13,7 @@ from ...games.families.registry import FAMILIES
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...topology import SCHEMES, generator_names, named
 from .._compat.stored_settings import replaced_defaults
+from .._compat.stored_studies import restored_topology
 from ..experiments.conditions import require_play
 from ..experiments.engine_settings import BUILT_IN, engine_uses, is_built_in
 from ..experiments.experiment import Experiment, ExperimentError
@@ -126,8 +127,7 @@ def plan_trials(
     for p, (values, further) in enumerate(points):
         settings = [*fixed, *(_setting(key, values[key], variants) for key in order)]
         settings += [_setting(key, value, variants) for key, value in further.items()]
-        if base["topology"].get("rules_version") == 1:  # A setting may have replaced the whole section.
-            settings.append("topology.rules_version=1")
+        settings += restored_topology(base)
         plan = _checked_experiment(study, base, settings)
         if restored := replaced_defaults(base, plan, settings):
             settings += restored

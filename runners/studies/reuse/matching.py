@@ -10,6 +10,7 @@ from functools import cached_property
 from typing import Any, final
 
 from ....topology._support.json_text import load_json
+from ..._compat.mislabelled_trials import REORDERED
 from ...experiments.experiment import DESCRIPTIVE_KEYS
 from ...experiments.files.inputs import SEARCH
 from ...experiments.files.loading import experiment_of, written_content
@@ -20,7 +21,6 @@ from ..columns.column_checks import measure_columns
 from ..columns.measures import TRIAL_MEASURES, built_in_measures
 from ..directory import (
     METRIC_CODE,
-    REORDERED,
     REVIEW,
     TUNING_FOLDER,
     edited_metrics,

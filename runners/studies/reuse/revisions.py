@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from ..._compat.stored_studies import as_begun
 from ...experiments.files.input_record import forget_checksums
 from ...storage.credentials import without_credentials
 from ...storage.paths import RunPath, listing, run_path
@@ -9,7 +10,6 @@ from ..directory import (
     DEFINING_FILES,
     RESULT_FILES,
     TUNING_FOLDER,
-    as_begun,
     differing_keys,
     finished_trials,
     played_definition,
@@ -30,7 +30,8 @@ def continued(study: StudyFile, out: RunPath | str | None) -> StudyFile:
     """Returns a study with the defaults and the seeds of the study in `out`, as far as they still apply."""
     if out is None or not (run_path(out) / "study.yaml").is_file():
         return study
-    stored, begun = load_study(run_path(out) / "study.yaml"), as_begun(study, out)
+    stored = load_study(run_path(out) / "study.yaml")
+    begun = study.model_copy(update={"experiment": as_begun(study.base(), stored.base())})
     if without_credentials(begun.base()["data"]) == without_credentials(stored.base()["data"]):
         study = begun
     if stored.seed_streams is None or study.seed_streams not in (None, stored.seed_streams):

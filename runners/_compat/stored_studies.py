@@ -1,0 +1,47 @@
+"""The settings that make a stored study play its trials as the version that began it did."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from .stored_settings import with_stored_roles, with_stored_split, with_stored_variables
+
+
+def as_study_was_stored(content: dict[str, Any]) -> dict[str, Any]:
+    """Returns the mapping of a study, with the settings that were the defaults when the study was stored."""
+    experiment = content.get("experiment")
+    if not isinstance(experiment, dict):
+        return content
+    varied = [content.get(key) for key in ("set", "vary", "variants")]
+    experiment = with_stored_variables(with_stored_split(experiment))
+    return {**content, "experiment": with_stored_roles(experiment, varied)}
+
+
+def as_begun(base: dict[str, Any], stored: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns the experiment of a study with the defaults that applied when the study was first played.
+
+    These defaults determine which rows are held out, how tables are parsed, and which model is used.
+
+    Arguments:
+        base: the experiment as it is defined now, with all keys written out.
+        stored: the experiment in the directory of the study, in the same form.
+    """
+    data = {**base["data"], "holdout_gaps": base["data"]["holdout_gaps"] and stored["data"]["holdout_gaps"]}
+    data["rules_version"] = min(data["rules_version"], stored["data"]["rules_version"])
+    if data["declared"] is None:
+        data["declared"] = stored["data"]["declared"]
+    if data["blind"] is None and stored["data"]["rules_version"] <= 3:
+        data["blind"] = stored["data"]["blind"]
+    if stored["data"]["options"].get("rules_version") == 1:  # it also keeps its reading rules and its default model
+        data["options"] = {"rules_version": 1, **data["options"]}
+        if (base["model"]["kind"], stored["model"]["kind"]) == ("trees", "naive-bayes"):
+            base = {**base, "model": {**base["model"], "kind": "naive-bayes"}}
+    if stored["topology"]["rules_version"] == 1:
+        base = {**base, "topology": {**base["topology"], "rules_version": 1}}
+    return {**base, "data": data}
+
+
+def restored_topology(base: Mapping[str, Any]) -> list[str]:
+    """Returns the settings that a trial of an older study needs, because its own may replace the section `topology`."""
+    if base["topology"].get("rules_version") == 1:
+        return ["topology.rules_version=1"]
+    return []

@@ -60,11 +60,11 @@ from .runs.session import run_experiment as run_experiment
 from .storage.paths import RunPath as RunPath
 from .storage.paths import run_path as run_path
 from .studies.compare import compare as compare
+from .studies.definition.study_file import StudyFile as StudyFile
+from .studies.definition.study_file import load_study as load_study
+from .studies.definition.study_file import study_names as study_names
 from .studies.directory import read_study as read_study
 from .studies.figures import draw_figure as draw_figure
 from .studies.figures import draw_study as draw_study
 from .studies.results import Study as Study
 from .studies.run import study as study
-from .studies.study import StudyFile as StudyFile
-from .studies.study import load_study as load_study
-from .studies.study import study_names as study_names

@@ -8,8 +8,8 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ..storage.paths import RunPath
-from ..studies.overwrites import applying_order
-from ..studies.study import StudyFile
+from ..studies.definition.overwrites import applying_order
+from ..studies.definition.study_file import StudyFile
 
 REORDERED = "reordered"
 """The optional key that marks a trial whose varied keys were applied in another order than the study file lists."""

@@ -222,28 +222,48 @@ MODULES: dict[str, str] = {
         "runners.storage.file_names"
     ),
     "runners.storage.tables": "runners.storage.growing_table",
-    "runners.studies.claims": "runners.studies.study",
+    "runners.studies.budgets": "runners.studies.ranking.budgets",
+    "runners.studies.claims": "runners.studies.definition.study_file",
     "runners.studies.clock_columns": "runners.studies.columns.clock_columns",
     "runners.studies.column_checks": "runners.studies.columns.column_checks",
+    "runners.studies.columns.code_digest": "runners._compat.code_digest",
     "runners.studies.compare": "runners.studies.run",
+    "runners.studies.curves": "runners.studies.columns.curves",
+    "runners.studies.differences": "runners.studies.ranking.differences",
     "runners.studies.figures": "runners.studies.plots.captions",
     "runners.studies.generated_rows": "runners.studies.columns.generated_rows",
+    "runners.studies.idle_gpus": "runners.studies.playing.idle_gpus",
+    "runners.studies.inputs": "runners.studies.definition.inputs",
     "runners.studies.intervals": "runners.studies.plots.intervals",
     "runners.studies.key_labels": "runners.studies.columns.key_labels",
     "runners.studies.mean_curves": "runners.studies.plots.mean_curves",
     "runners.studies.measures": (
-        "runners.studies.columns.measures runners.studies.curves runners.studies.columns.titles "
+        "runners.studies.columns.measures runners.studies.columns.curves runners.studies.columns.titles "
         "runners.studies.columns.run_columns runners.studies.columns.column_checks"
     ),
     "runners.studies.metric_references": "runners.studies.columns.metric_references",
     "runners.studies.metrics": "runners.studies.columns.metrics",
+    "runners.studies.objective": "runners.studies.ranking.objective",
+    "runners.studies.overwrites": "runners.studies.definition.overwrites",
     "runners.studies.page": "runners.exports.paper",
     "runners.studies.papers": "runners.exports.paper",
+    "runners.studies.plans": "runners.studies.planning.plans",
+    "runners.studies.python_values": "runners.studies.definition.python_values",
     "runners.studies.results": "runners.studies.directory",
-    "runners.studies.run": "runners.studies.compare runners.studies.trials runners.studies.single_trial",
+    "runners.studies.run": (
+        "runners.studies.compare runners.studies.planning.trials runners.studies.playing.single_trial"
+    ),
     "runners.studies.run_columns": "runners.studies.columns.run_columns",
+    "runners.studies.scheduling": "runners.studies.playing.scheduling",
+    "runners.studies.single_trial": "runners.studies.playing.single_trial",
+    "runners.studies.study": "runners.studies.definition.study_file",
     "runners.studies.titles": "runners.studies.columns.titles runners.studies.columns.declarations",
+    "runners.studies.training_time": "runners.studies.columns.training_time",
+    "runners.studies.trials": "runners.studies.planning.trials",
+    "runners.studies.tuned": "runners.studies.tuning.record",
+    "runners.studies.tuning": "runners.studies.tuning.choice",
     "runners.studies.unit_axis": "runners.studies.plots.unit_axis",
+    "runners.studies.versus": "runners.studies.ranking.versus",
 }
 
 _NOW_IN_DEPLOYMENT = (

@@ -10,7 +10,7 @@ from pydantic import Field, FiniteFloat, ValidationError
 
 from ...topology._support.json_text import load_json
 from ..experiments.sections.section import Section
-from ..studies.curves import TRAINING_TIME
+from ..studies.columns.curves import TRAINING_TIME
 from ..studies.results import FAILED, Study, rows_by
 from .quality import METRICS, QUALITY
 from .suite import ALONE, VERSIONS, BenchmarkError, Settings

@@ -92,7 +92,7 @@ def varying(text: str) -> str:
     """
     key, equals, values = text.partition("=")
     if not equals:
-        from ..studies.study import StudyError
+        from ..studies.definition.study_file import StudyError
 
         raise StudyError(
             f"--vary {text!r} has no '='; expected a key and its values, such as alpha.self_weight=0.1,0.3"

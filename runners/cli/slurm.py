@@ -21,10 +21,10 @@ from ..slurm.preloading import preload
 from ..slurm.script import Request, batch_script
 from ..storage.file_names import readable
 from ..storage.paths import run_path
+from ..studies.definition.inputs import study_search
+from ..studies.definition.study_file import claim_names, load_study
 from ..studies.directory import new_study_folder, require_place
-from ..studies.inputs import study_search
-from ..studies.study import claim_names, load_study
-from ..studies.trials import plan_trials
+from ..studies.planning.trials import plan_trials
 from .terminal import Terminal
 
 

@@ -22,13 +22,13 @@ from ..storage.credentials import without_credentials
 from ..storage.file_names import readable
 from ..storage.paths import RunPath
 from ..storage.stored import Stored
+from .columns.curves import CURVE_COLUMNS, PREDICTED_CURVES, TRAINING_TIME, curve_of, mean_or_none
 from .columns.run_columns import summary_columns
-from .curves import CURVE_COLUMNS, PREDICTED_CURVES, TRAINING_TIME, curve_of, mean_or_none
+from .columns.training_time import plays_game, training_times
+from .definition.study_file import FigureSection, StudyError, StudyFile
 from .directory import open_study, write_tables, write_trial
+from .planning.trials import Trial
 from .results import Result, Study
-from .study import FigureSection, StudyError, StudyFile
-from .training_time import plays_game, training_times
-from .trials import Trial
 
 _APART = ("name", *DESCRIPTIVE_KEYS, "seed", "variants", "observe", "cluster", "audit")
 """The top-level experiment keys that are ignored when runs with the same settings are grouped together."""

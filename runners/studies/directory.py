@@ -20,10 +20,10 @@ from ..storage.directory import FORMAT, format_of, is_vacant, only_writer, write
 from ..storage.file_names import readable
 from ..storage.paths import RunPath, listing, new_folder, run_path
 from ..storage.stored import Stored, directory_of, holds_study
-from .budgets import budget_notes, budgets_of
+from .definition.study_file import StudyError, StudyFile, dump_study, load_study, parse_study, refuse_run
+from .ranking.budgets import budget_notes, budgets_of
 from .results import FAILED, Result, Study, tabulate
-from .study import StudyError, StudyFile, dump_study, load_study, parse_study, refuse_run
-from .tuned import Candidate, Tuning
+from .tuning.record import Candidate, Tuning
 
 METRIC_CODE = "metric_code"
 """The optional key under which a trial's result holds the digest of each of the user's metrics."""

@@ -11,6 +11,7 @@ from ..reports.figures import save_figure
 from ..storage.paths import RunPath
 from ..storage.stored import Stored
 from .columns.clock_columns import clocks_of, comparable_column
+from .definition.study_file import FigureSection, StudyError
 from .directory import as_study
 from .plots.captions import remove_notes
 from .plots.curves import draw_curves
@@ -19,7 +20,6 @@ from .plots.lines import draw_lines
 from .plots.maps import draw_map
 from .plots.trials import shown_trials
 from .results import Study
-from .study import FigureSection, StudyError
 
 _KINDS = {"lines": draw_lines, "scatter": draw_scatter, "dots": draw_dots, "curves": draw_curves, "map": draw_map}
 

@@ -15,14 +15,15 @@ from ..reports.frame import MOST_FAILURES, MOST_ROWS, PageTable, render_page, sv
 from ..reports.numbers import MISSING, size_unit
 from ..storage.paths import RunPath
 from ..storage.stored import Stored
-from .budgets import budgets_of
 from .columns.clock_columns import clocks_of, incomparable_columns
 from .columns.titles import column_title, reference_of
-from .differences import critical_value
+from .definition.study_file import StudyError, finding_cells
 from .directory import as_study
 from .figures import draw_figure
-from .objective import setting_text
 from .plots.captions import caption_of
+from .ranking.budgets import budgets_of
+from .ranking.differences import critical_value
+from .ranking.objective import setting_text
 from .results import (
     FAILED,
     MAIN_COLUMNS,
@@ -36,7 +37,6 @@ from .results import (
     successful_trials,
     trial_count,
 )
-from .study import StudyError, finding_cells
 
 _LEADING = 5
 """The number of columns after the varied keys that a table shows until the reader asks for all."""

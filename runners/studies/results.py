@@ -15,14 +15,14 @@ import pyarrow as pa
 from ..plain_values import finite
 from ..reports.numbers import MISSING, size_text, with_error
 from ..storage.paths import RunPath
-from .budgets import WITHIN, Budget, budget_columns, budgeted, budgets_of
 from .columns.clock_columns import clocks_of, incomparable_columns
 from .columns.column_checks import measure_columns, require_columns
 from .columns.measures import built_in_measures
-from .differences import Difference, difference_of, on_common_seeds
-from .objective import Objective, headline, setting_text
-from .study import ClaimFinding, FigureSection, StudyError, StudyFile, check_claim
-from .tuned import Tuning
+from .definition.study_file import ClaimFinding, FigureSection, StudyError, StudyFile, check_claim
+from .ranking.budgets import WITHIN, Budget, budget_columns, budgeted, budgets_of
+from .ranking.differences import Difference, difference_of, on_common_seeds
+from .ranking.objective import Objective, headline, setting_text
+from .tuning.record import Tuning
 
 FAILED = "failed"
 """The outcome of a trial that raised an exception or whose process died."""

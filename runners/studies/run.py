@@ -21,13 +21,15 @@ from ..runs.progress import in_notebook, optional_display
 from ..storage.credentials import without_credentials
 from ..storage.paths import RunPath, run_path
 from ..storage.stored import Stored, directory_of
-from .budgets import budget_notes, budgets_of
 from .checks.empty_columns import empty_column_warnings, unforeseen_warning
 from .checks.extras import extras_warnings
 from .columns.column_checks import require_figures, require_objective
 from .columns.measures import user_metrics
 from .columns.metric_references import metric_entries, stored_entries
 from .columns.metrics import StudyMetric, load_metric, loaded_metrics
+from .definition.inputs import missing_input, study_search
+from .definition.overwrites import applying_order, overwrite_warnings
+from .definition.study_file import StudyError, StudyFile, load_study, parse_study
 from .directory import (
     METRIC_CODE,
     REVIEW,
@@ -44,19 +46,17 @@ from .directory import (
     write_tuning,
     write_warnings,
 )
-from .inputs import missing_input, study_search
-from .overwrites import applying_order, overwrite_warnings
-from .plans import Plans
+from .planning.plans import Plans
+from .planning.trials import Trial
+from .playing.scheduling import joins_cluster, play_all
+from .playing.single_trial import STOP, play_trial
+from .ranking.budgets import budget_notes, budgets_of
 from .results import FAILED, Result, Study, failure_note
 from .reuse.matching import EarlierTrials
 from .reuse.revisions import changed_sources, continued, earlier_revisions, retire, revised_keys
 from .reuse.sources import SOURCES, Sources
-from .scheduling import joins_cluster, play_all
-from .single_trial import STOP, play_trial
-from .study import StudyError, StudyFile, load_study, parse_study
-from .trials import Trial
-from .tuned import Tuning
-from .tuning import choose
+from .tuning.choice import choose
+from .tuning.record import Tuning
 
 _SECONDS = 5.0
 """The interval, in seconds, at which the tables are rewritten during play."""

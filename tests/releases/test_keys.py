@@ -13,8 +13,8 @@ from nashgossip.runners._compat import old_keys
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.files.loading import dump_experiment, experiment_of, load_experiment
 from nashgossip.runners.experiments.prepare import build_changes, prepare
-from nashgossip.runners.studies.study import load_study, parse_study
-from nashgossip.runners.studies.trials import plan_trials
+from nashgossip.runners.studies.definition.study_file import load_study, parse_study
+from nashgossip.runners.studies.planning.trials import plan_trials
 from nashgossip.topology import attach_alpha, write_graph
 
 

@@ -40,7 +40,7 @@ def report(
     from ...reports import animation
     from ...storage.paths import run_path
     from ...storage.stored import holds_study
-    from ...studies.study import StudyError
+    from ...studies.definition.study_file import StudyError
 
     with terminal() as term:
         with term.request():

@@ -70,9 +70,9 @@ def study(
     from ...runs.progress import ProgressDisplay
     from ...studies import figures, results
     from ...studies.columns.metrics import StudyMetricError
+    from ...studies.definition.study_file import StudyError, load_study
+    from ...studies.ranking.versus import differences_from, parse_reference
     from ...studies.run import study as play_study
-    from ...studies.study import StudyError, load_study
-    from ...studies.versus import differences_from, parse_reference
     from ..output.study import claim_table, differences_table, study_table, tuning_table
 
     total = done = failed = 0

@@ -8,10 +8,11 @@ from rich.table import Table
 from rich.text import Text
 
 from ...engines.clocks import mixed_clocks_note
-from ...studies.budgets import WITHIN, budgets_of
 from ...studies.columns.clock_columns import clocks_of, incomparable_columns
 from ...studies.columns.titles import column_title, reference_of
-from ...studies.objective import setting_text
+from ...studies.definition.study_file import finding_cells
+from ...studies.ranking.budgets import WITHIN, budgets_of
+from ...studies.ranking.objective import setting_text
 from ...studies.results import (
     MAIN_COLUMNS,
     Study,
@@ -21,8 +22,7 @@ from ...studies.results import (
     objective_of,
     successful_trials,
 )
-from ...studies.study import finding_cells
-from ...studies.tuned import Tuning
+from ...studies.tuning.record import Tuning
 from .cells import BORDER, bare_table
 
 _MOST_POINTS = 60

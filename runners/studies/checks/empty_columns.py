@@ -4,12 +4,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple
 
-from ..budgets import WITHIN, budgeted, budgets_of
 from ..columns.declarations import is_prediction
-from ..objective import Objective, setting_text
+from ..definition.study_file import StudyFile
+from ..planning.trials import Trial
+from ..ranking.budgets import WITHIN, budgeted, budgets_of
+from ..ranking.objective import Objective, setting_text
 from ..results import Result
-from ..study import StudyFile
-from ..trials import Trial
 from .obstacles import Obstacles
 
 

@@ -10,8 +10,8 @@ from ....topology._support.extras import EXTRAS, install_command, missing_extra
 from ...experiments.experiment import Experiment, inputs_of
 from ...experiments.files.loading import experiment_of
 from ...experiments.prepare import prepare
-from ..study import StudyError
-from ..trials import Trial
+from ..definition.study_file import StudyError
+from ..planning.trials import Trial
 from .models import generators_of, personal_models_of
 
 _OF_MODELS = {

@@ -9,7 +9,7 @@ from ....games.families.registry import FAMILIES
 from ....games.personal import NETWORKS, SAME
 from ...experiments.experiment import Experiment
 from ...experiments.sections.model.black_boxes import BLACK_BOXES
-from ..training_time import plays_game
+from ..columns.training_time import plays_game
 from .models import generators_of, personal_models_of
 
 _WITHOUT_CLASSES = {

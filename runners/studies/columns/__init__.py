@@ -1,1 +1,1 @@
-"""The columns of a study's table: their values, checks and titles."""
+"""The columns of a study's table and curves: their values, checks and titles."""

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ...engines.clocks import AxisError, Clock, shared_axis
-from ..study import StudyError
+from ..definition.study_file import StudyError
 from .declarations import DECLARED
 
 IN_SIMULATED_TIME = tuple(name for name, metric in DECLARED.items() if metric.clock == "duration")

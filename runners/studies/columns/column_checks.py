@@ -4,10 +4,10 @@ import difflib
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
-from ..budgets import WITHIN, budgeted, budgets_of
-from ..curves import CURVE_COLUMNS, MEASURED_CURVES
-from ..objective import Objective
-from ..study import FigureSection, StudyError, StudyFile
+from ..definition.study_file import FigureSection, StudyError, StudyFile
+from ..ranking.budgets import WITHIN, budgeted, budgets_of
+from ..ranking.objective import Objective
+from .curves import CURVE_COLUMNS, MEASURED_CURVES
 from .measures import PLAYER_NUMBERS, TRIAL_MEASURES, built_in_measures, user_metrics
 from .metric_references import column_name
 from .metrics import clashing_column

@@ -3,8 +3,8 @@
 from dataclasses import replace
 
 from ....agents.metrics.declaration import UNBOUNDED, Declaration, Limits
-from ..budgets import WITHIN
-from ..curves import CURVE_METRICS
+from ..ranking.budgets import WITHIN
+from .curves import CURVE_METRICS
 from .measures import PLAYER_NUMBERS, TRIAL_MEASURES
 from .run_columns import TRIAL_METRICS
 

@@ -7,7 +7,7 @@ from numpy.typing import NDArray
 
 from ....agents.weighting.guard import features
 from ....games import Batch, Game, Space
-from ..curves import mean_or_none
+from .curves import mean_or_none
 
 _TAIL = 0.005
 """The range of the generated values excludes this fraction of the values in each tail."""

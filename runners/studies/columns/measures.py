@@ -40,8 +40,8 @@ from ...evaluation.quality.honest_scores import honest, honest_measurements
 from ...evaluation.trace import aggregates_of
 from ...experiments.engine_settings import collapse_clock
 from ...experiments.experiment import Experiment
-from ..curves import BITS_PER_BYTE, BITS_TOGETHER, mean_or_none
-from ..study import StudyError
+from ..definition.study_file import StudyError
+from .curves import BITS_PER_BYTE, BITS_TOGETHER, mean_or_none
 from .generated_rows import compare_rows
 from .metric_references import OBJECT, ROLE, reference_of
 from .run_columns import run_columns

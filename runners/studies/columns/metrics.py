@@ -9,7 +9,7 @@ from typing import Any, Protocol
 from ....agents.plugins import Plugin, describe_exception, is_number
 from ....topology._support.plugins import load_plugin, plugin_name
 from ...evaluation.outcome import Outcome
-from ..study import StudyError
+from ..definition.study_file import StudyError
 from .metric_references import OBJECT, ROLE, column_name, reference_of
 
 

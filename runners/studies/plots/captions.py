@@ -4,8 +4,8 @@ from collections.abc import Sequence
 
 from ...evaluation.pictures import Picture
 from ..columns.titles import reference_of
+from ..definition.study_file import FigureSection
 from ..results import Study, successful_trials
-from ..study import FigureSection
 from .labels import Labels
 from .layout import can_wrap
 

@@ -11,10 +11,10 @@ from ...evaluation.pictures import LINE_STYLES, Panels, Picture, curve_style, pl
 from ...storage.stored import Stored
 from ..columns.clock_columns import clocks_of, require_axis
 from ..columns.column_checks import require_columns
-from ..curves import PREDICTED_CURVES, SCORE_CURVES, TRAINING_TIME
+from ..columns.curves import PREDICTED_CURVES, SCORE_CURVES, TRAINING_TIME
+from ..definition.study_file import FigureSection, StudyError
 from ..directory import as_study
 from ..results import Rows
-from ..study import FigureSection, StudyError
 from .captions import describe
 from .intervals import Sample, intervals_of
 from .labels import Labels

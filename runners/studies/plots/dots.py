@@ -11,9 +11,9 @@ from ...evaluation.pictures import Panels, Picture, plain_texts, series_style
 from ...storage.stored import Stored
 from ..columns.clock_columns import RATES
 from ..columns.declarations import is_prediction
+from ..definition.study_file import FigureSection
 from ..directory import as_study
 from ..results import Rows, Study, rows_by
-from ..study import FigureSection
 from .captions import describe
 from .labels import Labels, split_unit
 from .layout import add_legend, label_categories, new_panel, offset_of

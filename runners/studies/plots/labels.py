@@ -12,8 +12,8 @@ from ...experiments.files.overrides import put_key
 from ...plain_values import flat
 from ..columns.clock_columns import clocks_of
 from ..columns.titles import axis_title, reference_of
+from ..definition.study_file import FigureSection
 from ..results import Rows, Study
-from ..study import FigureSection
 
 _PREPOSITIONS = ("to", "of", "on", "with", "since")
 

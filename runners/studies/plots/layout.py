@@ -9,7 +9,7 @@ from matplotlib.lines import Line2D
 from matplotlib.ticker import MaxNLocator, ScalarFormatter
 
 from ...evaluation.pictures import BESIDE, Panels, Picture, new_picture, round_ticks
-from ..study import FigureSection
+from ..definition.study_file import FigureSection
 from .labels import value_text
 
 LONGEST = 60

@@ -10,10 +10,10 @@ from matplotlib.lines import Line2D
 from ...evaluation.pictures import LINE_STYLES, Panels, Picture, plain_texts, series_style
 from ...storage.stored import Stored
 from ..columns.declarations import is_prediction
+from ..definition.study_file import FigureSection
 from ..directory import as_study
-from ..objective import Objective
+from ..ranking.objective import Objective
 from ..results import Rows, objective_of, rows_by
-from ..study import FigureSection
 from .captions import describe
 from .intervals import Sample, intervals_of
 from .labels import Labels, value_text

@@ -8,9 +8,9 @@ from scipy.interpolate import RegularGridInterpolator
 
 from ...evaluation.pictures import Panels, Picture, new_picture, plain_texts, round_ticks
 from ...storage.stored import Stored
+from ..definition.study_file import FigureSection
 from ..directory import as_study
 from ..results import rows_by
-from ..study import FigureSection
 from .captions import describe
 from .labels import Labels
 from .trials import omitted_series, require_numbers, series_of, shown_trials

@@ -7,10 +7,10 @@ import numpy as np
 import pyarrow as pa
 
 from ..columns.column_checks import require_columns, selecting_columns
+from ..columns.curves import mean_or_none
 from ..columns.declarations import range_of
-from ..curves import mean_or_none
+from ..definition.study_file import FigureSection, StudyError
 from ..results import Rows, Study, rows_by, successful_trials
-from ..study import FigureSection, StudyError
 from .intervals import Sample
 from .labels import value_text
 from .mean_curves import LARGEST

@@ -19,6 +19,7 @@ from ...storage.credentials import without_credentials
 from ...storage.paths import RunPath
 from ..columns.column_checks import measure_columns
 from ..columns.measures import TRIAL_MEASURES, built_in_measures
+from ..definition.study_file import StudyFile, dump_study, load_study, parse_study
 from ..directory import (
     METRIC_CODE,
     REVIEW,
@@ -28,11 +29,10 @@ from ..directory import (
     read_metric_code,
     read_tuning,
 )
-from ..plans import Plans
+from ..planning.plans import Plans
+from ..planning.trials import Trial, plan_trials
 from ..results import Result
-from ..study import StudyFile, dump_study, load_study, parse_study
-from ..trials import Trial, plan_trials
-from ..tuning import plan_tuning, tuned_settings, tuning_file
+from ..tuning.choice import plan_tuning, tuned_settings, tuning_file
 from .revisions import earlier_revisions
 from .sources import SOURCES, edited_sources
 

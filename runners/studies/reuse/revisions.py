@@ -6,6 +6,7 @@ from ..._compat.stored_studies import as_begun
 from ...experiments.files.input_record import forget_checksums
 from ...storage.credentials import without_credentials
 from ...storage.paths import RunPath, listing, run_path
+from ..definition.study_file import StudyFile, load_study
 from ..directory import (
     DEFINING_FILES,
     RESULT_FILES,
@@ -19,8 +20,7 @@ from ..directory import (
     write_about,
     write_file,
 )
-from ..plans import Plans
-from ..study import StudyFile, load_study
+from ..planning.plans import Plans
 from .sources import edited_sources
 
 _EARLIER = "earlier"

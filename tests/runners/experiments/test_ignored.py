@@ -24,9 +24,9 @@ from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.conditions import review_settings, warnings_of
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.studies.overwrites import overwrite_warnings
-from nashgossip.runners.studies.study import StudyError
-from nashgossip.runners.studies.trials import plan_trials
+from nashgossip.runners.studies.definition.overwrites import overwrite_warnings
+from nashgossip.runners.studies.definition.study_file import StudyError
+from nashgossip.runners.studies.planning.trials import plan_trials
 from nashgossip.topology import IgnoredSettingWarning, attach_alpha
 
 from ..cli.pictures import no_layout as no_layout

@@ -8,7 +8,7 @@ from typer.testing import CliRunner
 from nashgossip.runners import generate, read_run, run_experiment
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.runs.synthetic import GenerationError
-from nashgossip.runners.studies.study import StudyFile
+from nashgossip.runners.studies.definition.study_file import StudyFile
 
 from ...agents.models.test_trees import patients
 

@@ -18,8 +18,8 @@ from nashgossip.runners.experiments.experiment import ExperimentError, inputs_of
 from nashgossip.runners.experiments.files.loading import dump_experiment, load_stored
 from nashgossip.runners.experiments.remote_rows import spec_sources
 from nashgossip.runners.runs.trackers import setting_figures
+from nashgossip.runners.studies.definition.study_file import StudyError
 from nashgossip.runners.studies.run import study
-from nashgossip.runners.studies.study import StudyError
 
 EXPERIMENT = {
     "name": "own-files",

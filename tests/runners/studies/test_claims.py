@@ -10,7 +10,7 @@ from typer.testing import CliRunner
 from nashgossip.runners import study
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.studies import StudyError, render_study
-from nashgossip.runners.studies.study import ClaimSection, check_claim, claim_names
+from nashgossip.runners.studies.definition.study_file import ClaimSection, check_claim, claim_names
 
 POINTS = [
     {"memory": "replace", "left": 0.2, "left_error": 0.05},

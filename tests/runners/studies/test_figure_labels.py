@@ -15,10 +15,10 @@ from nashgossip.runners.studies.columns.declarations import is_prediction
 from nashgossip.runners.studies.columns.key_labels import _LABELS
 from nashgossip.runners.studies.columns.measures import TRIAL_MEASURES
 from nashgossip.runners.studies.columns.titles import axis_title
+from nashgossip.runners.studies.definition.study_file import parse_study
 from nashgossip.runners.studies.plots.captions import caption_of
 from nashgossip.runners.studies.plots.labels import Labels
 from nashgossip.runners.studies.results import tabulate
-from nashgossip.runners.studies.study import parse_study
 
 X, BY = "alpha.self_weight", "loss"  # a full key and an abbreviated one
 KINDS = ("lines", "dots", "curves")

@@ -40,7 +40,7 @@ def test_membership_auc_separates_a_model_that_copies_from_one_that_does_not(tmp
 
 @pytest.mark.parametrize("exchange", ["data", "parameters"])
 def test_first_message_is_attacked_however_many_follow(tmp_path, monkeypatch, exchange):
-    monkeypatch.setattr("nashgossip.runners.studies.single_trial.KEPT_MESSAGES", 2)
+    monkeypatch.setattr("nashgossip.runners.studies.playing.single_trial.KEPT_MESSAGES", 2)
     content = {"experiment": "ring", "set": {"topology.arguments.n": 3, "play.exchange": exchange}}
     content |= {"vary": {"play.moves": [1, 4]}, "seeds": [0], "measure": ["membership"]}
     short, long = study(content, out=tmp_path, jobs=1).table.to_pylist()

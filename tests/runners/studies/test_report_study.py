@@ -15,11 +15,11 @@ from nashgossip.runners import read_study, write_report
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.runs import RunDirectoryError
 from nashgossip.runners.studies import FigureSection, render_study, write_study_report
+from nashgossip.runners.studies.definition.study_file import parse_study
 from nashgossip.runners.studies.directory import open_study, write_trial
+from nashgossip.runners.studies.planning.trials import plan_trials
+from nashgossip.runners.studies.playing.single_trial import play_trial
 from nashgossip.runners.studies.results import mean_words
-from nashgossip.runners.studies.run import play_trial
-from nashgossip.runners.studies.study import parse_study
-from nashgossip.runners.studies.trials import plan_trials
 
 EVIL = "</script><script>alert('x')</script>"
 CONTENT: dict[str, Any] = {

@@ -23,12 +23,12 @@ from typer.testing import CliRunner
 from nashgossip.runners import ExperimentError, load_experiment, read_study, study, study_names
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.studies import StudyError, render_study
+from nashgossip.runners.studies.definition.study_file import load_study
 from nashgossip.runners.studies.figures import draw_study
+from nashgossip.runners.studies.planning.trials import plan_trials
+from nashgossip.runners.studies.playing.single_trial import play_trial
 from nashgossip.runners.studies.plots.trials import shown_trials
 from nashgossip.runners.studies.results import tabulate
-from nashgossip.runners.studies.run import play_trial
-from nashgossip.runners.studies.study import load_study
-from nashgossip.runners.studies.trials import plan_trials
 
 from ...ray_runs import ray_session
 
@@ -426,6 +426,6 @@ def test_a_study_that_is_interrupted_before_its_first_trial_says_so(monkeypatch:
     def interrupt(*_: Any, **__: Any) -> None:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("nashgossip.runners.studies.plans.plan_trials", interrupt)
+    monkeypatch.setattr("nashgossip.runners.studies.planning.plans.plan_trials", interrupt)
     done = CliRunner().invoke(command.app, ["study", "ring"])
     assert (done.exit_code, done.stderr.strip()) == (130, "error: interrupted; nothing was played")

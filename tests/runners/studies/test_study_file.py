@@ -14,12 +14,12 @@ from nashgossip.runners.cli.options import varying
 from nashgossip.runners.experiments.files.loading import experiment_of, load_experiment
 from nashgossip.runners.studies import StudyError
 from nashgossip.runners.studies.columns.column_checks import require_figures, require_objective, table_columns
+from nashgossip.runners.studies.columns.curves import CURVE_COLUMNS
 from nashgossip.runners.studies.columns.generated_rows import compare_rows
 from nashgossip.runners.studies.columns.measures import TRIAL_MEASURES, require_measures
-from nashgossip.runners.studies.curves import CURVE_COLUMNS
-from nashgossip.runners.studies.run import play_trial
-from nashgossip.runners.studies.study import dump_study, parse_study
-from nashgossip.runners.studies.trials import Trial, plan_trials
+from nashgossip.runners.studies.definition.study_file import dump_study, parse_study
+from nashgossip.runners.studies.planning.trials import Trial, plan_trials
+from nashgossip.runners.studies.playing.single_trial import play_trial
 from nashgossip.topology import UnknownNameError, effective_sources, homogenisation
 
 SMALL: dict[str, Any] = {

@@ -22,8 +22,8 @@ from nashgossip.runners.studies import (
     draw_lines,
     draw_scatter,
 )
+from nashgossip.runners.studies.definition.study_file import parse_study
 from nashgossip.runners.studies.results import tabulate
-from nashgossip.runners.studies.study import parse_study
 
 FILE = parse_study({"experiment": "ring", "vary": {"x": [1, 2], "kind": ["a", "b"]}, "seeds": 3})
 

@@ -5,9 +5,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from ...topology._support.units import Dimension, quantity, time_text
-from ..reports.numbers import size_text
-from .curves import TRAINING_TIME, measured_columns
+from ....topology._support.units import Dimension, quantity, time_text
+from ...reports.numbers import size_text
+from ..columns.curves import TRAINING_TIME, measured_columns
 from .objective import Objective, setting_text
 
 WITHIN = "_within_"

@@ -3,9 +3,9 @@
 from collections.abc import Mapping
 from typing import Any
 
-from ..experiments.experiment import Experiment
-from ..experiments.files.loading import reloadable_content
-from ..experiments.files.python_values import plain_content, plain_settings
+from ...experiments.experiment import Experiment
+from ...experiments.files.loading import reloadable_content
+from ...experiments.files.python_values import plain_content, plain_settings
 
 _DEPTHS = {"experiment": 0, "set": 0, "vary": 0, "seeds": 0, "variants": 2, "tune": 1}
 """The keys that may hold objects, each with the number of mappings between it and the keys of an experiment."""

@@ -5,14 +5,14 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from ..experiments.experiment import Experiment
-from ..experiments.files.loading import experiment_of
-from .budgets import WITHIN, budgets_of
-from .overwrites import replaces_key
-from .results import FAILED, UNSCORED, Result, Study, objective_of, tabulate
-from .study import StudyError, StudyFile, TuneSection
-from .trials import Point, Trial, plan_trials
-from .tuned import Candidate, Tuning
+from ...experiments.experiment import Experiment
+from ...experiments.files.loading import experiment_of
+from ..definition.overwrites import replaces_key
+from ..definition.study_file import StudyError, StudyFile, TuneSection
+from ..planning.trials import Point, Trial, plan_trials
+from ..ranking.budgets import WITHIN, budgets_of
+from ..results import FAILED, UNSCORED, Result, Study, objective_of, tabulate
+from .record import Candidate, Tuning
 
 CANDIDATE = "candidate"
 """The column of a tuning trial that holds the number of its candidate, from 1."""

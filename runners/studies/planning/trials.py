@@ -9,22 +9,22 @@ from typing import Any, NamedTuple, TypeAlias
 import numpy as np
 import yaml
 
-from ...games.families.registry import FAMILIES
-from ...games.fleet.graphs import ARRAY_GRAPHS
-from ...topology import SCHEMES, generator_names, named
-from .._compat.stored_settings import replaced_defaults
-from .._compat.stored_studies import restored_topology
-from ..experiments.conditions import require_play
-from ..experiments.engine_settings import BUILT_IN, engine_uses, is_built_in
-from ..experiments.experiment import Experiment, ExperimentError
-from ..experiments.files.loading import experiment_of
-from .budgets import budgets_of
-from .columns.measures import require_measures
-from .overwrites import applying_order
-from .results import (
+from ....games.families.registry import FAMILIES
+from ....games.fleet.graphs import ARRAY_GRAPHS
+from ....topology import SCHEMES, generator_names, named
+from ..._compat.stored_settings import replaced_defaults
+from ..._compat.stored_studies import restored_topology
+from ...experiments.conditions import require_play
+from ...experiments.engine_settings import BUILT_IN, engine_uses, is_built_in
+from ...experiments.experiment import Experiment, ExperimentError
+from ...experiments.files.loading import experiment_of
+from ..columns.measures import require_measures
+from ..definition.overwrites import applying_order
+from ..definition.study_file import StudyError, StudyFile
+from ..ranking.budgets import budgets_of
+from ..results import (
     FAILED,
 )
-from .study import StudyError, StudyFile
 
 _SAMPLE, _REPLICATE = 0x5A, 0x5E
 """The spawn keys of a study's two random streams.

@@ -5,9 +5,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import lru_cache
 from typing import Any, NamedTuple
 
-from ..experiments.experiment import DESCRIPTIVE_KEYS
-from ..experiments.files.overrides import override, put_key
-from .study import StudyError, StudyFile
+from ...experiments.experiment import DESCRIPTIVE_KEYS
+from ...experiments.files.overrides import override, put_key
+from .study_file import StudyError, StudyFile
 
 _NOT_OF_TRIALS = ("name", *DESCRIPTIVE_KEYS, "audit.batches", "audit.stride", "play.checkpoint_seconds", "chosen")
 """The keys of an experiment that do not affect the result of a trial."""

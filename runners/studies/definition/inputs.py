@@ -4,10 +4,10 @@ import os
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ..experiments.files.built_in import built_in_list
-from ..experiments.files.input_record import search_beside, verified_search
-from ..experiments.files.inputs import SEARCH, Input, Search, locate, normalised, places_text
-from ..storage.paths import RunPath, run_path
+from ...experiments.files.built_in import built_in_list
+from ...experiments.files.input_record import search_beside, verified_search
+from ...experiments.files.inputs import SEARCH, Input, Search, locate, normalised, places_text
+from ...storage.paths import RunPath, run_path
 
 
 def experiment_beside(experiment: Any, study: RunPath) -> Any:

@@ -4,11 +4,11 @@ from collections.abc import Callable, Hashable, Sequence
 from functools import cache
 from typing import Any
 
-from ..evaluation.quality.examiner import Measurement
-from ..experiments.engine_settings import engine_uses
-from ..experiments.experiment import Experiment
-from ..experiments.sections.model.personal import personal_sections
-from ..experiments.sections.player_names import by_player
+from ...evaluation.quality.examiner import Measurement
+from ...experiments.engine_settings import engine_uses
+from ...experiments.experiment import Experiment
+from ...experiments.sections.model.personal import personal_sections
+from ...experiments.sections.player_names import by_player
 
 
 def plays_game(plan: Experiment) -> bool:

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from ..reports.numbers import MISSING, with_error
+from ...reports.numbers import MISSING, with_error
 
 
 @dataclass(frozen=True)

@@ -4,18 +4,18 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from ..experiments.conditions import Review, review_settings
-from ..experiments.engine_settings import engine_uses
-from ..experiments.experiment import Experiment, inputs_of
-from ..experiments.files.inputs import Input
-from ..experiments.sections.model.devices import devices_of
-from .checks.extras import missing_extras
-from .checks.obstacles import Obstacles, obstacles_of
-from .reuse.sources import Sources
-from .study import StudyFile
+from ...experiments.conditions import Review, review_settings
+from ...experiments.engine_settings import engine_uses
+from ...experiments.experiment import Experiment, inputs_of
+from ...experiments.files.inputs import Input
+from ...experiments.sections.model.devices import devices_of
+from ..checks.extras import missing_extras
+from ..checks.obstacles import Obstacles, obstacles_of
+from ..definition.study_file import StudyFile
+from ..reuse.sources import Sources
+from ..tuning.choice import plan_tuning, tuned_settings, tuning_file
+from ..tuning.record import Tuning
 from .trials import Trial, plan_trials
-from .tuned import Tuning
-from .tuning import plan_tuning, tuned_settings, tuning_file
 
 
 @dataclass(frozen=True)

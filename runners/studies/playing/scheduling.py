@@ -7,26 +7,26 @@ from collections.abc import Callable, Generator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, TypeAlias
 
-from ...topology import trusting
-from ...topology._support.ignored import warn_ignored
-from ...topology._support.machine_limits import usable_cpus
-from ...topology._support.names import script_definitions, using_definitions
-from ..engines.cluster.cluster_state import survey
-from ..engines.cluster.deployment import Deployment
-from ..engines.cluster.errors import ShortageError
-from ..engines.cluster.nodes import Node, Request
-from ..engines.cluster.placement import find_shortage
-from ..engines.cluster.provisioning import provide, require_whole_devices
-from ..engines.cluster.session import nodes, nodes_to_start, ray_session
-from ..engines.cluster.sharing import within_share
-from ..experiments.experiment import Experiment
-from ..experiments.prepare import deployment_of
-from ..experiments.sections.topology.graph import topology_graph
-from ..storage.credentials import without_credentials
+from ....topology import trusting
+from ....topology._support.ignored import warn_ignored
+from ....topology._support.machine_limits import usable_cpus
+from ....topology._support.names import script_definitions, using_definitions
+from ...engines.cluster.cluster_state import survey
+from ...engines.cluster.deployment import Deployment
+from ...engines.cluster.errors import ShortageError
+from ...engines.cluster.nodes import Node, Request
+from ...engines.cluster.placement import find_shortage
+from ...engines.cluster.provisioning import provide, require_whole_devices
+from ...engines.cluster.session import nodes, nodes_to_start, ray_session
+from ...engines.cluster.sharing import within_share
+from ...experiments.experiment import Experiment
+from ...experiments.prepare import deployment_of
+from ...experiments.sections.topology.graph import topology_graph
+from ...storage.credentials import without_credentials
+from ..definition.study_file import StudyError, StudyFile
+from ..planning.trials import Trial
+from ..results import Result
 from .idle_gpus import study_gpu_notes
-from .results import Result
-from .study import StudyError, StudyFile
-from .trials import Trial
 
 Play: TypeAlias = Callable[..., Result]
 """A function with the signature of `play_trial`."""

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterable
 
-from ..experiments.experiment import Experiment
-from ..experiments.sections.model.devices import devices_of, idle_gpu_notes
+from ...experiments.experiment import Experiment
+from ...experiments.sections.model.devices import devices_of, idle_gpu_notes
 
 
 def study_gpu_notes(devices: set[str], with_actors: Iterable[Experiment], gpus: float, *, serial: bool) -> list[str]:

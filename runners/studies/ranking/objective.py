@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, TypeAlias
 
-from ..reports.numbers import with_error
+from ...reports.numbers import with_error
 from .differences import LEVEL, difference_of
 
 _Row: TypeAlias = Mapping[str, Any]

@@ -4,10 +4,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict
 from typing import Any
 
-from ..experiments.files.plain_yaml import read_yaml
-from .columns.column_checks import require_columns
-from .results import Study, has_values, leading_columns
-from .study import StudyError, StudyFile
+from ...experiments.files.plain_yaml import read_yaml
+from ..columns.column_checks import require_columns
+from ..definition.study_file import StudyError, StudyFile
+from ..results import Study, has_values, leading_columns
 
 
 def parse_reference(texts: Sequence[str], study: StudyFile) -> dict[str, Any]:

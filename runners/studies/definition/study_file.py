@@ -10,32 +10,32 @@ from typing import Annotated, Any, Literal, get_args
 import yaml
 from pydantic import AfterValidator, BeforeValidator, Field, ValidationError, field_validator, model_validator
 
-from ...topology import UnknownNameError
-from .._compat.old_study_keys import renewed_study
-from .._compat.stored_studies import as_study_was_stored
-from ..engines.clocks import Axis
-from ..experiments.experiment import Experiment
-from ..experiments.files.built_in import built_in_names, built_in_text
-from ..experiments.files.loading import (
+from ....topology import UnknownNameError
+from ..._compat.old_study_keys import renewed_study
+from ..._compat.stored_studies import as_study_was_stored
+from ...engines.clocks import Axis
+from ...experiments.experiment import Experiment
+from ...experiments.files.built_in import built_in_names, built_in_text
+from ...experiments.files.loading import (
     dump_experiment,
     experiment_names,
     experiment_of,
     file_name,
     load_experiment,
 )
-from ..experiments.files.plain_yaml import YamlError, dump_yaml, read_yaml
-from ..experiments.files.python_values import Settings, setting_texts
-from ..experiments.sections.section import Section
-from ..reports.numbers import number_text
-from ..storage.credentials import without_credentials
-from ..storage.directory import format_of, require_readable
-from ..storage.file_names import require_file_name
-from ..storage.paths import RunPath
-from ..storage.stored import Stored, directory_of, holds_run
-from .budgets import budgets_of
-from .columns.metric_references import metric_entries, stored_entries
+from ...experiments.files.plain_yaml import YamlError, dump_yaml, read_yaml
+from ...experiments.files.python_values import Settings, setting_texts
+from ...experiments.sections.section import Section
+from ...reports.numbers import number_text
+from ...storage.credentials import without_credentials
+from ...storage.directory import format_of, require_readable
+from ...storage.file_names import require_file_name
+from ...storage.paths import RunPath
+from ...storage.stored import Stored, directory_of, holds_run
+from ..columns.metric_references import metric_entries, stored_entries
+from ..ranking.budgets import budgets_of
+from ..ranking.objective import Objective
 from .inputs import experiment_beside
-from .objective import Objective
 from .python_values import plain_study
 
 _MOST_SEEDS = 10_000

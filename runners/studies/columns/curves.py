@@ -5,15 +5,15 @@ from typing import Any
 
 import numpy as np
 
-from ...agents.metrics.declaration import (
+from ....agents.metrics.declaration import (
     FRACTION,
     NON_NEGATIVE,
     Declaration,
 )
-from ...agents.metrics.measures import MEASURES, own_metrics
-from ..evaluation.quality.examiner import Measurement
-from ..evaluation.trace import RECORD_METRICS
-from ..runs.records import evenly_spaced
+from ....agents.metrics.measures import MEASURES, own_metrics
+from ...evaluation.quality.examiner import Measurement
+from ...evaluation.trace import RECORD_METRICS
+from ...runs.records import evenly_spaced
 
 CURVE_POINTS = 100
 """The largest number of records in the curve of a trial."""

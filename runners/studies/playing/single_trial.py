@@ -15,29 +15,29 @@ import numpy as np
 from numpy.typing import NDArray
 from threadpoolctl import threadpool_limits
 
-from ...agents.personal.building import personal_model_of
-from ...games import Game
-from ...games.model_traits import building_on_cpu
-from ...topology._support.ignored import IgnoredSettingWarning
-from ..engines.published import PublishedBatches
-from ..evaluation.columns import examined_players
-from ..evaluation.quality.honest_scores import honest_measurements
-from ..evaluation.trace import aggregates_of
-from ..experiments.conditions import Review, review_for_game
-from ..experiments.files.loading import experiment_of
-from ..experiments.prepare import prepare
-from ..plain_values import finite
-from ..storage.credentials import without_credentials
-from .columns.column_checks import measure_columns
-from .columns.measures import KEPT_MESSAGES, Played, built_in_measures, measured, user_metrics
-from .columns.metrics import StudyMetricError, metric_columns
-from .curves import PREDICTED_CURVES, RECORDED_CURVES, TRAINING_TIME, curve_of
-from .directory import (
+from ....agents.personal.building import personal_model_of
+from ....games import Game
+from ....games.model_traits import building_on_cpu
+from ....topology._support.ignored import IgnoredSettingWarning
+from ...engines.published import PublishedBatches
+from ...evaluation.columns import examined_players
+from ...evaluation.quality.honest_scores import honest_measurements
+from ...evaluation.trace import aggregates_of
+from ...experiments.conditions import Review, review_for_game
+from ...experiments.files.loading import experiment_of
+from ...experiments.prepare import prepare
+from ...plain_values import finite
+from ...storage.credentials import without_credentials
+from ..columns.column_checks import measure_columns
+from ..columns.curves import PREDICTED_CURVES, RECORDED_CURVES, TRAINING_TIME, curve_of
+from ..columns.measures import KEPT_MESSAGES, Played, built_in_measures, measured, user_metrics
+from ..columns.metrics import StudyMetricError, metric_columns
+from ..columns.training_time import training_times
+from ..directory import (
     REVIEW,
 )
-from .results import FAILED, UNSCORED, Result
-from .training_time import training_times
-from .trials import Trial
+from ..planning.trials import Trial
+from ..results import FAILED, UNSCORED, Result
 
 _LARGE = 1.0
 """After a trial of more seconds than this, its memory is freed at once.

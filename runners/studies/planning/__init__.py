@@ -1,0 +1,1 @@
+"""Derives the trials of a study from its definition. Nothing is played or written."""

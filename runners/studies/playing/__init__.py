@@ -1,0 +1,1 @@
+"""Plays the trials of a study, in this process or as Ray tasks."""

@@ -1,0 +1,1 @@
+"""Chooses the settings of each method on validation rows."""

@@ -1,1 +1,1 @@
-"""Finds, before the first trial, what a study asks for but cannot get."""
+"""Finds, as early as possible, what a study asks for but cannot get."""

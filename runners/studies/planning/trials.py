@@ -18,13 +18,12 @@ from ...experiments.conditions import require_play
 from ...experiments.engine_settings import BUILT_IN, engine_uses, is_built_in
 from ...experiments.experiment import Experiment, ExperimentError
 from ...experiments.files.loading import experiment_of
+from ...storage.credentials import without_credentials
 from ..columns.measures import require_measures
 from ..definition.overwrites import applying_order
 from ..definition.study_file import StudyError, StudyFile
 from ..ranking.budgets import budgets_of
-from ..results import (
-    FAILED,
-)
+from ..results import FAILED, Result
 
 _SAMPLE, _REPLICATE = 0x5A, 0x5E
 """The spawn keys of a study's two random streams.
@@ -63,10 +62,19 @@ class Trial:
         settings = "".join(f"{key}={value}, " for key, value in self.values.items())
         return f"trial {self.number} ({settings}seed {self.seed})"
 
+    def with_settings(self, *settings: str) -> "Trial":
+        """Returns the trial with further settings, which are applied last."""
+        return replace(self, settings=(*self.settings, *settings))
+
     def row(self, error: str | None = None) -> dict[str, Any]:
         """Returns the trial's table row without metrics. The outcome is `failed` until a result replaces it."""
         names = {"trial": self.number, "point": self.point, "replicate": self.replicate}
         return {**names, **self.values, "seed": self.seed, "outcome": FAILED, "error": error}
+
+    def failure(self, error: str) -> Result:
+        """Returns the result that is stored if the trial cannot be played, or does not return."""
+        result: Result = without_credentials({"row": {**self.row(error), "seconds": 0.0}, "curve": None})
+        return result
 
 
 class Point(NamedTuple):
@@ -113,48 +121,75 @@ def plan_trials(
             f"{_MOST_TRIALS} trials; use fewer values, or mode: sample"
         )
     if points is None:
-        if (streams := study.seed_streams) is not None and not len(set(streams)) == len(streams) == study.points:
-            raise StudyError(
-                f"seed_streams is {streams!r:.60}, expected {study.points} different numbers; leave it out"
-            )
-        points = [Point(values, tuned(values)) for values in (_grid if study.mode == "grid" else _sample)(study)]
-    timed_budget = any(budget.seconds < math.inf for budget in budgets_of(study.budget))
-    variants = base.get("variants") or {}
-    fixed = [_setting(key, value, variants) for key, value in study.settings.items()]
-    order = applying_order(study, variants)
+        _require_seed_streams(study)
+        varied = _grid(study) if study.mode == "grid" else _sample(study)
+        points = [Point(values, tuned(values)) for values in varied]
     trials: list[Trial] = []
     in_seconds: dict[int, bool] = {}
-    for p, (values, further) in enumerate(points):
-        settings = [*fixed, *(_setting(key, values[key], variants) for key in order)]
-        settings += [_setting(key, value, variants) for key, value in further.items()]
-        settings += restored_topology(base)
-        plan = _checked_experiment(study, base, settings)
-        if restored := replaced_defaults(base, plan, settings):
-            settings += restored
-            plan = _checked_experiment(study, base, settings)
+    for p, point in enumerate(points):
+        plan, settings = _experiment_at(study, base, point)
         on_point(plan)
         if engine_uses(plan, "play.deadline"):  # Only such an engine has a clock that can run in seconds.
             in_seconds[p] = plan.network.in_seconds
-        elif timed_budget:
+        elif _has_timed_budget(study):
             raise StudyError(
                 f"the budget has seconds, but the engine {plan.play.runner} does not simulate them; set "
                 "play.runner=virtual, and play.mode=synchronous for rounds"
             )
-        if engine_uses(plan, "play.workers") and not engine_uses(plan, "cluster") and plan.play.workers is None:
-            settings.append("play.workers=1")  # trials share the machine among each other
-        for r in range(study.replicates):
-            if isinstance(study.seeds, int):
-                stream = (_REPLICATE, r) if study.paired else (_REPLICATE, study.seed_stream(p), r)
-                seed = int(np.random.SeedSequence(study.seed, spawn_key=stream).generate_state(1)[0])
-            else:
-                seed = study.seeds[r]
-            trials.append(Trial(len(trials), p, r, seed, values, (*settings, f"seed={seed}")))
-    if timed_budget and not (all if _IN_SECONDS in study.vary else any)(in_seconds.values()):
+        for r, seed in enumerate(_seeds_at(study, p)):
+            trials.append(Trial(len(trials), p, r, seed, point.values, (*settings, f"seed={seed}")))
+    return _with_common_time_unit(study, trials, in_seconds)
+
+
+def _require_seed_streams(study: StudyFile) -> None:
+    streams = study.seed_streams
+    if streams is not None and not len(set(streams)) == len(streams) == study.points:
+        raise StudyError(f"seed_streams is {streams!r:.60}, expected {study.points} different numbers; leave it out")
+
+
+def _seeds_at(study: StudyFile, point: int) -> list[int]:
+    if not isinstance(study.seeds, int):
+        return study.seeds
+    stream = (_REPLICATE,) if study.paired else (_REPLICATE, study.seed_stream(point))
+    sequences = (np.random.SeedSequence(study.seed, spawn_key=(*stream, r)) for r in range(study.seeds))
+    return [int(sequence.generate_state(1)[0]) for sequence in sequences]
+
+
+def _has_timed_budget(study: StudyFile) -> bool:
+    return any(budget.seconds < math.inf for budget in budgets_of(study.budget))
+
+
+def _with_common_time_unit(study: StudyFile, trials: list[Trial], in_seconds: Mapping[int, bool]) -> list[Trial]:
+    """Makes all trials count time in seconds if one of them does, unless the study varies the unit itself.
+
+    Arguments:
+        in_seconds: whether the times of a point have a unit, for the points whose engine can simulate seconds.
+    """
+    without_unit = {point for point, has_unit in in_seconds.items() if not has_unit}
+    if any(in_seconds.values()) and _IN_SECONDS not in study.vary:
+        return [
+            trial.with_settings(f"{_IN_SECONDS}=true") if trial.point in without_unit else trial for trial in trials
+        ]
+    if without_unit and _has_timed_budget(study):
         raise StudyError(f"the budget has seconds, but the network's times have no unit; set {_IN_SECONDS}=true")
-    if not any(in_seconds.values()) or _IN_SECONDS in study.vary:
-        return trials
-    bare = {p for p, timed in in_seconds.items() if not timed}
-    return [replace(t, settings=(*t.settings, f"{_IN_SECONDS}=true")) if t.point in bare else t for t in trials]
+    return trials
+
+
+def _experiment_at(study: StudyFile, base: Mapping[str, Any], point: Point) -> tuple[Experiment, list[str]]:
+    """Returns the checked experiment of a point, and the settings of its trials apart from the seed."""
+    variants = base.get("variants") or {}
+    settings = [_setting(key, value, variants) for key, value in study.settings.items()]
+    settings += [_setting(key, point.values[key], variants) for key in applying_order(study, variants)]
+    settings += [_setting(key, value, variants) for key, value in point.settings.items()]
+    settings += restored_topology(base)
+    plan = _checked_experiment(study, base, settings)
+    if restored := replaced_defaults(base, plan, settings):
+        settings += restored
+        plan = _checked_experiment(study, base, settings)
+    has_local_workers = engine_uses(plan, "play.workers") and not engine_uses(plan, "cluster")
+    if has_local_workers and plan.play.workers is None:
+        settings.append("play.workers=1")  # The trials share the machine.
+    return plan, settings
 
 
 def _checked_experiment(study: StudyFile, base: Mapping[str, Any], settings: Sequence[str]) -> Experiment:
@@ -181,14 +216,18 @@ def _checked_experiment(study: StudyFile, base: Mapping[str, Any], settings: Seq
     if watching:
         raise StudyError(f"observe.{watching[0]} tracks single runs, not the trials of a study; leave it out")
     require_play(plan)
-    # A misspelt name would fail every trial. Errors that show only when the game is built are left to the trials.
+    _require_known_names(plan)
+    return plan
+
+
+def _require_known_names(plan: Experiment) -> None:
+    """Refuses a misspelt name, which would fail every trial. Errors in building the game are left to the trials."""
     if plan.topology.generator is not None:
         named("generator", plan.topology.generator, dict.fromkeys([*generator_names(), *ARRAY_GRAPHS]))
     if plan.alpha.scheme is not None:
         named("alpha scheme", plan.alpha.scheme, SCHEMES)
     if plan.model.family is not None:
         named("family", plan.model.family, dict.fromkeys(FAMILIES))
-    return plan
 
 
 def _setting(key: str, value: Any, variants: Mapping[str, Any]) -> str:

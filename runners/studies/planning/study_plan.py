@@ -1,0 +1,86 @@
+"""Plans both stages of a study: the trials of `tune` on validation rows, and the trials on test rows."""
+
+from dataclasses import dataclass, replace
+from itertools import chain
+from typing import Any
+
+from ...experiments.files.inputs import SEARCH
+from ...storage.paths import RunPath, run_path
+from ..columns.column_checks import require_figures
+from ..definition.inputs import missing_input, study_search
+from ..definition.request import StudyRequest
+from ..definition.study_file import StudyError, StudyFile
+from ..directory import edited_metrics, finished_trials, read_metric_code
+from ..reuse.revisions import continued, revised_keys
+from ..reuse.sources import Sources
+from .plans import Plans
+
+
+@dataclass(frozen=True)
+class StudyPlan:
+    """What is known about a study before its directory is locked or written to.
+
+    Arguments:
+        request: what the caller has asked for.
+        main: the trials on test rows, without the settings that tuning will choose.
+        candidates: the trials on validation rows.
+        stored_rows: the rows of the main trials that the directory already holds.
+        changed_input: an error message if an input file has changed or gone missing since the study began.
+    """
+
+    request: StudyRequest
+    main: Plans
+    candidates: Plans
+    stored_rows: list[dict[str, Any]]
+    changed_input: str | None
+
+    @property
+    def file(self) -> StudyFile:
+        """The definition, with its experiment written out."""
+        return self.main.file
+
+    @property
+    def sources(self) -> Sources:
+        """The state of the user's code and files, which both stages share."""
+        return self.main.sources
+
+    @property
+    def pending(self) -> int:
+        """The number of main trials that the directory lacks."""
+        return len(self.main.trials) - len(self.stored_rows)
+
+
+def plan_study(request: StudyRequest) -> StudyPlan:
+    """Plans the trials of a study. If its directory holds a study, the defaults and seeds of that study apply.
+
+    Raises:
+        StudyError: the definition is invalid, the directory holds an unrelated study, or a recorded input is missing.
+    """
+    out = request.out
+    file = continued(request.file.whole(), out)
+    revised = revised_keys(out, file)
+    search, changed_input = study_search(request.source, request.file.experiment, out)
+    if revised and not request.resumed:  # The files of the new definition count, even if the recorded ones still exist.
+        search = replace(search, pinned={})
+
+    base = file.base() | {SEARCH: vars(search)}
+    sources = Sources()
+    candidates = Plans.of_candidates(file, base, sources)
+    main = Plans.of(file, base, sources)
+
+    require_figures(file, main.player_metrics)
+    if revised and out is not None:
+        inputs = chain(*main.inputs.values(), *candidates.inputs.values())
+        if missing := missing_input(run_path(out), search, inputs):
+            raise StudyError(missing)
+    stored_rows = [] if revised else _stored_rows(out, file)
+    return StudyPlan(request, main, candidates, stored_rows, changed_input)
+
+
+def _stored_rows(out: RunPath | str | None, file: StudyFile) -> list[dict[str, Any]]:
+    """Returns the rows of the successful trials that a directory already holds, except those with outdated metrics."""
+    if out is None:
+        return []
+    results = finished_trials(run_path(out), file)
+    code = read_metric_code(run_path(out))
+    return [one["row"] for one in results if not edited_metrics([one], code)]

@@ -1,0 +1,192 @@
+"""Tunes and plays a study whose directory is ready, and stores each trial as it ends."""
+
+import time
+from collections.abc import Callable, Generator, Mapping
+from contextlib import closing
+from dataclasses import dataclass, field
+from typing import Any, final
+
+from ..._compat.mislabelled_trials import order_mark
+from ..._compat.pooling import pooling_note
+from ...experiments.conditions import warnings_of
+from ...experiments.files.input_record import record_inputs
+from ...runs.progress import in_notebook, optional_display
+from ...storage.paths import RunPath
+from ..checks.study_checks import StudyChecks
+from ..directory import (
+    METRIC_CODE,
+    REVIEW,
+    TUNING_FOLDER,
+    edited_metrics,
+    finished_trials,
+    read_tuning,
+    write_tables,
+    write_trial,
+    write_tuning,
+)
+from ..log import warn
+from ..planning.plans import Plans
+from ..planning.trials import Trial
+from ..results import FAILED, Result, Study
+from ..reuse.reconciling import Reconciled
+from ..reuse.sources import SOURCES
+from ..tuning.choice import choose
+from ..tuning.record import Tuning
+from .scheduling import play_all
+from .single_trial import STOP
+
+_SECONDS = 5.0
+"""The interval, in seconds, at which the tables are rewritten during play."""
+
+_NO_CANDIDATE = "not played, because none of its candidates has a value on the validation rows"
+
+
+@final
+class Session:
+    """Plays the two stages of one call of `study`, which describes the keyword arguments.
+
+    `finished` holds the results of the trials on test rows that have ended so far.
+    """
+
+    def __init__(
+        self,
+        stored: Reconciled,
+        measures: Mapping[str, Any],
+        *,
+        jobs: int | None,
+        address: str | None,
+        on_start: Callable[[RunPath, int, int], None] | None,
+        on_trial: Callable[[dict[str, Any]], None] | None,
+    ) -> None:
+        self.finished = list(stored.finished)
+        self._stored = stored
+        self._measures = measures
+        self._jobs = jobs
+        self._address = address
+        self._on_start = on_start
+        self._on_trial = on_trial
+
+    def tune(self, candidates: Plans) -> Tuning | None:
+        """Chooses among the candidates by trials on validation rows. The result is None for a study without `tune`."""
+        tuning = read_tuning(self._stored.where)
+        if not candidates.trials:
+            return tuning
+        binding = tuning if self.finished else None  # Stored choices bind only once trials have been played with them.
+        if binding is not None and binding.complete:
+            return binding
+        tuning = choose(self._stored.plans.file, self._validate(candidates), binding)
+        write_tuning(self._stored.where, tuning)
+        return tuning
+
+    def play(self, tuning: Tuning | None, checks: StudyChecks) -> None:
+        """Plays the unfinished trials on test rows, with the settings that tuning has chosen."""
+        plans = self._stored.plans
+        if tuning is not None:
+            plans = Plans.of(plans.file, plans.base, plans.sources, tuning)
+        stage = _Stage(self._stored.where, plans, self.finished, tuning, order_mark(plans.file, plans.base["variants"]))
+        written = time.monotonic()
+        with closing(self._complete(stage)) as results:
+            for result in results:
+                if _succeeded(result):
+                    checks.after_trial(result, plans, is_last=len(self.finished) >= len(plans.trials))
+                if time.monotonic() - written > _SECONDS:
+                    self.write_tables()
+                    written = time.monotonic()
+
+    def write_tables(self) -> Study:
+        """Rewrites the tables of the trials on test rows, and returns the study."""
+        return write_tables(self._stored.where, self._stored.plans.file, self.finished)
+
+    def _validate(self, candidates: Plans) -> list[Result]:
+        """Plays the unfinished trials of the candidates, and returns the results of all of them."""
+        folder = self._stored.where / TUNING_FOLDER
+        code = self._stored.metric_code
+        finished = [one for one in finished_trials(folder, candidates.file) if not edited_metrics([one], code)]
+        stage = _Stage(folder, candidates, finished)
+        list(self._complete(stage))
+        ignored = warnings_of(*candidates.reviews, *(result.get(REVIEW, {}) for result in stage.finished))
+        tables = write_tables(folder, candidates.file, stage.finished)
+        for note in (*ignored.values(), *tables.notes):
+            warn(f"tuning: {note}")
+        return stage.finished
+
+    def _complete(self, stage: "_Stage") -> Generator[Result]:
+        """Reuses or plays the pending trials of a stage, and stores them. Yields the results that are new."""
+        self._reuse(stage)
+        warn(pooling_note(stage.finished, stage.plans.digests))
+        if self._on_start is not None:
+            self._on_start(stage.folder, len(stage.finished), len(stage.pending()))
+        total = len(stage.plans.trials)
+        display = optional_display(wanted=self._on_trial is None and in_notebook())
+        with display as progress, closing(self._play_pending(stage)) as results:
+            for result in results:
+                if STOP in result:
+                    raise result[STOP]
+                if _succeeded(result):
+                    result |= self._digests(stage.plans, result["row"]["point"])
+                self._keep(stage, result)
+                progress(len(stage.finished), total, f"{len(stage.finished)} of {total} trials")
+                if self._on_trial is not None:
+                    self._on_trial(result["row"])
+                yield result
+
+    def _reuse(self, stage: "_Stage") -> None:
+        reused = self._stored.earlier.reusable(stage.plans, stage.pending())
+        if reused:
+            warn(
+                f"{len(reused)} of the {len(stage.plans.trials)} trials in {stage.folder} are unchanged and are reused"
+            )
+        for result in reused:
+            self._keep(stage, result)
+
+    def _play_pending(self, stage: "_Stage") -> Generator[Result]:
+        """Yields the result of each pending trial. A trial for which tuning chose nothing fails without play."""
+        playable = []
+        for trial in stage.pending():
+            if stage.tuning is not None and stage.tuning.chosen(trial.values) is None:
+                yield trial.failure(_NO_CANDIDATE)
+            else:
+                playable.append(trial)
+        yield from play_all(stage.plans, playable, self._measures, jobs=self._jobs, address=self._address)
+
+    def _digests(self, plans: Plans, point: int) -> dict[str, dict[str, str]]:
+        """Returns the entries of a result by which later edits of the user's code and files are detected."""
+        digests = {METRIC_CODE: self._stored.metric_code, SOURCES: plans.digests[point]}
+        return {key: value for key, value in digests.items() if value}
+
+    def _keep(self, stage: "_Stage", result: Result) -> None:
+        point = result["row"]["point"]
+        # The inputs of a failed trial are not recorded, so that the user can still correct them.
+        if _succeeded(result) and point not in stage.recorded_points:
+            record_inputs(self._stored.where, stage.plans.inputs[point])
+            stage.recorded_points.add(point)
+        stage.finished.append(result)
+        write_trial(stage.folder, {**result, **stage.mark})
+
+
+@dataclass
+class _Stage:
+    """The progress of the trials on validation rows, or of those on test rows.
+
+    Arguments:
+        folder: where the trials are stored.
+        finished: the results so far. New ones are appended to this list.
+        tuning: the choices with which the trials were planned.
+        mark: further entries to store with each result.
+        recorded_points: the points whose input files this stage has recorded.
+    """
+
+    folder: RunPath
+    plans: Plans
+    finished: list[Result]
+    tuning: Tuning | None = None
+    mark: Mapping[str, bool] = field(default_factory=dict)
+    recorded_points: set[int] = field(default_factory=set)
+
+    def pending(self) -> list[Trial]:
+        numbers = {result["row"]["trial"] for result in self.finished}
+        return [trial for trial in self.plans.trials if trial.number not in numbers]
+
+
+def _succeeded(result: Result) -> bool:
+    return bool(result["row"]["outcome"] != FAILED)

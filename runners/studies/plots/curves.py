@@ -1,10 +1,14 @@
 """Figures of kind `curves`: the mean of a metric over time."""
 
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from typing import Any, get_args
 
 import numpy as np
 import pyarrow as pa
+from matplotlib.axes import Axes
 from matplotlib.lines import Line2D
+from numpy.typing import NDArray
 
 from ...engines.clocks import Axis, mixed_clocks_note
 from ...evaluation.pictures import LINE_STYLES, Panels, Picture, curve_style, plain_texts
@@ -16,10 +20,10 @@ from ..definition.study_file import FigureSection, StudyError
 from ..directory import as_study
 from ..results import Rows
 from .captions import describe
-from .intervals import Sample, intervals_of
+from .intervals import Intervals, Sample, intervals_of
 from .labels import Labels
 from .layout import LONGEST, add_legend, new_panel
-from .mean_curves import common_grid, mean_band, on_grid, trial_curves
+from .mean_curves import Curve, common_grid, mean_band, on_grid, trial_curves
 from .trials import (
     MOST_SERIES,
     describe_means,
@@ -35,6 +39,13 @@ _WORK = "the runs share no clock: moves measure work, and do not show which run 
 _INTERPOLATED = "lines without markers are interpolated, because their trials were measured at different positions"
 
 _TRAINED = "the time includes the training of personal networks"
+
+_BAND = "shaded: the prediction ± 2 standard deviations of a single run"
+
+_NO_BAND = "these trials have no predicted band"
+
+_MOST_HIDDEN = 5
+"""The largest number of hidden series that a note names."""
 
 _PREDICTED: dict[str, Any] = {"linewidth": 0.9, "color": "black", "linestyle": (0, (3, 2))}
 
@@ -59,80 +70,130 @@ def draw_curves(found: Stored, section: FigureSection, *, ax: Panels | None = No
     found = as_study(found)
     if found.curves is None:
         return None
-    rows, y = shown_trials(found, section), section.y[0]
-    clocks = clocks_of(rows)
-    over = require_axis(section.x or None, clocks)
-    if over == "seconds":
-        _require_wall_clock(found.curves, rows)
-    banded = PREDICTED_CURVES[0] in section.y[1:]
-    require_columns(found.curves.column_names, (over, y, *(PREDICTED_CURVES if banded else ())), "curves.parquet")
-    require_numbers(found.curves, (over, y))
-    log, log_x = section.y_scale == "log", section.x_scale == "log"
-    table, trained = found.curves, set[int]()
-    if over == "simulated_time" and y in SCORE_CURVES and TRAINING_TIME in table.column_names:
-        table, trained = _with_training(table)
-    curves = trial_curves(table, over, [y], log_x=log_x, log_y=log)
-    hidden = []
-    predicted = trial_curves(found.curves, over, PREDICTED_CURVES, log_x=log_x, log_y=log) if banded else {}
-    drawn: list[tuple[int, str, Any, Sample]] = []
-    bands: dict[int, Any] = {}
-    interpolated: set[int] = set()
-    for k, (label, series) in enumerate(series_of(rows, section.by)):
-        trials = [row for row in series if row["trial"] in curves]
-        # A single point would shrink the range that all trials of its series cover to nothing.
-        trials = [row for row in trials if len(curves[row["trial"]].x) > 1] or trials
-        if not trials:
-            hidden.append(f"{label:.{LONGEST}}")
-        else:
-            lines = [curves[row["trial"]] for row in trials]
-            places = common_grid(lines, log=log_x)
-            if len(places) > 1 and not all(np.array_equal(line.x, places) for line in lines):
-                interpolated.add(k)
-            drawn.append((k, label, places, Sample([row["seed"] for row in trials], on_grid(lines, places, log=log))))
-            if all(row["trial"] in predicted for row in trials):
-                bands[k] = mean_band([predicted[row["trial"]] for row in trials], places, log=log)
-    if not drawn:
+    rows = shown_trials(found, section)
+    x = require_axis(section.x or None, clocks_of(rows))
+    _require_curves(found.curves, rows, section, x)
+    means = _average(found.curves, rows, section, x)
+    if not means.lines:
         return None
-    same_times = all(np.array_equal(places, drawn[0][2]) for _, _, places, _ in drawn)
-    intervals = intervals_of([sample for *_, sample in drawn], comparable=same_times)
+
     figure, panel = new_panel(section, ax=ax)
-    entries = []
-    for (k, label, places, sample), half in zip(drawn, intervals.halves, strict=True):
-        middle, low, high = mean_and_interval(sample, half, log, y)
-        style = curve_style(k, len(places))
-        if k in interpolated:
-            turn = k + k // (MOST_SERIES // 2)  # a colour that is used again gets another line style
-            dashes = "-" if bands else LINE_STYLES[turn % len(LINE_STYLES)]  # predictions are dashed
-            style |= {"marker": "none", "linestyle": dashes}
-        if len(places) == 1:
-            style |= {"linestyle": "none", "markersize": 7, "zorder": 3}
-        (line,) = panel.plot(places, middle, linewidth=1.3, **style)
-        entries += [(line, label)] if section.by else []
-        if k in bands:
-            expected, low, high = bands[k]
-            panel.plot(places, expected, **_PREDICTED)
-        if (k in bands or not bands) and (high > low).any():
-            if np.ptp(places) == 0:
-                panel.vlines(places, low, high, color=line.get_color(), alpha=0.35, linewidth=3)
-            else:
-                panel.fill_between(places, low, high, color=line.get_color(), alpha=0.18, linewidth=0)
-    if bands:
-        entries.append((Line2D([], [], **_PREDICTED), "predicted"))
-        note = "shaded: the prediction ± 2 standard deviations of a single run"
-    else:
-        note = intervals.describe(f"the line {drawn[intervals.reference or 0][1]:.{LONGEST}}")
-    warning = _WORK if over == "moves" and mixed_clocks_note(clocks) else ""
-    shows = describe_means([sample for *_, sample in drawn], log)
-    unpredicted = "these trials have no predicted band" if banded and not bands else ""
-    between = _INTERPOLATED if interpolated else ""
-    training = _TRAINED if trained & {row["trial"] for row in rows} else ""
-    absent = f"no value fits these axes: {', '.join(hidden[:5])}{', …' if hidden[5:] else ''}" if hidden else ""
-    labels, is_clock = Labels.of(found, section, rows), over in get_args(Axis) and over not in section.labels
-    panel.set(xlabel=next(iter(clocks)).label(over) if is_clock else labels.axis(over), ylabel=labels.axis(y))
+    entries = _draw_means(panel, means, section)
+    labels = Labels.of(found, section, rows)
+    panel.set(xlabel=_x_label(labels, x), ylabel=labels.axis(section.y[0]))
     add_legend(panel, entries, labels.setting(section.by, rows))
-    notes = [note, between, training, absent, unpredicted, warning, omitted_series(rows, section.by)]
-    describe(figure, found, section, shows, notes)
+    shows = describe_means([line.sample for line in means.lines], section.y_scale == "log")
+    describe(figure, found, section, shows, _notes(means, rows, section, x))
     return figure
+
+
+@dataclass(frozen=True)
+class _Line:
+    """The curves of one series on a common grid.
+
+    Arguments:
+        number: the index of the series, which determines its style.
+        grid: `[points]`, the horizontal positions.
+        sample: `[trials, points]`, the values there, or their logarithms.
+        interpolated: whether the trials were measured at other positions.
+        band: the mean prediction with its lower and upper limit, or None unless all trials have one.
+    """
+
+    number: int
+    label: str
+    grid: NDArray[np.float64]
+    sample: Sample
+    interpolated: bool
+    band: Sequence[NDArray[np.float64]] | None
+
+
+@dataclass(frozen=True)
+class _Means:
+    """The numbers that a figure of curves shows.
+
+    Arguments:
+        intervals: the confidence interval of each line.
+        hidden: the labels of the series without a value that fits the axes.
+        includes_training: whether the time of any trial includes the training of personal networks.
+    """
+
+    lines: Sequence[_Line]
+    intervals: Intervals
+    hidden: Sequence[str]
+    includes_training: bool
+
+    @property
+    def has_bands(self) -> bool:
+        return any(line.band is not None for line in self.lines)
+
+
+def _asks_for_band(section: FigureSection) -> bool:
+    return PREDICTED_CURVES[0] in section.y[1:]
+
+
+def _require_curves(table: pa.Table, rows: Rows, section: FigureSection, x: str) -> None:
+    if x == "seconds":
+        _require_wall_clock(table, rows)
+    predicted = PREDICTED_CURVES if _asks_for_band(section) else ()
+    require_columns(table.column_names, (x, section.y[0], *predicted), "curves.parquet")
+    require_numbers(table, (x, section.y[0]))
+
+
+def _require_wall_clock(curves: pa.Table, rows: Rows) -> None:
+    timed = curves.filter(curves["seconds"].is_valid())["trial"].to_pylist() if "seconds" in curves.column_names else []
+    if {row["trial"] for row in rows} - set(timed):
+        raise StudyError(
+            "the axis is wall-clock time, which only compared runs outside virtual time have; use simulated_time, "
+            "moves or bytes"
+        )
+
+
+def _average(table: pa.Table, rows: Rows, section: FigureSection, x: str) -> _Means:
+    """Groups the curves of the trials in `rows` into series, and computes their intervals."""
+    y = section.y[0]
+    scales = {"log_x": section.x_scale == "log", "log_y": section.y_scale == "log"}
+    predicted = trial_curves(table, x, PREDICTED_CURVES, **scales) if _asks_for_band(section) else {}
+    trained = set[int]()
+    if x == "simulated_time" and y in SCORE_CURVES and TRAINING_TIME in table.column_names:
+        table, trained = _with_training(table)
+    measured = trial_curves(table, x, [y], **scales)
+
+    lines = []
+    hidden = []
+    for number, (label, series) in enumerate(series_of(rows, section.by)):
+        if trials := _with_curves(series, measured):
+            lines.append(_line_of(number, label, trials, measured, predicted, section))
+        else:
+            hidden.append(label)
+    same_grid = all(np.array_equal(line.grid, lines[0].grid) for line in lines)
+    intervals = intervals_of([line.sample for line in lines], comparable=same_grid)
+    return _Means(lines, intervals, hidden, includes_training=any(row["trial"] in trained for row in rows))
+
+
+def _with_curves(series: Rows, curves: Mapping[int, Curve]) -> Rows:
+    """Returns the trials of a series whose curves are averaged."""
+    trials = [row for row in series if row["trial"] in curves]
+    # A single point would shrink the range that all trials of its series cover to nothing.
+    return [row for row in trials if len(curves[row["trial"]].x) > 1] or trials
+
+
+def _line_of(
+    number: int,
+    label: str,
+    trials: Rows,
+    measured: Mapping[int, Curve],
+    predicted: Mapping[int, Curve],
+    section: FigureSection,
+) -> _Line:
+    log_y = section.y_scale == "log"
+    curves = [measured[row["trial"]] for row in trials]
+    grid = common_grid(curves, log=section.x_scale == "log")
+    sample = Sample([row["seed"] for row in trials], on_grid(curves, grid, log=log_y))
+    interpolated = len(grid) > 1 and not all(np.array_equal(curve.x, grid) for curve in curves)
+    band = None
+    if all(row["trial"] in predicted for row in trials):
+        band = mean_band([predicted[row["trial"]] for row in trials], grid, log=log_y)
+    return _Line(number, label, grid, sample, interpolated, band)
 
 
 def _with_training(curves: pa.Table) -> tuple[pa.Table, set[int]]:
@@ -143,10 +204,77 @@ def _with_training(curves: pa.Table) -> tuple[pa.Table, set[int]]:
     return curves.set_column(curves.column_names.index("simulated_time"), "simulated_time", ready), trials
 
 
-def _require_wall_clock(curves: pa.Table, rows: Rows) -> None:
-    timed = curves.filter(curves["seconds"].is_valid())["trial"].to_pylist() if "seconds" in curves.column_names else []
-    if {row["trial"] for row in rows} - set(timed):
-        raise StudyError(
-            "the axis is wall-clock time, which only compared runs outside virtual time have; use simulated_time, "
-            "moves or bytes"
-        )
+def _draw_means(panel: Axes, means: _Means, section: FigureSection) -> list[tuple[Line2D, str]]:
+    """Draws each line with its predicted band, or with its interval if no line has a band. Returns legend entries."""
+    entries = []
+    for line, half in zip(means.lines, means.intervals.halves, strict=True):
+        mean, low, high = mean_and_interval(line.sample, half, section.y_scale == "log", section.y[0])
+        (drawn,) = panel.plot(line.grid, mean, linewidth=1.3, **_style(line, has_bands=means.has_bands))
+        if section.by:
+            entries.append((drawn, line.label))
+        if line.band is not None:
+            expected, lowest, highest = line.band
+            panel.plot(line.grid, expected, **_PREDICTED)
+            _shade(panel, line.grid, lowest, highest, drawn.get_color())
+        elif not means.has_bands:
+            _shade(panel, line.grid, low, high, drawn.get_color())
+    if means.has_bands:
+        entries.append((Line2D([], [], **_PREDICTED), "predicted"))
+    return entries
+
+
+def _style(line: _Line, *, has_bands: bool) -> dict[str, Any]:
+    style = curve_style(line.number, len(line.grid))
+    if line.interpolated:
+        turn = line.number + line.number // (MOST_SERIES // 2)  # A colour that is used again gets another line style.
+        dashes = "-" if has_bands else LINE_STYLES[turn % len(LINE_STYLES)]  # Predictions are dashed.
+        style |= {"marker": "none", "linestyle": dashes}
+    if len(line.grid) == 1:
+        style |= {"linestyle": "none", "markersize": 7, "zorder": 3}
+    return style
+
+
+def _shade(
+    panel: Axes, x: NDArray[np.float64], low: NDArray[np.float64], high: NDArray[np.float64], colour: Any
+) -> None:
+    if not (high > low).any():
+        return
+    if np.ptp(x) == 0:
+        panel.vlines(x, low, high, color=colour, alpha=0.35, linewidth=3)
+    else:
+        panel.fill_between(x, low, high, color=colour, alpha=0.18, linewidth=0)
+
+
+def _x_label(labels: Labels, x: str) -> str:
+    if x in get_args(Axis) and x not in labels.custom:
+        return next(iter(labels.clocks)).label(x)
+    return labels.axis(x)
+
+
+def _notes(means: _Means, rows: Rows, section: FigureSection, x: str) -> list[str]:
+    notes = [_shading_note(means)]
+    if any(line.interpolated for line in means.lines):
+        notes.append(_INTERPOLATED)
+    if means.includes_training:
+        notes.append(_TRAINED)
+    if means.hidden:
+        notes.append(_hidden_note(means.hidden))
+    if _asks_for_band(section) and not means.has_bands:
+        notes.append(_NO_BAND)
+    if x == "moves" and mixed_clocks_note(clocks_of(rows)):
+        notes.append(_WORK)
+    return [*notes, omitted_series(rows, section.by)]
+
+
+def _shading_note(means: _Means) -> str:
+    if means.has_bands:
+        return _BAND
+    reference = means.lines[means.intervals.reference or 0]
+    return means.intervals.describe(f"the line {reference.label[:LONGEST]}")
+
+
+def _hidden_note(labels: Sequence[str]) -> str:
+    names = [label[:LONGEST] for label in labels[:_MOST_HIDDEN]]
+    if len(labels) > _MOST_HIDDEN:
+        names.append("…")
+    return f"no value fits these axes: {', '.join(names)}"

@@ -1,6 +1,7 @@
 """Figures of kind `lines`: means over seeds against a setting, with confidence intervals."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -44,53 +45,112 @@ def draw_lines(found: Stored, section: FigureSection, *, ax: Panels | None = Non
     trials = shown_trials(found, section, section.x, *section.y)
     rows, unit = with_numbers(trials, section.x)
     rows, baselines = _split_numbers(rows, section.x)
-    places, labels = categories_of(rows, section.x), Labels.of(found, section, trials)
-    y_title, y_labels = labels.shared(section.y)
+    places = categories_of(rows, section.x)
     series = series_of(rows, section.by)
     means = [_means([one for _, one in series], section, y, places, objective_of(found)) for y in section.y]
-    if not any(line for column in means for line in column.lines):
+    samples = [sample for column in means for sample in column.samples]
+    if not samples:
         return None
+
+    labels = Labels.of(found, section, trials)
+    y_title, y_labels = labels.shared(section.y)
+    plot = _LinePlot(section, means, [label for label, _ in series], y_labels, categorical=bool(places))
     figure, panel = new_panel(section, ax=ax)
-    levels: list[Line2D] = []
-    for k, (label, _) in enumerate(series):
-        for m, (y, column) in enumerate(zip(section.y, means, strict=True)):
-            if not column.lines[k]:
-                continue
-            x, mean, low, high = np.array(column.lines[k], float).T
-            shift = offset_of(k * len(means) + m, len(series) * len(means)) if places else 0.0
-            style = _style(section, k, m, joined=not places and len(x) > 1)
-            panel.plot(x + shift, mean, **style)
-            if (high > low).any() and (places or len(x) == 1 or column.reference is not None):
-                bars = [mean - low, high - mean]
-                panel.errorbar(x + shift, mean, yerr=bars, fmt="none", color=style["color"], capsize=3)
-            elif (high > low).any():
-                panel.fill_between(x, low, high, color=style["color"], alpha=0.18, linewidth=0)
-            if column.reference is not None and column.reference[0] == k:
-                _, at, height = column.reference
-                panel.scatter(at + shift, height, s=110, facecolor="none", edgecolor="black", linewidth=0.8, zorder=4)
-            own = [row for row in baselines if section.by is None or value_text(row[section.by]) == label]
-            suffix = [*([label] if section.by else []), *([y_labels[m]] if len(means) > 1 else [])]
-            _draw_levels(panel, own, section, y, style["color"], suffix, levels)
+    levels = plot.draw(panel, baselines)
     label_categories(panel, places)
-    panel.set(xlabel=labels.setting(section.x, rows) if places else labels.axis(section.x, unit), ylabel=y_title)
-
-    entries = []
-    for k, (label, _) in enumerate(series if section.by else ()):
-        if any(column.lines[k] for column in means):
-            entries.append((Line2D([], [], **_style(section, k, 0, joined=not places)), label))
-    for m, label in enumerate(y_labels if len(means) > 1 else ()):
-        if any(means[m].lines):
-            grey = {"color": "0.3"} if section.by else {}
-            entries.append((Line2D([], [], **_style(section, 0, m, joined=not places) | grey), label))
-    add_legend(panel, entries + [(line, str(line.get_label())) for line in levels], labels.setting(section.by, rows))
-
-    notes = {label: column.note for label, column in zip(y_labels, means, strict=True) if column.note}
-    texts = [*notes.values()][:1] if len(set(notes.values())) == 1 else [f"{y}: {note}" for y, note in notes.items()]
-    shows = describe_means([sample for column in means for sample in column.samples], section.y_scale == "log")
-    describe(
-        figure, found, section, shows, [*texts, _omitted_points(series, section), omitted_series(rows, section.by)]
-    )
+    x_title = labels.setting(section.x, rows) if places else labels.axis(section.x, unit)
+    panel.set(xlabel=x_title, ylabel=y_title)
+    add_legend(panel, [*plot.series_entries(), *plot.column_entries(), *levels], labels.setting(section.by, rows))
+    notes = [*plot.interval_notes(), _omitted_points(series, section), omitted_series(rows, section.by)]
+    describe(figure, found, section, describe_means(samples, section.y_scale == "log"), notes)
     return figure
+
+
+@dataclass(frozen=True)
+class _LinePlot:
+    """The lines of a figure, one for each series and each column of `y`.
+
+    Arguments:
+        means: the means of each column.
+        categorical: whether the values of `x` are categories, whose points stand side by side and are not joined.
+    """
+
+    section: FigureSection
+    means: Sequence["_Means"]
+    series_labels: Sequence[str]
+    column_labels: Sequence[str]
+    categorical: bool
+
+    def draw(self, panel: Axes, baselines: Rows) -> list[tuple[Line2D, str]]:
+        """Draws the lines, and horizontal lines for the trials in `baselines`. Returns the legend entries of these."""
+        by = self.section.by
+        levels: list[Line2D] = []
+        for series, label in enumerate(self.series_labels):
+            own_baselines = [row for row in baselines if by is None or value_text(row[by]) == label]
+            for column, y in enumerate(self.section.y):
+                if self.means[column].lines[series]:
+                    colour = self._draw_line(panel, series, column)
+                    _draw_levels(panel, own_baselines, self.section, y, colour, self._names(series, column), levels)
+        return [(line, str(line.get_label())) for line in levels]
+
+    def series_entries(self) -> Iterator[tuple[Line2D, str]]:
+        """Yields a legend entry for each value of `by` that has a line."""
+        if not self.section.by:
+            return
+        for series, label in enumerate(self.series_labels):
+            if any(column.lines[series] for column in self.means):
+                yield Line2D([], [], **_style(self.section, series, 0, joined=not self.categorical)), label
+
+    def column_entries(self) -> Iterator[tuple[Line2D, str]]:
+        """Yields a legend entry for each column that has a line, if the figure has several columns."""
+        if len(self.means) == 1:
+            return
+        for column, label in enumerate(self.column_labels):
+            if any(self.means[column].lines):
+                style = _style(self.section, 0, column, joined=not self.categorical)
+                if self.section.by:  # Colours stand for the series.
+                    style["color"] = "0.3"
+                yield Line2D([], [], **style), label
+
+    def interval_notes(self) -> list[str]:
+        """Describes the intervals of each column, or of all columns together if they are of the same kind."""
+        notes = {
+            label: column.note for label, column in zip(self.column_labels, self.means, strict=True) if column.note
+        }
+        kinds = set(notes.values())
+        if len(kinds) == 1:
+            return list(kinds)
+        return [f"{label}: {note}" for label, note in notes.items()]
+
+    def _draw_line(self, panel: Axes, series: int, column: int) -> str:
+        """Draws one line with its intervals, circles the reference point if it has it, and returns its colour."""
+        means = self.means[column]
+        x, mean, low, high = np.array(means.lines[series], float).T
+        shift = 0.0
+        if self.categorical:
+            shift = offset_of(series * len(self.means) + column, len(self.series_labels) * len(self.means))
+        joined = not self.categorical and len(x) > 1
+        style = _style(self.section, series, column, joined=joined)
+        colour: str = style["color"]
+        panel.plot(x + shift, mean, **style)
+        if (high > low).any():
+            if joined and means.reference is None:
+                panel.fill_between(x, low, high, color=colour, alpha=0.18, linewidth=0)
+            else:
+                panel.errorbar(x + shift, mean, yerr=[mean - low, high - mean], fmt="none", color=colour, capsize=3)
+        if means.reference is not None and means.reference[0] == series:
+            _, at, height = means.reference
+            panel.scatter(at + shift, height, s=110, facecolor="none", edgecolor="black", linewidth=0.8, zorder=4)
+        return colour
+
+    def _names(self, series: int, column: int) -> list[str]:
+        """Returns the labels that distinguish a line from the others."""
+        names = []
+        if self.section.by:
+            names.append(self.series_labels[series])
+        if len(self.means) > 1:
+            names.append(self.column_labels[column])
+        return names
 
 
 def _omitted_points(series: Sequence[tuple[str, Rows]], section: FigureSection) -> str:
@@ -158,15 +218,9 @@ def _means(
     A mean is computed only if all of its trials have a value. If `y` is the study's objective, the best mean is the
     reference for the intervals of paired differences.
     """
-    log, samples = section.y_scale == "log", dict[tuple[int, float], Sample]()
-    for k, rows in enumerate(series):
-        for (x,), trials in rows_by(rows, section.x).items():
-            if (sample := _sample(trials, y, log)) is not None:
-                samples[k, places.get(x, x)] = sample
-    best = None
-    if samples and objective is not None and objective.column == y:
-        best = int((np.argmax if objective.maximise else np.argmin)([one.values.mean() for one in samples.values()]))
-    intervals = intervals_of(list(samples.values()), reference=best)
+    log = section.y_scale == "log"
+    samples = _samples(series, section, y, places)
+    intervals = intervals_of(list(samples.values()), reference=_best(list(samples.values()), y, objective))
     note = "" if y != section.y[0] and is_prediction(y) else intervals.describe("the circled point")
     reference = None
     lines: list[list[tuple[float, ...]]] = [[] for _ in series]
@@ -175,6 +229,26 @@ def _means(
         if note and number == intervals.reference:
             reference = k, x, lines[k][-1][1]
     return _Means([sorted(line) for line in lines], list(samples.values()), note, reference)
+
+
+def _samples(
+    series: Sequence[Rows], section: FigureSection, y: str, places: dict[Any, int]
+) -> dict[tuple[int, float], Sample]:
+    """Returns the sample of each point that can be drawn, by the index of its series and its horizontal position."""
+    samples: dict[tuple[int, float], Sample] = {}
+    for k, rows in enumerate(series):
+        for (x,), trials in rows_by(rows, section.x).items():
+            if (sample := _sample(trials, y, section.y_scale == "log")) is not None:
+                samples[k, places.get(x, x)] = sample
+    return samples
+
+
+def _best(samples: Sequence[Sample], y: str, objective: Objective | None) -> int | None:
+    """Returns the index of the sample with the best mean, or None if `y` is not the column of the objective."""
+    if not samples or objective is None or objective.column != y:
+        return None
+    means = [sample.values.mean() for sample in samples]
+    return int(np.argmax(means) if objective.maximise else np.argmin(means))
 
 
 def _sample(trials: Rows, y: str, log: bool) -> Sample | None:

@@ -4,8 +4,10 @@ import contextlib
 import math
 import time
 import warnings
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -52,61 +54,117 @@ def run_benchmark(
         ValueError: an argument or the method is invalid.
         KeyboardInterrupt: the benchmark was interrupted. Its message names the directory.
     """
-    begun, machine = time.monotonic(), about(0)
+    begun = time.monotonic()
+    machine = about(0)
     if jobs is not None and jobs < 1:
         raise BenchmarkError(f"jobs is {jobs}, expected at least 1")
     if method is None and against is not None:
         raise BenchmarkError("--against names the results to show beside your method; add --method FILE")
     suite, chosen = select(version, tasks, against, out)
     reference = None if method is None else read_results(against, suite.version)
-    rows, skipped, notes = list[Row](), dict[str, str](), list[str]()
-    with contextlib.ExitStack() as stack:
-        entry = None if method is None else stack.enter_context(entered(method, suite.method_keys))
-        if entry is not None and entry.name in suite.methods:
-            raise BenchmarkError(f"{entry.name!r} is the name of a built-in method; rename {method}")
+    jobs = jobs or usable_cpus()
+    with _user_method(suite, method) as entry:
         out = out or new_folder(Path("runs"), f"bench-{datetime.now(UTC):%Y%m%d-%H%M%S}")
         earlier = open_directory(out, suite.version, entry)
-        if (jobs := jobs or usable_cpus()) > 1:  # One session serves all studies.
-            stack.enter_context(ray_session(Deployment("local", workers=jobs)))
-        for number, name in enumerate(chosen):
-
-            def report(share: float, number: int = number, name: str = name) -> None:
-                on_progress(number + share, len(chosen), f"task {number + 1} of {len(chosen)}: {name}")
-
-            try:
-                task = load_task(suite, name)
-                played, warned = _play(suite, task, entry, out / STUDIES / name, jobs, report)
-            except UnavailableError as error:
-                skipped[name] = str(error)
-                continue
-            except KeyboardInterrupt:
-                raise KeyboardInterrupt(f"to resume, repeat the command with --out {out}") from None
-            notes += warned
-            if entry is not None and task.is_special and not tasks:  # The error stays as the reason.
-                played[entry.name] = played[entry.name].model_copy(update={"failed": played[ALONE].failed})
-            if reference is not None:
-                recorded = {row.method: row for row in reference.rows if row.task == name}
-                notes += _comparison_notes(played[ALONE], recorded.get(ALONE))
-                played = recorded | played
-            compared = GAME if entry is None else entry.name
-            if compared in played:
-                played[compared] = played[compared].compared_with(played.get(BASELINE))
-            rows += played.values()
+        benchmark = _Benchmark(suite, entry, reference, out, jobs, tasks_are_named=bool(tasks))
+        with _shared_session(jobs):
+            results = benchmark.play(chosen, on_progress)
     if earlier is not None:
-        kept = {row.task for row in earlier.rows} - {row.task for row in rows}
-        rows += [row for row in earlier.rows if row.task in kept]
-        notes += [note for note in earlier.notes if note.partition(":")[0] in kept]
-        skipped = {name: why for name, why in earlier.skipped.items() if name not in chosen} | skipped
-    results = Results(
-        suite=suite.version,
-        rows=[row for name in suite.tasks for row in rows if row.task == name],
-        skipped=skipped,
-        entries=(reference.entries if reference else {}) | ({entry.name: entry.checksum} if entry else {}),
-        notes=notes,
-        about=_about(machine, time.monotonic() - begun, jobs),
-    )
+        results = _with_earlier(results, earlier, chosen)
+    rows = [row for name in suite.tasks for row in results.rows if row.task == name]
+    results = results.model_copy(update={"rows": rows, "about": _about(machine, time.monotonic() - begun, jobs)})
     write_outputs(suite, results, out)
     return results, out
+
+
+@dataclass(frozen=True)
+class _Benchmark:
+    """What the tasks of one call of `run_benchmark` share.
+
+    Arguments:
+        entry: the user's method, or None if the built-in methods are played.
+        reference: the results that are shown beside the user's method.
+        tasks_are_named: whether the user has chosen the tasks. If not, the user's method may fail on a special task.
+    """
+
+    suite: Suite
+    entry: Entry | None
+    reference: Results | None
+    out: Path
+    jobs: int
+    tasks_are_named: bool
+
+    def play(self, names: Sequence[str], on_progress: Callable[[float, float, str], None]) -> Results:
+        """Plays the named tasks, and skips those that are unavailable on this machine."""
+
+        def report(number: int, share: float) -> None:
+            on_progress(number + share, len(names), f"task {number + 1} of {len(names)}: {names[number]}")
+
+        rows = []
+        notes = []
+        skipped = {}
+        for number, name in enumerate(names):
+            try:
+                task_rows, task_notes = self._play_task(name, partial(report, number))
+            except UnavailableError as error:
+                skipped[name] = str(error)
+            except KeyboardInterrupt:
+                raise KeyboardInterrupt(f"to resume, repeat the command with --out {self.out}") from None
+            else:
+                rows += task_rows
+                notes += task_notes
+        return Results(suite=self.suite.version, rows=rows, skipped=skipped, entries=self._checksums(), notes=notes)
+
+    def _play_task(self, name: str, report: Callable[[float], None]) -> tuple[list[Row], list[str]]:
+        """Returns the rows of a task, including those of the reference, and its warnings."""
+        entry = self.entry
+        task = load_task(self.suite, name)
+        rows, notes = _play(self.suite, task, entry, self.out / STUDIES / name, self.jobs, report)
+        if entry is not None and task.is_special and not self.tasks_are_named:  # The error stays as the reason.
+            rows[entry.name] = rows[entry.name].model_copy(update={"failed": rows[ALONE].failed})
+        if self.reference is not None:
+            recorded = {row.method: row for row in self.reference.rows if row.task == name}
+            notes += _comparison_notes(rows[ALONE], recorded.get(ALONE))
+            rows = recorded | rows
+        compared = GAME if entry is None else entry.name
+        if compared in rows:
+            rows[compared] = rows[compared].compared_with(rows.get(BASELINE))
+        return list(rows.values()), notes
+
+    def _checksums(self) -> dict[str, str]:
+        checksums: dict[str, str] = {}
+        if self.reference is not None:
+            checksums |= self.reference.entries
+        if self.entry is not None:
+            checksums[self.entry.name] = self.entry.checksum
+        return checksums
+
+
+@contextlib.contextmanager
+def _user_method(suite: Suite, file: Path | None) -> Iterator[Entry | None]:
+    if file is None:
+        yield None
+        return
+    with entered(file, suite.method_keys) as entry:
+        if entry.name in suite.methods:
+            raise BenchmarkError(f"{entry.name!r} is the name of a built-in method; rename {file}")
+        yield entry
+
+
+def _shared_session(jobs: int) -> contextlib.AbstractContextManager[Any]:
+    """Returns the Ray session that serves the studies of all tasks. A single job needs none."""
+    if jobs > 1:
+        return ray_session(Deployment("local", workers=jobs))
+    return contextlib.nullcontext()
+
+
+def _with_earlier(results: Results, earlier: Results, chosen: Sequence[str]) -> Results:
+    """Adds the earlier results of the tasks that have no new ones."""
+    kept = {row.task for row in earlier.rows} - {row.task for row in results.rows}
+    rows = results.rows + [row for row in earlier.rows if row.task in kept]
+    notes = results.notes + [note for note in earlier.notes if note.partition(":")[0] in kept]
+    skipped = {name: why for name, why in earlier.skipped.items() if name not in chosen} | results.skipped
+    return results.model_copy(update={"rows": rows, "notes": notes, "skipped": skipped})
 
 
 def _play(

@@ -65,51 +65,48 @@ def compare(runs: Sequence[Stored], *, out: RunPath | str | None = None, axis: A
             holds something else.
         RunDirectoryError: a path is not a run directory.
     """
-    read = [as_run(run) for run in (runs if isinstance(runs, Iterable) and not isinstance(runs, str) else [runs])]
-    if len(read) < 2:
-        raise StudyError(f"{len(read)} runs were given, expected two or more to compare")
-    for run in read:
-        if run.summary is None:
-            raise StudyError(f"{run.path} has not ended; resume with: nashgossip resume {run.path}")
-    try:
-        for run in read:
-            timeline_of(run, axis)  # its error names the run that lacks the axis
-        over = shared_axis({run.clock for run in read}, axis)
-    except AxisError as error:
-        raise StudyError(str(error)) from None
-    plans = [yaml.safe_load(without_credentials(dump_experiment(run.experiment))) for run in read]
-    values, variants = _differences(plans, [Path(str(run.path)).name for run in read])
-    points = [value for k, value in enumerate(values) if value not in values[:k]]
-    results = [
-        _result_of(run, Trial(k, points.index(value), values[:k].count(value), run.experiment.seed, value, ()))
-        for k, (run, value) in enumerate(zip(read, values, strict=True))
-    ]
-    games, by = all(plays_game(run.experiment) for run in read), next(iter(points[0]), None)
-    for run, result in zip(read, results, strict=True) if not games else ():
-        result["row"]["mean_held_out"] = mean_or_none(
-            one.get("held_out") for one in run.players or () if one["present"] and one["conduct"] is None
-        )
-    ranking = next((name for name in _QUALITIES if any(one["row"].get(name) is not None for one in results)), None)
-    figures = _curve_figures([result["curve"] for result in results], over, by)
-    figures = {name: figure for name, figure in figures.items() if games or name not in _OF_THE_GAME}
-    if ranking is not None and by is not None:
-        first = {_QUALITIES[ranking]: _ranking_figure(results, ranking, over, by)}
-        figures = first | {name: figure for name, figure in figures.items() if name not in first}
+    finished = _finished_runs(runs)
+    x = _common_axis(finished, axis)
+    plans = [yaml.safe_load(without_credentials(dump_experiment(run.experiment))) for run in finished]
+    values, variants = _differences(plans, [Path(str(run.path)).name for run in finished])
+    points = _distinct(values)
+    only_games = all(plays_game(run.experiment) for run in finished)
+    results = _results_of(finished, values, only_games=only_games)
     file = StudyFile(
         name="compare",
-        description=f"A comparison of {len(read)} runs.",
+        description=f"A comparison of {len(finished)} runs.",
         experiment=plans[0],
         variants=variants,
         vary={key: [point[key] for point in points] for key in points[0]},
         seeds=max(map(values.count, points)),
-        measure={} if games else {"players": {}},
-        objective="max:mean_held_out" if ranking == "mean_held_out" else None,
-        figures=figures,
+        measure={} if only_games else {"players": {}},
+        objective="max:mean_held_out" if _ranking_column(results) == "mean_held_out" else None,
+        figures=_figures(results, x, by=next(iter(points[0]), None), only_games=only_games),
     )
     with open_study(out, file) as where:
         for result in results:
             write_trial(where, result)
         return write_tables(where, file, results)
+
+
+def _finished_runs(runs: Sequence[Stored]) -> list[Run]:
+    given = runs if isinstance(runs, Iterable) and not isinstance(runs, str) else [runs]
+    read = [as_run(run) for run in given]
+    if len(read) < 2:
+        raise StudyError(f"{len(read)} runs were given, expected two or more to compare")
+    for run in read:
+        if run.summary is None:
+            raise StudyError(f"{run.path} has not ended; resume with: nashgossip resume {run.path}")
+    return read
+
+
+def _common_axis(runs: Sequence[Run], axis: Axis | None) -> str:
+    try:
+        for run in runs:
+            timeline_of(run, axis)  # Its error names the run that lacks the axis.
+        return shared_axis({run.clock for run in runs}, axis)
+    except AxisError as error:
+        raise StudyError(str(error)) from None
 
 
 def _differences(
@@ -124,17 +121,28 @@ def _differences(
     `run`. Each distinct combination of settings becomes one choice of this variant, and is named after the folder of
     the first run that has these settings. If nothing differs, nothing is varied.
     """
-    settings = [dict(_leaves({key: value for key, value in plan.items() if key not in _APART})) for plan in plans]
-    shared = {key for key, value in settings[0].items() if all(key in one and one[key] == value for one in settings)}
-    keys = list(dict.fromkeys(key for one in settings for key in one if key not in shared))
-    own = [{key: one[key] for key in keys if key in one} for one in settings]
-    if not keys or (len(keys) == 1 and all(isinstance(one.get(keys[0]), str | int | float) for one in own)):
+    own = _own_settings(plans)
+    keys = [*{key for one in own for key in one}]
+    has_one_scalar_key = len(keys) == 1 and all(isinstance(one.get(keys[0]), str | int | float) for one in own)
+    if not keys or has_one_scalar_key:
         return own, {}
-    points = [one for k, one in enumerate(own) if one not in own[:k]]
+    points = _distinct(own)
     names = [folders[own.index(point)] for point in points]
     if len(set(names)) < len(names):
         names = [f"{name} ({number})" for number, name in enumerate(names, 1)]
     return [{"run": names[points.index(one)]} for one in own], {"run": dict(zip(names, points, strict=True))}
+
+
+def _own_settings(plans: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    """Returns, for each experiment, its values of the dotted keys in which the experiments differ."""
+    settings = [dict(_leaves({key: value for key, value in plan.items() if key not in _APART})) for plan in plans]
+    shared = {key for key, value in settings[0].items() if all(key in one and one[key] == value for one in settings)}
+    keys = dict.fromkeys(key for one in settings for key in one if key not in shared)
+    return [{key: one[key] for key in keys if key in one} for one in settings]
+
+
+def _distinct(settings: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
+    return [one for k, one in enumerate(settings) if one not in settings[:k]]
 
 
 def _leaves(tree: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
@@ -147,6 +155,20 @@ def _leaves(tree: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, An
             yield from _leaves(value, f"{prefix}{name}.")
         else:
             yield f"{prefix}{name}", value
+
+
+def _results_of(runs: Sequence[Run], values: Sequence[dict[str, Any]], *, only_games: bool) -> list[Result]:
+    """Converts runs to the results of trials. Runs with equal varied `values` are replicates of one point."""
+    points = _distinct(values)
+    results = []
+    for number, (run, own) in enumerate(zip(runs, values, strict=True)):
+        replicate = values[:number].count(own)
+        result = _result_of(run, Trial(number, points.index(own), replicate, run.experiment.seed, own, ()))
+        if not only_games:
+            honest = [one for one in run.players or () if one["present"] and one["conduct"] is None]
+            result["row"]["mean_held_out"] = mean_or_none(one.get("held_out") for one in honest)
+        results.append(result)
+    return results
 
 
 def _result_of(run: Run, trial: Trial) -> Result:
@@ -167,6 +189,25 @@ def _result_of(run: Run, trial: Trial) -> Result:
     known = {time: {TRAINING_TIME: duration} for time, duration in times.items()}
     result: Result = finite({"row": row, "curve": curve_of(records, run._honest_measurements(), known)})
     return result
+
+
+def _ranking_column(results: Sequence[Result]) -> str | None:
+    for column in _QUALITIES:
+        if any(result["row"].get(column) is not None for result in results):
+            return column
+    return None
+
+
+def _figures(results: Sequence[Result], x: str, *, by: str | None, only_games: bool) -> dict[str, FigureSection]:
+    """Returns the definitions of all figures by name, beginning with that of the metric that ranks the runs."""
+    figures = {}
+    ranking = _ranking_column(results)
+    if ranking is not None and by is not None:
+        figures[_QUALITIES[ranking]] = _ranking_figure(results, ranking, x, by)
+    for name, figure in _curve_figures([result["curve"] for result in results], x, by).items():
+        if only_games or name not in _OF_THE_GAME:
+            figures.setdefault(name, figure)
+    return figures
 
 
 def _ranking_figure(results: Sequence[Result], column: str, x: str, by: str) -> FigureSection:

@@ -1,11 +1,15 @@
 """The command `nashgossip study`."""
 
-from typing import Annotated, Any
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
 from ..options import Address, AsJson, Jobs, StudyOut, Trusted, built_in, varying
-from ..terminal import INTERRUPTED, terminal
+from ..terminal import INTERRUPTED, Terminal, terminal
+
+if TYPE_CHECKING:
+    from ...studies.results import Study
 
 
 def study(
@@ -66,46 +70,23 @@ def study(
     To resume a study, give its directory. Finished trials (one setting with one seed) are not repeated. After
     changing a study, give the same --out to reuse its unchanged trials.
     """
-    from ...experiments.files.plain_yaml import read_yaml
     from ...runs.progress import ProgressDisplay
-    from ...studies import figures, results
     from ...studies.columns.metrics import StudyMetricError
-    from ...studies.definition.study_file import StudyError, load_study
-    from ...studies.ranking.versus import differences_from, parse_reference
+    from ...studies.definition.study_file import load_study
+    from ...studies.ranking.versus import parse_reference
     from ...studies.run import study as play_study
-    from ..output.study import claim_table, differences_table, study_table, tuning_table
-
-    total = done = failed = 0
-    errors = set[str]()
-
-    def on_start(path: Any, finished: int, pending: int) -> None:
-        nonlocal total, done, failed
-        total, done, failed = pending, 0, 0
-        already = "" if not finished else f", {finished if pending else 'all'} are finished already"
-        progress.say(f"{finished + pending} trials in {path}{already}")
-        if pending:
-            progress(0, total, f"0 of {total} trials")
-
-    def on_trial(row: dict[str, Any]) -> None:
-        nonlocal done, failed
-        done += 1
-        if row["outcome"] == results.FAILED:
-            failed += 1
-            if row["error"] not in errors:
-                progress.say(f"trial {row['trial']} failed: {row['error']}", warning=True)
-            errors.add(row["error"])
-        progress(done, total, f"{done} of {total} trials" + (f", {failed} failed" if failed else ""))
+    from ..output.study_progress import StudyProgress
 
     with terminal(as_json=as_json) as term:
         try:
             with term.request():
                 changes = [*(settings or []), *map(varying, vary or [])]
-                names = [name for name in measure or [] if not name.startswith("{")]
-                changes += [f"measure.{name}" if "=" in name else f"measure.{name}={{}}" for name in names]
-                mappings = [read_yaml(text) for text in measure or [] if text not in names]
+                named_metrics, mappings = _read_measures(measure or [])
+                changes += named_metrics
                 reference = parse_reference(versus, load_study(source, changes)) if versus else {}
                 try:
-                    with ProgressDisplay(term.console) as progress:
+                    with ProgressDisplay(term.console) as display:
+                        progress = StudyProgress(display)
                         result = play_study(
                             source,
                             out=out,
@@ -115,33 +96,62 @@ def study(
                             seed=seed,
                             jobs=jobs,
                             address=address,
-                            on_start=on_start,
-                            on_trial=on_trial,
+                            on_start=progress.on_start,
+                            on_trial=progress.on_trial,
                         )
                 except StudyMetricError as error:
                     term.fail(str(error), 1)
         except KeyboardInterrupt as error:
             term.fail(f"interrupted; {str(error) or 'nothing was played'}", INTERRUPTED)
-        parts: list[Any] = [] if result.tuning is None else [tuning_table(result.tuning)]
-        if result.file.claim is not None:
-            parts += [f"{result.file.claim.says}\n({result.file.claim.source})\n", claim_table(result), result.verdict]
-        if result.answer is not None and (result.file.claim is None or result.file.objective is not None):
-            parts.append(result.answer)
-        if len(result.points):
-            parts.append(study_table(result, term.width))
-        if differences := differences_from(result, reference):
-            parts.append(differences_table(differences, reference))
-        term.answer(result.summary() | ({"differences": differences} if versus else {}), parts)
-        curves = "" if result.curves is None else ", curves.parquet"
-        term.say(f"written to {result.path}: table.parquet, points.parquet{curves}")
-        for name in result.figures:
-            try:
-                files = figures.draw_study(result, [name])
-                for file in files:
-                    term.say(f"figure: {file}")
-                if not files and name in result.file.figures:
-                    term.say(f"no figure {name}: no trial has values for it", "yellow")
-            except StudyError as error:  # A failed plot is only a warning, because all trials have been played.
-                term.say(f"no figure {name}: {error}", "yellow")
+        _show_results(term, result, reference)
+        _write_figures(term, result)
     if result.failed:
         raise typer.Exit(1)
+
+
+def _read_measures(texts: Sequence[str]) -> tuple[list[str], list[Any]]:
+    """Converts the values of `--measure`. Returns a study setting for each name, and the parsed YAML mappings."""
+    from ...experiments.files.plain_yaml import read_yaml
+
+    settings = []
+    mappings = []
+    for text in texts:
+        if text.startswith("{"):
+            mappings.append(read_yaml(text))
+        elif "=" in text:
+            settings.append(f"measure.{text}")
+        else:
+            settings.append(f"measure.{text}={{}}")
+    return settings, mappings
+
+
+def _show_results(term: Terminal, result: "Study", reference: dict[str, Any]) -> None:
+    """Prints the results, with their differences from the setting `reference` unless that is empty."""
+    from ...studies.ranking.versus import differences_from
+    from ..output.study import differences_table, study_output
+
+    parts = study_output(result, term.width)
+    summary = result.summary()
+    if reference:
+        summary["differences"] = differences_from(result, reference)
+        if summary["differences"]:
+            parts.append(differences_table(summary["differences"], reference))
+    term.answer(summary, parts)
+    curves = "" if result.curves is None else ", curves.parquet"
+    term.say(f"written to {result.path}: table.parquet, points.parquet{curves}")
+
+
+def _write_figures(term: Terminal, result: "Study") -> None:
+    from ...studies.definition.study_file import StudyError
+    from ...studies.figures import draw_study
+
+    for name in result.figures:
+        try:
+            files = draw_study(result, [name])
+        except StudyError as error:  # A failed plot is only a warning, because all trials have been played.
+            term.say(f"no figure {name}: {error}", "yellow")
+            continue
+        for file in files:
+            term.say(f"figure: {file}")
+        if not files and name in result.file.figures:
+            term.say(f"no figure {name}: no trial has values for it", "yellow")

@@ -1,6 +1,7 @@
 """The terminal tables of a study."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from typing import Any
 
 from rich.console import Group
@@ -38,6 +39,22 @@ _LAST = "rate_ratio"
 """The name of the last standard column in the results of a study. Measures add their columns after this column."""
 
 
+def study_output(study: Study, width: int) -> list[Any]:
+    """Returns the texts and tables that present a study: its tuning, its claim, its best setting and its means."""
+    parts: list[Any] = []
+    if study.tuning is not None:
+        parts.append(tuning_table(study.tuning))
+    claim = study.file.claim
+    if claim is not None:
+        parts += [f"{claim.says}\n({claim.source})\n", claim_table(study), study.verdict]
+    only_checks_claim = claim is not None and study.file.objective is None
+    if study.answer is not None and not only_checks_claim:
+        parts.append(study.answer)
+    if len(study.points):
+        parts.append(study_table(study, width))
+    return parts
+
+
 def study_table(study: Study, width: int) -> Group:
     """Returns the terminal table of a study, with one row for each setting.
 
@@ -46,37 +63,16 @@ def study_table(study: Study, width: int) -> Group:
     The objective, the plotted columns and the user's own metrics are always shown. If they exceed the width, they
     continue in another table. Other columns are added as long as they fit. No word or number is split across lines.
     """
-    objective, points = objective_of(study), study.points.to_pylist()
-    rows = (points if objective is None else objective.ranked(points))[:_MOST_POINTS]
-    names, required = _study_columns(study), {*study.varied, "trials", *leading_columns(study)[:_MOST_LEADING]}
-    clocks, reference = clocks_of(trials := successful_trials(study)), reference_of(trials)
-    heads = {name: column_title(name, clocks, reference).replace(".", ".\n") for name in names}
-    cells = {name: [mean_words(row, name, digits=1) for row in rows] for name in names}
-    widths = {name: max(map(len, [*heads[name].split(), *cells[name]])) for name in names}
-    parts, omitted = [list(study.varied)], list[str]()
-    for name in names[len(study.varied) :]:
-        fits = not parts[-1] or sum(widths[shown] + BORDER for shown in parts[-1]) + widths[name] <= width
-        if fits and not omitted:
-            parts[-1].append(name)
-        elif name not in required:
-            omitted.append(name)
-        elif parts[-1] == study.varied:
-            parts[-1].append(name)
-        else:
-            parts.append([*study.varied, name])
-    order = "" if objective is None or not study.varied else f", ranked by {objective}"
-    seeds = study.file.replicates
-    fewer = "up to " if any(row["trials"] < seeds for row in rows) else ""
-    values = "one seed per setting" if seeds == 1 else f"means ± standard errors over {fewer}{seeds} seeds"
-    lines: list[Table | Text] = [Text(f"{study.file.name}: {values}{order}", "italic")]
-    for part in parts:
-        table, crowded = bare_table(), sum(widths[name] + BORDER for name in part) - BORDER > width
-        for name in part:
-            flexible = crowded and name in study.varied
-            table.add_column(Text(heads[name]), width=None if flexible else widths[name], overflow="fold")
-        for line in zip(*(cells[name] for name in part), strict=True):
-            table.add_row(*map(Text, line))
-        lines += [table] if part is parts[0] else [Text(), table]
+    rows = _shown_points(study)
+    trials = successful_trials(study)
+    clocks = clocks_of(trials)
+    reference = reference_of(trials)
+    columns = [_Column.of(name, column_title(name, clocks, reference), rows) for name in _study_columns(study)]
+    (first, *continued), omitted = _divide(study, columns, width)
+
+    lines: list[Table | Text] = [Text(_heading(study, rows), "italic"), _table(first, study.varied, width)]
+    for part in continued:
+        lines += [Text(), _table(part, study.varied, width)]
     for budget in budgets_of(study.file.budget):
         lines.append(Text(f"within {budget.name}: at the last measurement that fits {budget}", "dim italic"))
     if omitted:
@@ -119,23 +115,106 @@ def claim_table(study: Study) -> Table:
     return table
 
 
+@dataclass(frozen=True)
+class _Column:
+    """A column of a study's table. At its `width`, no word of the heading and no cell is split."""
+
+    name: str
+    heading: str
+    cells: list[str]
+    width: int
+
+    @staticmethod
+    def of(name: str, title: str, rows: Sequence[Mapping[str, Any]]) -> "_Column":
+        heading = title.replace(".", ".\n")
+        cells = [mean_words(row, name, digits=1) for row in rows]
+        return _Column(name, heading, cells, max(map(len, [*heading.split(), *cells])))
+
+
+def _shown_points(study: Study) -> Sequence[Mapping[str, Any]]:
+    points: Sequence[Mapping[str, Any]] = study.points.to_pylist()
+    if (objective := objective_of(study)) is not None:
+        points = objective.ranked(points)
+    return points[:_MOST_POINTS]
+
+
+def _heading(study: Study, rows: Sequence[Mapping[str, Any]]) -> str:
+    seeds = study.file.replicates
+    if seeds == 1:
+        text = "one seed per setting"
+    elif any(row["trials"] < seeds for row in rows):
+        text = f"means ± standard errors over up to {seeds} seeds"
+    else:
+        text = f"means ± standard errors over {seeds} seeds"
+    objective = objective_of(study)
+    if objective is not None and study.varied:
+        text += f", ranked by {objective}"
+    return f"{study.file.name}: {text}"
+
+
+def _divide(study: Study, columns: list[_Column], width: int) -> tuple[list[list[_Column]], list[str]]:
+    """Divides columns among tables that each begin with the varied keys. Also returns the names that are left out."""
+    required = {*study.varied, "trials", *leading_columns(study)[:_MOST_LEADING]}
+    keys = columns[: len(study.varied)]
+    tables = [list(keys)]
+    omitted: list[str] = []
+    for column in columns[len(keys) :]:
+        table = tables[-1]
+        fits = not table or _width([*table, column]) <= width
+        if fits and not omitted:
+            table.append(column)
+        elif column.name not in required:
+            omitted.append(column.name)
+        elif table == keys:  # A new table would have no more room.
+            table.append(column)
+        else:
+            tables.append([*keys, column])
+    return tables, omitted
+
+
+def _width(columns: Sequence[_Column]) -> int:
+    return sum(column.width + BORDER for column in columns) - BORDER
+
+
+def _table(columns: Sequence[_Column], varied: Sequence[str], width: int) -> Table:
+    """Returns a table of the columns. If they exceed the width, only the varied keys are folded."""
+    table = bare_table()
+    crowded = _width(columns) > width
+    for column in columns:
+        flexible = crowded and column.name in varied
+        table.add_column(Text(column.heading), width=None if flexible else column.width, overflow="fold")
+    for line in zip(*(column.cells for column in columns), strict=True):
+        table.add_row(*map(Text, line))
+    return table
+
+
 def _study_columns(study: Study) -> list[str]:
     """Returns the names of the columns of a study's terminal table, in the order of display.
 
     The varied keys come first, then the `leading_columns`, and then the other columns that have values.
     """
-    points = study.points
-    filled = [n for n in figure_columns(points.column_names) if points.column(n).null_count < len(points)]
-    chosen = [n for n in MAIN_COLUMNS if n in filled or (n == "measured_rate" and "predicted_rate" in filled)]
-    own = points.column_names.index(_LAST) + 1 if _LAST in points.column_names else 0  # first column of a measure
-    rest = [n for n in points.column_names[own:] if n in filled and n != "seconds"]
-    if study.file.budget is not None:  # Final values may exceed the budget, and would be mistaken for results.
-        chosen, rest = [], [n for n in rest if WITHIN not in n]
-    missing = ["trials"] if any(n < study.file.replicates for n in points.column("trials").to_pylist()) else []
-    asked = [n for n in chosen if n in rest]  # the columns that the study's measures added
-    names = [*study.varied, *missing, *leading_columns(study)]
-    unlike = incomparable_columns(clocks_of(successful_trials(study)))
-    for name in (*asked, *chosen, *rest):
-        if name not in unlike and column_title(name) not in map(column_title, names):
+    names = list(study.varied)
+    if any(count < study.file.replicates for count in study.points.column("trials").to_pylist()):
+        names.append("trials")
+    names += leading_columns(study)
+    incomparable = incomparable_columns(clocks_of(successful_trials(study)))
+    for name in _further_columns(study):
+        if name not in incomparable and column_title(name) not in map(column_title, names):
             names.append(name)
     return names
+
+
+def _further_columns(study: Study) -> list[str]:
+    """Returns the main columns and those of the study's measures, the most important first. Names may repeat."""
+    points = study.points
+    names = points.column_names
+    filled = {name for name in figure_columns(names) if points.column(name).null_count < len(points)}
+    first_of_measures = names.index(_LAST) + 1 if _LAST in names else 0
+    of_measures = [name for name in names[first_of_measures:] if name in filled and name != "seconds"]
+    if study.file.budget is not None:  # Final values may exceed the budget, and would be mistaken for results.
+        return [name for name in of_measures if WITHIN not in name]
+    if "predicted_rate" in filled:  # The measured rate stands beside it, even without values.
+        filled.add("measured_rate")
+    main = [name for name in MAIN_COLUMNS if name in filled]
+    requested = [name for name in main if name in of_measures]
+    return [*requested, *main, *of_measures]

@@ -1,6 +1,7 @@
 """Derives from an experiment's settings which metrics it cannot measure, and why.
 
 Only certain obstacles are reported. What depends on the data or on the user's code shows in the first trial.
+Each function `_no_…` returns the reason why something is lacking, or an empty string.
 """
 
 from dataclasses import dataclass
@@ -50,63 +51,149 @@ class Obstacles:
 
 def obstacles_of(plan: Experiment) -> Obstacles:
     """Returns the metrics that an experiment cannot measure."""
-    data, play, personal = plan.data, plan.play, personal_models_of(plan)
-    generators = {kind for kind, _ in generators_of(plan)}
-    scored = {kind for one in personal for kind in (generators if one["kind"] == SAME else [one["kind"]])} or generators
-    key = "data.test" if data.split.kind == "indices" else "data.test_share=0.2, or data.test"
-    key = "data.test_share=0.2" if data.source in ("table", "text") else key
-    remedy = "choose a data set as data.source, and set" if data.source == "synthetic" else "set"
-    no_tests = "" if data.tested else f"there are no test rows; {remedy} {key}"
-    holds_out = data.holdout or data.train_rows or data.options.get("flamby_split") or data.players
-    no_holdout = "" if holds_out or data.source == "synthetic" else "no rows are held out; set data.holdout=0.2"
-
-    no_classifier = no_baseline = no_theory = ""
-    if scored <= _WITHOUT_CLASSES:
-        no_classifier = f"the model {min(scored)} does not classify; set model.personal.kind, for example to mlp"
-    elif scored == {"family"} and (labelled := f"class-conditional-{plan.model.family}") in FAMILIES:
-        no_classifier = f"the family {plan.model.family} does not classify; set model.family={labelled}"
-    if data.pool or data.distil:
-        no_baseline = "with data.pool or data.distil, no player trains alone; compare the accuracy instead"
-    elif play.baseline is False or (play.baseline == "auto" and scored <= _EXPENSIVE):
-        no_baseline = "the models are not also trained alone; set play.baseline=true"
-    if generators <= _WITHOUT_THEORY:
-        no_theory = f"the equilibrium of the model {min(generators)} is unknown; use the accuracy or held_out instead"
-    # Without test rows, the final accuracy comes from the comparison with training alone on the held-out rows.
-    no_pool = no_holdout or no_baseline or (not personal and scored <= _EXPENSIVE)
-    no_density = "a classifier has no log-likelihood; use accuracy_mean" if scored <= set(NETWORKS) else ""
-    no_rows = "" if play.measure else "no rows are generated for evaluation; set play.measure=1000"
-
-    few = "" if play.measurements > 2 else "play.measurements is 2; raise it"
-    late = few if personal else ""
-    if personal and plays_game(plan) and not any(one["curve"] for one in personal):
-        late = (
-            f"personal models are trained last; set model.personal.curve=true{few and ' and raise play.measurements'}"
-        )
     return Obstacles(
-        table=_by_column(
-            (
-                "accuracy_mean accuracy_max accuracy_min mean_accuracy auc_mean auc_max mean_auc",
-                _both(no_classifier, no_tests if no_pool else ""),
-            ),
-            ("gain_mean gain_worst mean_gain", no_density or no_baseline or (no_tests and no_holdout)),
-            ("gain_accuracy gain_auc", no_classifier or no_baseline or (no_tests and no_holdout)),
-            ("held_out mean_held_out", no_holdout),
-            ("bits_per_byte bits_together mean_bits_per_byte mean_log_density", no_tests),
-            ("equilibrium_error_rms equilibrium_error_max nash_gap_max nash_gap_mean", no_theory),
-            ("total_variation_mean total_variation_max", no_rows),
-        ),
-        curves=_by_column(
-            ("accuracy", _both(no_classifier, no_tests)),
-            ("bits_per_byte bits_together", no_tests),
-            ("held_out", no_holdout),
-            ("error_rms nash_gap", no_theory),
-            ("total_variation", no_rows),
-        ),
-        until_end=_by_column(("accuracy", late), (" ".join(["held_out", *play.metrics]), few))
-        if play.moves > 1
-        else {},
-        measures_midway=not few,
+        table=_of_table(plan),
+        curves=_of_curves(plan),
+        until_end=_until_end(plan),
+        measures_midway=not _no_midway_measurement(plan),
     )
+
+
+def _of_table(plan: Experiment) -> dict[str, str]:
+    return _by_column(
+        ("accuracy_mean accuracy_max accuracy_min mean_accuracy auc_mean auc_max mean_auc", _no_final_accuracy(plan)),
+        ("gain_mean gain_worst mean_gain", _no_density(plan) or _no_gain(plan)),
+        ("gain_accuracy gain_auc", _no_classifier(plan) or _no_gain(plan)),
+        ("held_out mean_held_out", _no_holdout(plan)),
+        ("bits_per_byte bits_together mean_bits_per_byte mean_log_density", _no_test_rows(plan)),
+        ("equilibrium_error_rms equilibrium_error_max nash_gap_max nash_gap_mean", _no_theory(plan)),
+        ("total_variation_mean total_variation_max", _no_generated_rows(plan)),
+    )
+
+
+def _of_curves(plan: Experiment) -> dict[str, str]:
+    return _by_column(
+        ("accuracy", _both(_no_classifier(plan), _no_test_rows(plan))),
+        ("bits_per_byte bits_together", _no_test_rows(plan)),
+        ("held_out", _no_holdout(plan)),
+        ("error_rms nash_gap", _no_theory(plan)),
+        ("total_variation", _no_generated_rows(plan)),
+    )
+
+
+def _until_end(plan: Experiment) -> dict[str, str]:
+    if plan.play.moves <= 1:
+        return {}
+    return _by_column(
+        ("accuracy", _no_midway_accuracy(plan)),
+        (" ".join(["held_out", *plan.play.metrics]), _no_midway_measurement(plan)),
+    )
+
+
+def _no_final_accuracy(plan: Experiment) -> str:
+    # Without test rows, the final accuracy comes from the comparison with training alone on the held-out rows.
+    scores_expensive_generators = not personal_models_of(plan) and _scored_kinds(plan) <= _EXPENSIVE
+    if _no_holdout(plan) or _no_baseline(plan) or scores_expensive_generators:
+        return _both(_no_classifier(plan), _no_test_rows(plan))
+    return _no_classifier(plan)
+
+
+def _no_gain(plan: Experiment) -> str:
+    if plan.data.tested:
+        return _no_baseline(plan)
+    return _no_baseline(plan) or _no_holdout(plan)
+
+
+def _no_test_rows(plan: Experiment) -> str:
+    data = plan.data
+    if data.tested:
+        return ""
+    if data.source in ("table", "text"):
+        key = "data.test_share=0.2"
+    elif data.split.kind == "indices":
+        key = "data.test"
+    else:
+        key = "data.test_share=0.2, or data.test"
+    if data.source == "synthetic":
+        return f"there are no test rows; choose a data set as data.source, and set {key}"
+    return f"there are no test rows; set {key}"
+
+
+def _no_holdout(plan: Experiment) -> str:
+    data = plan.data
+    holds_out = data.holdout or data.train_rows or data.options.get("flamby_split") or data.players
+    if holds_out or data.source == "synthetic":
+        return ""
+    return "no rows are held out; set data.holdout=0.2"
+
+
+def _no_generated_rows(plan: Experiment) -> str:
+    if plan.play.measure:
+        return ""
+    return "no rows are generated for evaluation; set play.measure=1000"
+
+
+def _no_classifier(plan: Experiment) -> str:
+    scored = _scored_kinds(plan)
+    if scored <= _WITHOUT_CLASSES:
+        return f"the model {min(scored)} does not classify; set model.personal.kind, for example to mlp"
+    labelled = f"class-conditional-{plan.model.family}"
+    if scored == {"family"} and labelled in FAMILIES:
+        return f"the family {plan.model.family} does not classify; set model.family={labelled}"
+    return ""
+
+
+def _no_density(plan: Experiment) -> str:
+    if _scored_kinds(plan) <= set(NETWORKS):
+        return "a classifier has no log-likelihood; use accuracy_mean"
+    return ""
+
+
+def _no_baseline(plan: Experiment) -> str:
+    if plan.data.pool or plan.data.distil:
+        return "with data.pool or data.distil, no player trains alone; compare the accuracy instead"
+    too_expensive = plan.play.baseline == "auto" and _scored_kinds(plan) <= _EXPENSIVE
+    if plan.play.baseline is False or too_expensive:
+        return "the models are not also trained alone; set play.baseline=true"
+    return ""
+
+
+def _no_theory(plan: Experiment) -> str:
+    generators = _generator_kinds(plan)
+    if generators <= _WITHOUT_THEORY:
+        return f"the equilibrium of the model {min(generators)} is unknown; use the accuracy or held_out instead"
+    return ""
+
+
+def _no_midway_measurement(plan: Experiment) -> str:
+    if plan.play.measurements > 2:
+        return ""
+    return "play.measurements is 2; raise it"
+
+
+def _no_midway_accuracy(plan: Experiment) -> str:
+    personal = personal_models_of(plan)
+    if not personal:
+        return ""
+    trained_last = plays_game(plan) and not any(one["curve"] for one in personal)
+    if not trained_last:
+        return _no_midway_measurement(plan)
+    reason = "personal models are trained last; set model.personal.curve=true"
+    if _no_midway_measurement(plan):
+        return f"{reason} and raise play.measurements"
+    return reason
+
+
+def _generator_kinds(plan: Experiment) -> set[str]:
+    return {kind for kind, _ in generators_of(plan)}
+
+
+def _scored_kinds(plan: Experiment) -> set[str]:
+    """Returns the kinds of the personal models, or those of the generators if there are no personal models."""
+    kinds = {one["kind"] for one in personal_models_of(plan)}
+    if not kinds or SAME in kinds:
+        return (kinds - {SAME}) | _generator_kinds(plan)
+    return kinds
 
 
 def _both(one: str, other: str) -> str:

@@ -19,6 +19,7 @@ from ..space import Batch, Space, Variable, describe_variables
 from .coding import Coding
 from .errors import DatasetCorrupt, DatasetOptionError, abridged, require_option, warn_misread
 from .origin import Origin
+from .reading_rules import ALL_DATA_RULES, DataRule, DataRules
 from .strings import array_of_cells
 from .tables.columns import (
     Column,
@@ -432,8 +433,7 @@ def dataset_of(
     name: str = "table",
     schema: Mapping[str, Any] | None = None,
     model_gaps: bool = False,
-    rules_version: int = 3,
-    simple_kinds: bool = False,
+    rules: DataRules = ALL_DATA_RULES,
 ) -> Dataset:
     """Converts a pandas frame, or any input of `pandas.DataFrame`, to a data set with one variable per column.
 
@@ -475,10 +475,8 @@ def dataset_of(
         model_gaps: whether to add what a model needs to reproduce missing values and decimal places. Each column with
             missing values then gets a second variable that indicates them, and each numeric variable records its
             resolution. `agents.TreeModel` uses both, and experiments set this option for that model.
-        rules_version: the version of the rules for reading tables. A stored run automatically uses the version under
-            which it began, so that it keeps its variables.
-        simple_kinds: whether to infer kinds by the simpler rules of version 1, which for example read codes as numbers.
-            Experiments set this option for models that need numbers.
+        rules: the names of the reading rules that apply. A stored run uses those under which it began, so that it keeps
+            its variables.
 
     Raises:
         UnknownNameError: a column or a kind is unknown.
@@ -491,8 +489,6 @@ def dataset_of(
     """
     import pandas as pd
 
-    require_option("rules_version", rules_version, rules_version in (1, 2, 3), "1, 2 or 3")
-    legacy, corrected = rules_version == 1 or simple_kinds, rules_version == 3
     if isinstance(frame, Table):
         table = frame
     elif has_items(frame) and not hasattr(frame, "to_pandas"):
@@ -500,7 +496,7 @@ def dataset_of(
     else:
         frame = frame.to_pandas() if hasattr(frame, "to_pandas") else pd.DataFrame(frame)
         table = Table(name, frame.set_axis(distinct([str(column) for column in frame.columns]), axis=1))
-        table = table if legacy else with_types(table, from_file=False)
+        table = table if DataRule.STORED_TYPES not in rules else with_types(table, from_file=False)
     names = [str(column) for column in table.frame.columns]
 
     # Resolve the column names in the options to the table's own spelling.
@@ -530,9 +526,17 @@ def dataset_of(
         )
     if label in declared and label in cells:
         _warn_of_filled_labels(declared[label], cells[label])
-    index = [] if legacy else [c for c in cells if c in table.index or is_saved_index(c, cells[c])]
+    index = (
+        []
+        if DataRule.SAVED_INDEX not in rules
+        else [c for c in cells if c in table.index or is_saved_index(c, cells[c])]
+    )
     index = [c for c in index if c not in asked and c not in declared]
-    nested = [c for c in cells if corrected and c not in asked and c not in declared and _is_nested(cells[c])]
+    nested = [
+        c
+        for c in cells
+        if DataRule.NESTED_CELLS in rules and c not in asked and c not in declared and _is_nested(cells[c])
+    ]
     if nested and len(nested) == len(cells):
         raise DatasetCorrupt(
             f"{table.name} is nested: its cells hold lists or objects, as in LEAF files, expected one value in each; "
@@ -540,13 +544,13 @@ def dataset_of(
             "and data.player=owner"
         )
     inferred = [c for c in cells if c not in declared and c not in index and c not in nested]
-    readers = {c: NumberReader(cells[c], table.place, decimal, legacy=legacy, corrected=corrected) for c in inferred}
+    readers = {c: NumberReader(cells[c], table.place, decimal, rules) for c in inferred}
     conventions = conventions_of(readers.values(), day_first)
     kinds = dict.fromkeys(table.codes, "categorical") | kinds
     variables, changes = [], []
     for c in cells:
         if c in declared:
-            described[c], data, change = _as_declared(declared[c], cells[c], decimal, corrected)
+            described[c], data, change = _as_declared(declared[c], cells[c], decimal, rules)
             changes += [change] if change else []
         elif c in index:
             note = f"{c}: left out, as it is the index of a pandas frame; name it in the option columns to keep it"
@@ -556,7 +560,7 @@ def dataset_of(
             described[c], data = Column(c, None, "dropped", note=note), None
         else:
             described[c], data = _convert(table, readers[c], conventions, kinds.get(c), asked=c in asked)
-            if data is not None and not legacy:
+            if data is not None and DataRule.STORED_TYPES in rules:
                 described[c] = typed_column(
                     _with_constant(described[c], cells[c], data), cells[c], table.types.get(c, "")
                 )
@@ -676,7 +680,7 @@ def _declared_columns(
 
 
 def _as_declared(
-    declared: DeclaredColumn, cells: Any, decimal: str | None, corrected: bool
+    declared: DeclaredColumn, cells: Any, decimal: str | None, rules: DataRules
 ) -> tuple[Column, Values | None, str]:
     """Encodes the cells of a column as the schema declares it.
 
@@ -686,7 +690,7 @@ def _as_declared(
     column = declared.column
     if column.variable is None:
         return column, None, ""
-    values, missing, note = declared.encode(cells, decimal, corrected=corrected)
+    values, missing, note = declared.encode(cells, decimal, rules)
     categories = max(len(column.words), 2) if column.words else None
     variable = Variable(column.name, column.kind, categories=categories)  # type: ignore[arg-type]
     return column, Values(variable, values.astype(variable.dtype), missing), note
@@ -731,9 +735,9 @@ def _convert(
     codes = False
     if numbers is not None:
         numbers = replace(numbers, unit=numbers.unit or table.units.get(name, ""))
-        if numbers.date and not reader.legacy:
+        if numbers.date and DataRule.DATE_FORMATS in reader.rules:
             numbers = replace(numbers, date=coarsest_form(numbers.date, numbers.values))
-        elif not (reader.legacy or kind or numbers.unit):
+        elif DataRule.NUMERIC_CODES in reader.rules and not (kind or numbers.unit):
             codes = _holds_codes(reader, numbers)
             numbers = numbers if names_codes(name) else _with_compact_dates(numbers, reader.column)
     if numbers is not None and not codes:
@@ -745,11 +749,11 @@ def _convert(
         # Whole numbers may be identifiers, counts, real values or categories.
         different = np.unique(present)
         first = name == str(table.frame.columns[0])
-        measured = bool(numbers.unit) and not reader.legacy
+        measured = bool(numbers.unit) and DataRule.CHECKED_UNITS in reader.rules
         if (
             not asked
             and not measured
-            and (why := why_numbers_identify(name, present, len(different), first, corrected=reader.corrected))
+            and (why := why_numbers_identify(name, present, len(different), first, reader.rules))
         ):
             return Column(name, None, "identifier", note=f"{name}: left out, as {why}"), None
         if len(different) > _FEW:
@@ -760,11 +764,13 @@ def _convert(
             rows = np.where(np.isnan(numbers.values), -1, np.searchsorted(different, numbers.values))
             words = Words(rows, tuple(map(word_of, different.tolist())), 0)
             column, data = _as_words(table, name, words, numbers.strange)
-            return column if reader.legacy else replace(column, unit=numbers.unit, pattern=numbers.pattern), data
+            return column if DataRule.CHECKED_UNITS not in reader.rules else replace(
+                column, unit=numbers.unit, pattern=numbers.pattern
+            ), data
     words = words_of(reader.column)
     if not words.words:
         return Column(name, None, "empty", note=f"{name}: left out, as it is empty"), None
-    if not asked and (why := why_texts_identify(name, words, corrected=reader.corrected)):
+    if not asked and (why := why_texts_identify(name, words, reader.rules)):
         return Column(name, None, "identifier", note=f"{name}: left out, as {why}"), None
     if codes:  # they are written as numbers only if that keeps every digit
         whole = all(word.isdecimal() and str(int(word)) == word and int(word) < 2**63 for word in words.words)

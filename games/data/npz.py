@@ -12,7 +12,8 @@ from numpy.typing import NDArray
 from ...topology import require_name
 from .arrays import dataset_of_arrays
 from .dataset import Dataset
-from .errors import CONVERT_PICKLE, DatasetCorrupt, DatasetOptionError, refuse_pickle, require_option, unreadable
+from .errors import CONVERT_PICKLE, DatasetCorrupt, DatasetOptionError, refuse_pickle, unreadable
+from .reading_rules import ALL_DATA_RULES, DataRule, DataRules
 
 _PARTS = {"train": "train", "test": "test", **dict.fromkeys(("val", "valid", "validation"), "validation")}
 """Maps each word that marks a part in the name of an array to the name of the part."""
@@ -29,7 +30,7 @@ def load_npz(
     player: str | None = None,
     part: str | None = None,
     channels_first: bool = False,
-    rules_version: int = 3,
+    rules: DataRules = ALL_DATA_RULES,
 ) -> Dataset:
     """Loads a `.npz` file. Each array, `[n, *shape]`, becomes a variable with the array's name.
 
@@ -51,7 +52,7 @@ def load_npz(
         part: `train` (the default), `test` or `validation`, for a file with several parts.
         channels_first: whether images with a channel axis in either position get the layout that all models accept:
             `[n, rows, columns]` for one channel, and `[n, 3, rows, columns]` for three. Experiments set this option.
-        rules_version: the version of the reading rules. Versions 1 and 2 look for parts only if `part` is given.
+        rules: the names of the reading rules. Without `array_parts`, parts are looked for only if `part` is given.
 
     Raises:
         DatasetOptionError: `classes` is given without a label or is too small, or `binarize` is invalid or finds no
@@ -61,10 +62,9 @@ def load_npz(
         DatasetCorrupt: the file is not a valid archive, or contains an array that cannot become a variable.
     """
     path = Path(file)
-    require_option("rules_version", rules_version, rules_version in (1, 2, 3), "1, 2 or 3")
     arrays = read_archive(path)
     options: dict[str, Any] = {"classes": classes, "binarize": binarize, "channels_first": channels_first}
-    parts = _parts_in(arrays) if rules_version == 3 or part is not None else {}
+    parts = _parts_in(arrays) if DataRule.ARRAY_PARTS in rules or part is not None else {}
     if not parts:
         if part is not None:
             raise DatasetOptionError(

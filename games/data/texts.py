@@ -25,6 +25,7 @@ from .dataset import Dataset, label_column
 from .errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option, unreadable
 from .folder_parts import warn_of_parts
 from .images import check_media, media_type, name_files
+from .reading_rules import ALL_DATA_RULES, DataRule, DataRules
 from .strings import array_of_cells
 from .tables.columns import Table, words_of
 from .tables.table import TABLE_SUFFIXES, read_cells
@@ -77,7 +78,7 @@ def load_texts(
     length: int = 200,
     long: str = "split",
     encoding: str | None = None,
-    rules_version: int = 3,
+    rules: DataRules = ALL_DATA_RULES,
     no_class: str | None = None,
 ) -> Dataset:
     """Loads texts and splits them into rows of the variable `text`. `Dataset.notes` lists what was skipped or guessed.
@@ -98,7 +99,7 @@ def load_texts(
         long: the treatment of a piece of text if it is longer than `length`. `split` divides it between words, and
             `cut` truncates it.
         encoding: the encoding of the files, such as `cp1252`; None to detect it.
-        rules_version: the version of the rules that detect the encoding and read tables; see `dataset_of`.
+        rules: the rules that detect the encoding and read tables; see `dataset_of`.
         no_class: the class that texts without a label get; None to skip them.
 
     Raises:
@@ -114,10 +115,7 @@ def load_texts(
     _require_length(length)
     if by == "length" and long == "cut":
         raise DatasetOptionError("long is cut, but by is length, which splits texts wherever a row is full; drop one")
-    corrected = rules_version >= 3
-    table = (
-        _from_hugging_face(hub, stored=False) if hub is not None else _read_path(Path(str(file)), encoding, corrected)
-    )
+    table = _from_hugging_face(hub, stored=False) if hub is not None else _read_path(Path(str(file)), encoding, rules)
     frame, column = table.frame, table.find(column)
     if label is None and "folder" in frame and frame["folder"].nunique() > 1:
         label = "folder"
@@ -142,7 +140,7 @@ def read_text(file: Path) -> str:
     Raises:
         DatasetCorrupt: the file is empty, or is not text.
     """
-    texts, _ = _read_files(file, [file], None, True)
+    texts, _ = _read_files(file, [file], None, ALL_DATA_RULES)
     if not texts.get(file, "").strip():
         raise DatasetCorrupt(f"{file} is empty, or is not text; save it as plain text in UTF-8")
     return _normalised(texts[file]).strip()
@@ -154,25 +152,25 @@ def _normalised(text: str) -> str:
     return text.replace("\r\n", "\n").replace("\r", "\n")
 
 
-def _read_path(where: Path, encoding: str | None, corrected: bool) -> Table:
+def _read_path(where: Path, encoding: str | None, rules: DataRules) -> Table:
     """Reads a file or a folder as a table. Text files are put into the column `text`."""
     import pandas as pd
 
     if where.is_dir():
         if any((where / name).is_file() for name in ("dataset_dict.json", "dataset_info.json")):
             return _from_hugging_face(str(where), stored=True)
-        return _read_folder(where, encoding, corrected)
+        return _read_folder(where, encoding, rules)
     if not where.is_file():
         raise DatasetNotFound(f"there is no file or folder {where}")
     if where.name.lower().removesuffix(".gz").endswith(tuple(set(TABLE_SUFFIXES) - {".txt"})):
-        return read_cells(where, encoding=encoding, corrected=corrected)
-    texts, notes = _read_files(where, [where], encoding, corrected)
+        return read_cells(where, encoding=encoding, rules=rules | {DataRule.STORED_TYPES})
+    texts, notes = _read_files(where, [where], encoding, rules)
     if not texts:
         raise DatasetCorrupt(f"{where} is not a text file; save it as plain text in UTF-8")
     return Table(where.name, pd.DataFrame([{"text": texts[where], "file": where.name}]), notes=notes)
 
 
-def _read_folder(where: Path, encoding: str | None, corrected: bool) -> Table:
+def _read_folder(where: Path, encoding: str | None, rules: DataRules) -> Table:
     """Reads the text files in a folder and its subfolders as a table with the columns `text`, `folder` and `file`."""
     import pandas as pd
 
@@ -180,7 +178,7 @@ def _read_folder(where: Path, encoding: str | None, corrected: bool) -> Table:
     parts = {file: file.relative_to(where).parts for file in where.rglob("*") if file.is_file()}
     files = sorted(file for file in parts if not any(part[0] == "." for part in parts[file]))
     check_media(files, "texts")
-    texts, notes = _read_files(where, files, encoding, corrected)
+    texts, notes = _read_files(where, files, encoding, rules)
     if not texts:
         raise DatasetCorrupt(f"{where} holds no text file ({len(files)} others); save texts as plain text in UTF-8")
     folders = {file: parts[file][0] for file in files if len(parts[file]) > 1}
@@ -200,7 +198,7 @@ _START = 1 << 20  # bytes of a file from which its encoding is guessed
 
 
 def _read_files(
-    where: Path, files: Sequence[Path], encoding: str | None, corrected: bool
+    where: Path, files: Sequence[Path], encoding: str | None, rules: DataRules
 ) -> tuple[dict[Path, str], tuple[str, ...]]:
     """Returns the content of each text file among `files`, and notes on the encodings that had to be guessed."""
     files = [file for file in files if media_type(file) != "image"]
@@ -221,9 +219,8 @@ def _read_files(
                 with suppress(UnicodeDecodeError):
                     texts[file] = raw.decode("utf-8-sig")
                     continue
-            codec = encoding_of(
-                raw if len(raw) <= _START else raw[: raw.rfind(b"\n", 0, _START) + 1 or _START], corrected=corrected
-            )
+            start = raw if len(raw) <= _START else raw[: raw.rfind(b"\n", 0, _START) + 1 or _START]
+            codec = encoding_of(start, european_first=DataRule.EUROPEAN_ENCODINGS in rules)
             if codec is None:
                 continue
             if not codec.startswith("utf"):

@@ -305,6 +305,15 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
         "PlayerOutcome": [old_field("held_out", "figures", "runners._compat.released.player_figures")],
     },
     "runners.experiments.remote_rows": {"build_lean_game": [takes_old(ask="read")]},
+    "runners.experiments.sections.data.keys": {
+        "DataSection": [old_members(called=True, rules_version="runners._compat.rule_versions.data_version")]
+    },
+    "runners.experiments.sections.model.keys": {
+        "ModelSection": [old_members(called=True, rules_version="runners._compat.rule_versions.model_version")]
+    },
+    "runners.experiments.sections.topology.keys": {
+        "TopologySection": [old_members(called=True, rules_version="runners._compat.rule_versions.topology_version")]
+    },
     "runners.playing": {
         "Playthrough": [takes_old(looked="earlier_measurements")],
         "play": [

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from ...topology._support.json_text import load_json
+from .rule_versions import without_versions
 
 _NEW_KEYS = {
     "changes.file": "changes.files",
@@ -34,7 +35,7 @@ def renewed(content: Mapping[str, Any]) -> dict[str, Any]:
     {'play': {'moves': 10, 'measurements': 5}, 'model': {'kind': 'hvae'}}
     """
     whole = is_whole_of_format_1(content)
-    current = _renewed(content, "", warn=not whole)
+    current = _renewed(without_versions(content), "", warn=not whole)
     if "variants" in current:
         current["variants"] = renewed_variants(current["variants"], warn=not whole)
     if whole and isinstance(topology := current.get("topology"), dict) and topology.get("directed") is False:

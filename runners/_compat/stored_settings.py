@@ -4,6 +4,8 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from ...games._compat.rule_versions import DATA_VERSIONS
+from ...games.data.reading_rules import ALL_DATA_RULES
 from ...games.data.tables.table import TABLE_SUFFIXES
 from ...topology._support.json_text import load_json
 from ..experiments.experiment import Experiment, ExperimentError
@@ -24,7 +26,7 @@ def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
     stored.
 
     If a run was stored without the key `data.holdout_gaps`, it held out only complete rows, and parsed tables with
-    `rules_version` 1. Other runs without the key `data.rules_version` used version 2. Runs without the key
+    `rules_version` 1. Other runs that record neither rules nor a version used version 2. Runs without the key
     `data.declared` inferred the schemas of built-in tables, even with a privacy budget. Runs without the key
     `data.blind` split their rows by class, even with a privacy budget.
     """
@@ -33,17 +35,30 @@ def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
         return content
     if "holdout_gaps" not in data and _names_table(data):
         data = {**data, "options": {"rules_version": 1, **(data.get("options") or {})}}
-    if data["source"] in ("table", "text", "npz", "images"):
-        data = {"rules_version": 2, **data}
-    return {**content, "data": {"rules_version": 3, "holdout_gaps": False, "declared": False, "blind": False, **data}}
+    if "reading_rules" not in data:
+        version = 2 if data["source"] in ("table", "text", "npz", "images") else 3
+        data = {"rules_version": version, **data}
+    return {**content, "data": {"holdout_gaps": False, "declared": False, "blind": False, **data}}
 
 
 def replaced_defaults(base: Mapping[str, Any], plan: Experiment, settings: Sequence[str]) -> list[str]:
     """Returns the settings that a trial of an older study needs if its own have replaced the whole section `data`."""
-    if base["data"]["rules_version"] > 3 or plan.data.has_earlier_rules:
+    rules = set(base["data"]["reading_rules"])
+    if rules == ALL_DATA_RULES or plan.data.rules != ALL_DATA_RULES:
         return []
-    earlier = {"rules_version": "3", "blind": "false"}
-    return [f"data.{key}={value}" for key, value in earlier.items() if not any(key in one for one in settings)]
+    given = " ".join(settings)
+    restored = []
+    if "reading_rules" not in given.replace("topology.reading_rules", ""):
+        rules |= DATA_VERSIONS[3]  # 0.5.0 played such a trial with its own default, whatever the study's version.
+        restored.append(f"data.reading_rules=[{', '.join(sorted(rules))}]")
+    if predates_blind_splits(base["data"]) and "blind" not in given:
+        restored.append("data.blind=false")
+    return restored
+
+
+def predates_blind_splits(data: Mapping[str, Any]) -> bool:
+    """Returns whether a written-out section `data` has the rules of 0.5.0 or earlier, which lacked `data.blind`."""
+    return DATA_VERSIONS[3].issuperset(data["reading_rules"])
 
 
 def with_stored_roles(content: dict[str, Any], varied: Any = None) -> dict[str, Any]:
@@ -52,7 +67,7 @@ def with_stored_roles(content: dict[str, Any], varied: Any = None) -> dict[str, 
     `varied` holds the settings of a study, which may name further files.
     """
     topology = content.get("topology")
-    if not isinstance(topology, dict) or "rules_version" in topology:
+    if not isinstance(topology, dict) or topology.keys() & {"rules_version", "reading_rules"}:
         return content
     inputs = locate(content, Search())[1].entries
     named = any(one.role == "file" and one.key.startswith(("topology.", "changes.", "network.")) for one in inputs)
@@ -66,7 +81,7 @@ def with_stored_roles(content: dict[str, Any], varied: Any = None) -> dict[str, 
 def with_stored_variables(content: dict[str, Any]) -> dict[str, Any]:
     """Returns the mapping of a stored experiment, set to model and send the same variables as when it was stored."""
     model = content.get("model")
-    if not isinstance(model, dict) or model.get("family") is not None:
+    if not isinstance(model, dict) or model.get("family") is not None or "all_variables" in model:
         return content
     return {**content, "model": {"rules_version": 1, **model}}
 

@@ -3,7 +3,8 @@
 from collections.abc import Mapping
 from typing import Any
 
-from .stored_settings import with_stored_roles, with_stored_split, with_stored_variables
+from ...topology._support.reading_rules import ALL_GRAPH_RULES
+from .stored_settings import predates_blind_splits, with_stored_roles, with_stored_split, with_stored_variables
 
 
 def as_study_was_stored(content: dict[str, Any]) -> dict[str, Any]:
@@ -26,22 +27,33 @@ def as_begun(base: dict[str, Any], stored: Mapping[str, Any]) -> dict[str, Any]:
         stored: the experiment in the directory of the study, in the same form.
     """
     data = {**base["data"], "holdout_gaps": base["data"]["holdout_gaps"] and stored["data"]["holdout_gaps"]}
-    data["rules_version"] = min(data["rules_version"], stored["data"]["rules_version"])
     if data["declared"] is None:
         data["declared"] = stored["data"]["declared"]
-    if data["blind"] is None and stored["data"]["rules_version"] <= 3:
+    if data["blind"] is None and predates_blind_splits(stored["data"]):
         data["blind"] = stored["data"]["blind"]
     if stored["data"]["options"].get("rules_version") == 1:  # it also keeps its reading rules and its default model
         data["options"] = {"rules_version": 1, **data["options"]}
         if (base["model"]["kind"], stored["model"]["kind"]) == ("trees", "naive-bayes"):
             base = {**base, "model": {**base["model"], "kind": "naive-bayes"}}
-    if stored["topology"]["rules_version"] == 1:
-        base = {**base, "topology": {**base["topology"], "rules_version": 1}}
-    return {**base, "data": data}
+    graphs = list(base["changes"]["graphs"])
+    for k, stored_graph in enumerate(stored["changes"]["graphs"][: len(graphs)]):
+        graphs[k] = _without_later_rules(graphs[k], stored_graph)
+    return {
+        **base,
+        "data": _without_later_rules(data, stored["data"]),
+        "topology": _without_later_rules(base["topology"], stored["topology"]),
+        "changes": {**base["changes"], "graphs": graphs},
+    }
 
 
 def restored_topology(base: Mapping[str, Any]) -> list[str]:
     """Returns the settings that a trial of an older study needs, because its own may replace the section `topology`."""
-    if base["topology"].get("rules_version") == 1:
-        return ["topology.rules_version=1"]
-    return []
+    rules = base["topology"].get("reading_rules", ALL_GRAPH_RULES)
+    if set(rules) == ALL_GRAPH_RULES:
+        return []
+    return [f"topology.reading_rules=[{', '.join(rules)}]"]
+
+
+def _without_later_rules(section: Mapping[str, Any], stored: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns a section with only those of its reading rules that the stored section has too."""
+    return {**section, "reading_rules": [rule for rule in section["reading_rules"] if rule in stored["reading_rules"]]}

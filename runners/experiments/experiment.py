@@ -5,6 +5,7 @@ from typing import Any
 from pydantic import PrivateAttr, model_validator
 
 from ...games import Gossip
+from .._compat.rule_versions import without_versions
 from ..evaluation.quality.gain_summary import CaresAbout
 from ..storage.paths import RunPath
 from .files.inputs import Inputs
@@ -91,6 +92,11 @@ class Experiment(Section):
     def __setstate__(self, state: dict[Any, Any]) -> None:
         private = state.get("__pydantic_private__") or {"_inputs": Inputs()}  # Pickles of released versions have none.
         super().__setstate__({**state, "__pydantic_private__": {"_releases": None, **private}})
+
+    @model_validator(mode="before")
+    @classmethod
+    def _names_for_versions(cls, value: Any) -> Any:
+        return without_versions(value) if isinstance(value, dict) else value
 
     @model_validator(mode="before")
     @classmethod

@@ -13,6 +13,7 @@ from numpy.typing import NDArray
 
 from ...agents import GenerativeModel, HasClasses, Source
 from ...games import Batch, Dataset, Exchange, PlayerSpec
+from ...games.data.reading_rules import DataRule
 from ...games.model_traits import ModelFactory
 from ...games.peer_sampling import SAMPLERS
 from ...games.player_spec import class_histogram
@@ -133,7 +134,7 @@ def model_factories(
             require_name(f"key of model.players.{player},", key, ("kind", "options", "personal", "publish"))
     factories, exchange = [], Exchange.of(experiment.play.exchange)
     common = exchange is not None and not exchange.is_plain
-    bounds_of = unconverted_bounds if experiment.data.has_earlier_rules else public_bounds
+    bounds_of = public_bounds if DataRule.BOUNDS_IN_FILE_UNITS in experiment.data.rules else unconverted_bounds
     for k, dataset in datasets.items():
         own = overrides.get(players[k], {})
         if not isinstance(own.get("options", {}), dict):

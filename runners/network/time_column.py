@@ -12,6 +12,7 @@ from numpy.typing import NDArray
 
 from ...games.data.tables.columns import number_in
 from ...games.data.tables.dates import parse_dates
+from ...topology._support.reading_rules import GraphRule
 from ...topology._support.roles import Roles, name_words
 from ...topology._support.time_cells import is_date, unix_unit
 from ...topology._support.units import seconds_in
@@ -82,7 +83,7 @@ def parse_times(
             column = replace(column, kind="dates", form=f"Unix times in {unit}")
     else:
         column = _amounts(cells, error, unit_in_name(name), plain_until)
-        if roles is not None and not roles.legacy and cells and column.kind == "plain":
+        if roles is not None and GraphRule.SPREADSHEET_DATES in roles.rules and cells and column.kind == "plain":
             column = _plain_or_serial(column, name, plain_until, error, roles)
     return replace(column, values=column.values[rows])
 
@@ -243,7 +244,7 @@ def _iso_date(cell: str) -> datetime | None:
 
 def _local_dates(cells: Sequence[str], error: _Error) -> TimeColumn:
     """Parses a column of dates that are not in ISO format, such as 31.01.2024 08:30."""
-    readings = list(parse_dates(cells, np.ones(len(cells), np.int64), legacy=False).items())
+    readings = list(parse_dates(cells, np.ones(len(cells), np.int64)).items())
     remedy = "write all dates in one format, such as 2024-03-01 08:30"
     if not readings:
         raise error(next((k for k, cell in enumerate(cells) if not is_date(cell)), 0), f"expected a date; {remedy}")

@@ -123,7 +123,7 @@ def generate(
     if private := dict.fromkeys(v.name for one in chosen for v in one.space if not v.publish):
         notes.append(
             f"left out where a player does not publish them: {', '.join(private)}; see the keys model.publish and "
-            "model.rules_version"
+            "model.all_variables"
         )
     notes += rule_notes(one.new_model() for one in chosen if any(v.rules for v in one.space))
     if values <= IN_MEMORY:

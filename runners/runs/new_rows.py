@@ -140,7 +140,7 @@ class NewRows:
         if column.words:
             words = words_of(cells)
             return _coded(variable, column, words.words, words.rows, table.name)
-        reader = NumberReader(cells, table.place, self.options.get("decimal"), legacy=False, corrected=True)
+        reader = NumberReader(cells, table.place, self.options.get("decimal"))
         numbers = reader.numbers(conventions_of([reader], self.options.get("day_first")), asked=True)
         if numbers is None:
             raise DatasetCorrupt(f"column {variable.name!r} of {table.name} holds texts, expected numbers")

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from nashgossip.runners._compat.old_keys import renewed_settings
+from nashgossip.runners._compat.rule_versions import VERSION_KEYS
 
 from .surface import described, surface
 
@@ -98,7 +99,7 @@ def test_old_commands_flags_and_keys_are_taken(release):
     old, today = promised(release), surface()
     for command, flags in old["commands"].items():
         assert set(flags) <= set(today["commands"].get(command, ())), command
-    assert set(renewed_settings(dict.fromkeys(old["keys"]), warn=False)) - {*today["keys"]} == set()
+    assert set(renewed_settings(dict.fromkeys(old["keys"]), warn=False)) - {*today["keys"], *VERSION_KEYS} == set()
     assert set(old["study_keys"]) <= set(today["study_keys"])
 
 

@@ -6,6 +6,8 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, TypeAlias
 
+from .reading_rules import ALL_GRAPH_RULES, GraphRule
+
 Columns: TypeAlias = Mapping[str, Any]
 """A mapping from roles, such as `from` or `time`, to columns.
 
@@ -52,7 +54,7 @@ class Roles:
         columns: the user's setting.
         key: the name of the setting, for messages.
         timed: whether the caller needs a time for each edge.
-        legacy: whether to infer roles as `topology.rules_version` 1 did, for a stored run.
+        rules: the reading rules that apply.
 
     >>> Roles({"from": ["house", "member"], "time": 1}).find("a.csv", ["t", "house", "member"], 3)
     {'from': (1, 2), 'time': (0,)}
@@ -61,7 +63,7 @@ class Roles:
     columns: Columns = field(default_factory=dict)
     key: str = "columns"
     timed: bool = False
-    legacy: bool = False
+    rules: frozenset[GraphRule] = ALL_GRAPH_RULES
 
     @staticmethod
     def of(columns: "Columns | Roles | None") -> "Roles":

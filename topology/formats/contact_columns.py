@@ -6,6 +6,7 @@ from itertools import groupby, pairwise
 from typing import NamedTuple
 
 from .._support.delimited import usual_width
+from .._support.reading_rules import ALL_GRAPH_RULES, GraphRule
 from .._support.roles import Roles, column_text, joined
 from .._support.time_cells import END_WORDS, START_WORDS, TIME_WORDS, is_date, is_time, is_time_of_day, unix_unit
 from .assembly import as_number, is_number
@@ -70,11 +71,13 @@ def named_time_columns(
     return TimeColumns(_with_time_of_day((dated or certain)[0], columns), (), (*certain,))
 
 
-def unnamed_time_columns(rows: Sequence[Sequence[str]], *, legacy: bool = False) -> TimeColumns | None:
+def unnamed_time_columns(
+    rows: Sequence[Sequence[str]], rules: frozenset[GraphRule] = ALL_GRAPH_RULES
+) -> TimeColumns | None:
     """Returns the time columns of a table without a header, or None if nothing shows that it is a contact list.
 
     Dates and Unix times are recognised before and after the two players. Smaller numbers are recognised only in the
-    first column; see `_begins_with_times`. With `legacy`, one short line means that there are no times.
+    first column; see `_begins_with_times`.
 
     >>> unnamed_time_columns([["1", "2", "1082040961"], ["3", "4", "1082155839"]]).start
     (2,)
@@ -82,7 +85,7 @@ def unnamed_time_columns(rows: Sequence[Sequence[str]], *, legacy: bool = False)
     True
     """
     width = min(map(len, rows))
-    if width < 3 and not legacy:
+    if width < 3 and GraphRule.SHORT_LINES in rules:
         width = usual_width(map(len, rows))
     if width < 3:
         return None
@@ -109,7 +112,7 @@ def small_time_column(
         RoleError: the second and third columns look like players, but the first does not look like times.
     """
     width = usual_width(map(len, rows))
-    if roles.legacy or width < 3 or any(k < 3 for k in taken):
+    if GraphRule.SMALL_TIMES not in roles.rules or width < 3 or any(k < 3 for k in taken):
         return None
     first, second, third, *rest = _columns(rows, width)
     before, after = overlap(first, second), overlap(second, third)
@@ -144,7 +147,9 @@ def finest_clock(
     Raises:
         RoleError: the caller needs times, and a column with more distinct values may or may not be the clock.
     """
-    for k in (k for k in others if k not in first and not roles.legacy):
+    if GraphRule.FINEST_CLOCK not in roles.rules:
+        return first
+    for k in (k for k in others if k not in first):
         coarse, fine = joined(rows, first), joined(rows, [k])
         if is_date(coarse[0]) and ":" not in coarse[0] and all(map(is_time_of_day, fine)):
             first = (*first, k)

@@ -14,6 +14,7 @@ import networkx as nx
 
 from .._support.encodings import encoding_of
 from .._support.json_text import parse_json
+from .._support.reading_rules import GraphRule
 from .._support.roles import Roles
 from ..graph import GraphFileError
 from .assembly import WEIGHTS, Edge, EdgeTimes, FileGraph, as_number, from_networkx
@@ -111,7 +112,7 @@ _DECLARED = re.compile(rb"""^\s*<\?xml[^>]*?encoding\s*=\s*["']([\w.-]+)["'][^>]
 
 def _in_utf8(data: bytes) -> bytes:
     """Converts XML to UTF-8 and removes its encoding declaration, which is often wrong after a file was edited."""
-    if data.isascii() or (encoding := encoding_of(data, corrected=False)) is None:
+    if data.isascii() or (encoding := encoding_of(data, european_first=False)) is None:
         return data
     declared = _DECLARED.search(data)
     guessed = encoding not in ("utf-8", "utf-8-sig", "utf-16", "utf-32")
@@ -160,7 +161,7 @@ def read_gexf(where: str, data: bytes, roles: Roles | None = None) -> FileGraph:
         _require_nodes(where, ends, parsed.players)
         parsed.edges.append((*ends, values(part, "edge"), part.get("type", default) != "directed"))
     roles = Roles.of(roles)
-    if not roles.legacy and any(_period(part) != _ALWAYS for part in graph.iter()):
+    if GraphRule.GEXF_PERIODS in roles.rules and any(_period(part) != _ALWAYS for part in graph.iter()):
         titles = {key: str(one.get("title") or key) for (kind, key), one in columns.items() if kind == "edge"}
         _read_periods(parsed, list(_tagged(graph.iter(), "edge")), titles, roles)
     if any("weight" in attrs for _, _, attrs, _ in parsed.edges):

@@ -20,6 +20,7 @@ from numpy.typing import ArrayLike, NDArray
 from ....topology import require_name
 from ...space import Batch, SpaceError
 from ..errors import DatasetCorrupt
+from ..reading_rules import ALL_DATA_RULES, DataRule, DataRules
 from .dates import DAY_OR_MONTH_FIRST, date_text, days_of, parse_dates, parse_zoned_dates
 from .dates import EPOCH as EPOCH
 from .grid import EMPTY, UNKNOWN
@@ -435,25 +436,20 @@ class NumberReader:
         column: the cells as a pandas series. Empty cells are missing values in this series.
         place: a function that returns the location of a row for error messages.
         decimal: the decimal separator, if the user specifies it.
-        legacy: whether kinds are inferred as in version 1 of the reading rules; see `dataset_of`.
-        corrected: whether the corrections of version 3 apply.
+        rules: the reading rules that apply.
     """
 
     def __init__(
-        self,
-        column: Any,
-        place: Callable[[int], str],
-        decimal: str | None,
-        *,
-        legacy: bool = False,
-        corrected: bool = True,
+        self, column: Any, place: Callable[[int], str], decimal: str | None, rules: DataRules = ALL_DATA_RULES
     ) -> None:
         import pandas as pd
 
         kinds = pd.api.types
         if kinds.is_bool_dtype(column) or isinstance(column.dtype, pd.CategoricalDtype):
             column = column.astype(object)
-        self.column, self._place, self.legacy, self.corrected = column, place, legacy, corrected
+        self.column = column
+        self.rules = rules
+        self._place = place
 
         # Numbers in plain notation are parsed first, in one vectorised step.
         self._uncertain = np.zeros(len(column), bool)  # numbers such as 1.234
@@ -478,7 +474,7 @@ class NumberReader:
         self._spelled: dict[int, Spelled] = {}
         if sum(_number_in_cell(text) is not None or is_gap(text) for text in sample) >= len(sample) / 2:
             self._spelled = {k: number for k, text in enumerate(self.texts) if (number := _number_in_cell(text))}
-        if not legacy:
+        if DataRule.CHECKED_UNITS in rules:
             self._spelled = self._without_false_units()
         units: Counter[str] = Counter()
         for k, number in self._spelled.items():
@@ -512,8 +508,10 @@ class NumberReader:
 
         The candidates and the result are indices into `texts`, the column's distinct texts.
         """
+        if DataRule.GAP_MARKERS not in self.rules:
+            return []
         repeated = [k for k in candidates if self._counts[k] >= _REPEATED]
-        return [] if self.legacy else sorted(repeated, key=lambda k: -self._counts[k])[:_MOST_MARKERS]
+        return sorted(repeated, key=lambda k: -self._counts[k])[:_MOST_MARKERS]
 
     def has_long_codes(self) -> bool:
         """Returns whether the column contains integers that are written out in full and are too long for float64."""
@@ -555,8 +553,10 @@ class NumberReader:
             counts[self._markers(words)] = 0
         if not counts.any():
             return {}
-        dates = parse_dates(self.texts, counts, legacy=self.legacy)
-        return parse_zoned_dates(self.texts, counts, str(self.column.name)) if self.corrected and not dates else dates
+        dates = parse_dates(self.texts, counts, self.rules)
+        if dates or DataRule.TIME_ZONES not in self.rules:
+            return dates
+        return parse_zoned_dates(self.texts, counts, str(self.column.name))
 
     def numbers(self, table: Conventions, *, asked: bool = False) -> Numbers | None:
         """Returns the column as numbers or dates if nearly all its cells parse that way, and None otherwise.
@@ -627,7 +627,8 @@ class NumberReader:
         values = np.full(len(self.column), np.nan)
         values[self._others] = days[self._codes]
         capitals = "%b" in form.lower() and str(self.texts[int(np.isfinite(days).argmax())]).isupper()
-        return Numbers(values, 0, self._strange(days), date=form, capitals=capitals and not self.legacy)
+        keeps_capitals = capitals and DataRule.DATE_FORMATS in self.rules
+        return Numbers(values, 0, self._strange(days), date=form, capitals=keeps_capitals)
 
     def _require_one_unit(self) -> None:
         """Raises an error if the column has numbers in mixed units, such as 180 cm and 1.8 m.

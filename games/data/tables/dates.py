@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 
 from ....topology._support.time_zones import split_zone, utc_offset
 from ..errors import DatasetCorrupt
+from ..reading_rules import ALL_DATA_RULES, DataRule, DataRules
 
 EPOCH = datetime(1970, 1, 1)
 
@@ -78,13 +79,15 @@ def coarsest_form(form: str, days: NDArray[np.float64]) -> str:
     return re.sub("%S" if (seconds % _DAY).any() else "%[HIMSp]", lambda match: EPOCH.strftime(match[0]), form)
 
 
-def parse_dates(texts: Sequence[Any], counts: NDArray[np.int64], *, legacy: bool) -> dict[str, NDArray[np.float64]]:
+def parse_dates(
+    texts: Sequence[Any], counts: NDArray[np.int64], rules: DataRules = ALL_DATA_RULES
+) -> dict[str, NDArray[np.float64]]:
     """Parses the texts of a column as dates, using the date format that fits nearly all of them.
 
     Arguments:
         texts: the distinct cells of a column.
         counts: the number of rows with each of these texts, or 0 for a text that marks a missing value.
-        legacy: whether version 1 of the reading rules applies.
+        rules: the reading rules that apply.
 
     Returns:
         A dictionary from the date format to the parsed texts, in days since 1970. A text in another format becomes NaN.
@@ -108,9 +111,10 @@ def parse_dates(texts: Sequence[Any], counts: NDArray[np.int64], *, legacy: bool
         clock = "" if iso[1] is None else f"{iso[1]}%H:%M{':%S' if iso[2] else ''}{'Z' if iso[3] else ''}"
         days = _days(words, "ISO8601")
         return {f"%Y-%m-%d{clock}": days} if share(days) >= _NEARLY_ALL else {}
-    for forms in _FORMS if legacy else (*_FORMS, *_SAS_AND_STATA_FORMS):
+    all_formats = DataRule.DATE_FORMATS in rules
+    for forms in (*_FORMS, *_SAS_AND_STATA_FORMS) if all_formats else _FORMS:
         if any(np.isfinite(_days(sample, form)).mean() > 1 / 4 for form in forms):
-            readings = [(form, _days(words, form, find_century=not legacy)) for form in forms]
+            readings = [(form, _days(words, form, find_century=all_formats)) for form in forms]
             best = max(share(days) for _, days in readings)
             if best >= _NEARLY_ALL:
                 return {form: days for form, days in readings if share(days) == best}
@@ -129,7 +133,7 @@ def parse_zoned_dates(texts: Sequence[Any], counts: NDArray[np.int64], name: str
     if list(times) == list(texts):
         return {}
     readings = {}
-    for form, local in parse_dates(times, counts, legacy=False).items():
+    for form, local in parse_dates(times, counts).items():
         days, zoned = local.copy(), [k for k in np.flatnonzero(np.isfinite(local)) if zones[k]]
         used = {zones[k] for k in zoned}
         for k in zoned if len(used) > 1 else ():

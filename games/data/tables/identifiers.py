@@ -7,6 +7,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ..reading_rules import DataRule, DataRules
 from .columns import Words, words_of
 
 MOST_CATEGORIES = 1000
@@ -125,13 +126,10 @@ def is_saved_index(name: str, cells: Any) -> bool:
     )
 
 
-def why_numbers_identify(
-    name: str, numbers: NDArray[np.float64], different: int, first: bool, *, corrected: bool
-) -> str:
+def why_numbers_identify(name: str, numbers: NDArray[np.float64], different: int, first: bool, rules: DataRules) -> str:
     """Returns the reason why an integer column is an identifier, or an empty string if it is data.
 
     `different` is the number of distinct values, and `first` is whether the column is the first of its table.
-    `corrected` is whether version 3 of the reading rules applies.
     """
     low, high = numbers.min(), numbers.max()
     years = low >= 1800 and high <= 2100
@@ -144,14 +142,15 @@ def why_numbers_identify(
     # People number rows from 1. Programs number them from 0, and put the number in the first column.
     if running and different > _FEW and not years and (first or low >= 1):
         return f"it numbers the rows; {_KEEP}"
-    if corrected and different > _FEW and not years and len(np.unique(np.sign(steps := np.diff(numbers)))) == 1:
+    may_be_sorted_ids = DataRule.ID_PATTERNS in rules and different > _FEW and not years
+    if may_be_sorted_ids and len(np.unique(np.sign(steps := np.diff(numbers)))) == 1:
         title, dense = _in_words(name), (np.abs(steps) == 1).sum() >= _CONSECUTIVE
         if _PERHAPS_ID.fullmatch(title) or (first and dense and not _OF_AN_AXIS.search(title)):
             return f"it holds {different:,} identifiers; {_KEEP}"
-    return _why_name_identifies(name, len(numbers), different, corrected)
+    return _why_name_identifies(name, len(numbers), different, rules)
 
 
-def why_texts_identify(name: str, words: Words, *, corrected: bool) -> str:
+def why_texts_identify(name: str, words: Words, rules: DataRules) -> str:
     """Returns the reason why a text column is an identifier, or an empty string if it is data."""
     filled, different = int((words.rows >= 0).sum()), len(words.words)
     if (different >= 0.9 * filled and filled >= _FEW / 2) or different > max(filled / 2, _FEW):
@@ -172,17 +171,17 @@ def why_texts_identify(name: str, words: Words, *, corrected: bool) -> str:
         map(str.isdecimal, "".join(words.words))
     ):  # a school subject, not a study participant
         return ""
-    return _why_name_identifies(name, filled, different, corrected)
+    return _why_name_identifies(name, filled, different, rules)
 
 
-def _why_name_identifies(name: str, filled: int, different: int, corrected: bool) -> str:
+def _why_name_identifies(name: str, filled: int, different: int, rules: DataRules) -> str:
     """Returns the reason why a column with a name such as `patient_id` is an identifier, or an empty string."""
     title, few_rows = _in_words(name), filled <= _ROWS_OF_ONE * different
     if (
         (_ABOUT_PEOPLE.fullmatch(title) and different > 2)
         or (re.fullmatch(_PERSON, title) and different > _FEW)
         or ((_OF_IDENTIFIERS.fullmatch(name) or _PERHAPS_PEOPLE.fullmatch(title)) and different > _FEW and few_rows)
-        or (corrected and _COMPOUND_ID.fullmatch(title) and different > _FEW and few_rows)
+        or (DataRule.ID_PATTERNS in rules and _COMPOUND_ID.fullmatch(title) and different > _FEW and few_rows)
     ):
         return f"it holds {different:,} identifiers; {_KEEP}"
     return ""

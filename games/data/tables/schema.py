@@ -12,6 +12,7 @@ from numpy.typing import NDArray
 from ....topology import require_name
 from ....topology._support.time_zones import split_zone, utc_offset
 from ..errors import DatasetOptionError, abridged, require_option
+from ..reading_rules import ALL_DATA_RULES, DataRule, DataRules
 from .columns import EPOCH, Column, clean, key_of, number_in, word_of, words_of
 from .identifiers import MOST_CATEGORIES
 from .rule_syntax import Clause, parse_rules
@@ -47,12 +48,11 @@ class DeclaredColumn:
     fill: float | None = None
 
     def encode(
-        self, cells: Any, decimal: str | None, *, corrected: bool = True
+        self, cells: Any, decimal: str | None, rules: DataRules = ALL_DATA_RULES
     ) -> tuple[NDArray[np.float64], NDArray[np.bool_], str]:
         """Encodes the cells of the column, which are given as a pandas series.
 
-        `decimal` is the decimal separator, or None if it is not declared. `corrected` is whether version 3 of the
-        reading rules applies.
+        `decimal` is the decimal separator, or None if it is not declared. `rules` are the reading rules.
 
         Returns:
             A tuple of three elements. The first is the values of the variable, `[n]`, with 0 in place of missing
@@ -60,7 +60,8 @@ class DeclaredColumn:
             how many cells were changed, and how. The note is empty if no cell was changed.
         """
         column, read = self.column, _reader(self.column, decimal)
-        read = _with_zones(read, column) if corrected and column.date else read
+        if column.date and DataRule.TIME_ZONES in rules:
+            read = _with_zones(read, column)
         filled = cells.notna().to_numpy()
         codes, texts = cells[filled].astype(object).map(_typed_text).factorize()
         raw = np.full(len(cells), np.nan)

@@ -34,6 +34,7 @@ from ..dataset import Dataset, dataset_of, distinct, require_few_columns, with_l
 from ..errors import DatasetCorrupt, DatasetError, DatasetOptionError, abridged, refuse_pickle, unreadable, warn_misread
 from ..images import medium_of_paths
 from ..origin import Origin
+from ..reading_rules import ALL_DATA_RULES, DataRule, DataRules
 from .columns import Table, are_codes, clean, is_gap, key_of, number_in
 from .identifiers import is_saved_index
 from .quotes import split_records
@@ -105,7 +106,7 @@ def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
     tables: list[Table] = []
     for one in files:
         how = {key: one[key] for key in _OF_FILES if key in one}
-        wide = bool(options[0].keys() - {"model_gaps", "rules_version", "simple_kinds"})
+        wide = bool(options[0].keys() - {"model_gaps", "rules"})
         table = read_cells(**how, wide=wide, **reading_options(one))
         as_in_first = {key_of(column): column for column in (tables[0].frame.columns if tables else ())}
         names = {column: as_in_first.get(key_of(column), column) for column in table.frame.columns}
@@ -160,15 +161,14 @@ def reading_options(options: Mapping[str, Any]) -> dict[str, Any]:
 
     Experiments add the option `blind` if no row's values may decide whether it counts as a row; see `data.blind`.
     """
-    version, schema = options.get("rules_version"), options.get("schema")
+    schema = options.get("schema")
     blind = bool(options.get("blind")) and schema is not None
     return {
         "blind": blind,
         "keeps_empty_rows": blind and options.get("player") is None,  # A line without an owner is no one's row.
         "schema": None if schema is None else Schema.of(schema),
         "decimal": options.get("decimal"),
-        "legacy": version == 1 or bool(options.get("simple_kinds")),
-        "corrected": version not in (1, 2),
+        "rules": options.get("rules", ALL_DATA_RULES),
     }
 
 
@@ -180,7 +180,7 @@ def read_cells(file: str | Path, **how: Any) -> Table:
     """Reads the raw cells of a table, without converting text to numbers, dates or missing values.
 
     `how` takes these keyword options. `header`, `encoding` and `sheet` are as for `load_table`. `wide` is whether the
-    file may have more columns than models can handle. For `schema`, `decimal`, `legacy` and `corrected`, see `_File`.
+    file may have more columns than models can handle. For `schema`, `decimal` and `rules`, see `_File`.
     """
     where = Path(file)
     packed = where.suffix.lower() == ".gz"
@@ -210,7 +210,9 @@ def read_cells(file: str | Path, **how: Any) -> Table:
     if _READERS[suffix] is _read_delimited:
         return table
     table = replace(table, codes=_codes(table.frame))
-    return table if how.get("legacy") else with_types(table, from_file=True)
+    if DataRule.STORED_TYPES in how.get("rules", ALL_DATA_RULES):
+        return with_types(table, from_file=True)
+    return table
 
 
 def parse_cells(
@@ -232,7 +234,7 @@ def parse_cells(
     """
     suffix = Path(name.lower().removesuffix(".gz")).suffix
     read = _READERS.get(suffix, _read_delimited)
-    file = _File(name, ".csv" if read is _read_delimited else suffix, data, corrected=False)
+    file = _File(name, ".csv" if read is _read_delimited else suffix, data, rules=frozenset({DataRule.STORED_TYPES}))
     try:
         return read(replace(file, is_header=is_header, separator=separator, comments=True))
     except DatasetError:
@@ -272,10 +274,7 @@ class _File:
     schema: Schema | None = None
     """The declared schema. If there is one, no row may affect how other rows are decoded."""
     decimal: str | None = None
-    corrected: bool = True
-    """Whether the corrections in version 3 of the rules for reading tables apply."""
-    legacy: bool = False
-    """Whether version 1 of the rules for reading tables applies; see `dataset_of`."""
+    rules: DataRules = ALL_DATA_RULES
     is_header: Callable[[Sequence[str]], bool] | None = None
     """A function that decides whether the first row is a header. If given, it replaces the automatic detection."""
     separator: str | None = None
@@ -291,7 +290,7 @@ class _File:
 
         The result is None if no encoding was specified and the content is not text.
         """
-        encoding = self.encoding or encoding_of(self.data, corrected=self.corrected)
+        encoding = self.encoding or encoding_of(self.data, european_first=DataRule.EUROPEAN_ENCODINGS in self.rules)
         if self.schema and self.encoding is None and encoding is not None and not encoding.startswith("utf"):
             raise DatasetOptionError(
                 f"{self.name} is not UTF-8, and with a schema its encoding is not guessed from the rows; set the "
@@ -346,7 +345,7 @@ def _read_delimited(file: _File) -> Table:
     note = f"{file.name} is not UTF-8, and was read as {encoding}; if letters are wrong, set the option encoding"
     guessed = file.encoding is None and not encoding.startswith("utf")
     notes = [note] if guessed else []
-    if separator == _NONE and file.corrected and file.decimal is None and _may_be_pairs(start):
+    if separator == _NONE and DataRule.NUMBER_PAIRS in file.rules and file.decimal is None and _may_be_pairs(start):
         notes.append(
             f"{file.name} was read as one column with decimal commas; if it has two, set the option decimal to '.'"
         )
@@ -385,7 +384,11 @@ def _separator(file: _File, start: Sequence[str]) -> str:
         return declared
     prefer = "\t" if file.suffix in (".tsv", ".tab") else ""
     found = find_separator(start, ragged=False, prefer=prefer, blanks=file.suffix in (".txt", ".dat", ".data"))
-    return found or ("," if file.corrected and _may_be_pairs(start) and _are_pairs(file, start[0]) else _NONE)
+    if found:
+        return found
+    if DataRule.NUMBER_PAIRS in file.rules and _may_be_pairs(start) and _are_pairs(file, start[0]):
+        return ","
+    return _NONE
 
 
 def _may_be_pairs(start: Sequence[str]) -> bool:
@@ -628,7 +631,7 @@ def _read_parquet(file: _File) -> Table:
     names = distinct(table.column_names)
     frame = pa.table(columns, [str(k) for k in range(len(names))]).to_pandas(date_as_object=False)
     frame = frame.set_axis(names, axis=1)
-    if file.legacy:
+    if DataRule.STORED_TYPES not in file.rules:
         return Table(file.name, frame)
     types = {}
     for name, column in zip(names, table.columns, strict=True):
@@ -646,7 +649,7 @@ def _read_parquet(file: _File) -> Table:
 def _read_statistical(file: _File) -> Table:
     raw, frame, notes = read_statistical(file.name, file.suffix, file.data, file.encoding)
     declared = {key_of(name): one.column for name, one in file.schema.columns.items()} if file.schema else {}
-    for name in frame.columns if file.corrected else ():
+    for name in frame.columns if DataRule.LABELLED_AMOUNTS in file.rules else ():
         if raw[name].dtype.kind in "iuf" and frame[name].dtype.kind == "O":
             frame[name], note = with_amounts(raw[name], frame[name], declared.get(key_of(name)))
             notes += (note,) if note else ()
@@ -683,7 +686,7 @@ def _read_json(file: _File) -> Table:
             raise DatasetCorrupt(f"record {number} of {file.name} is {record!r:.40}, expected an object")
     nested = any(isinstance(value, dict) for record in records[:_SAMPLE] for value in record.values())
     frame = pd.json_normalize(records) if nested else pd.DataFrame(records)
-    for name in () if file.legacy else frame.select_dtypes("float").columns:
+    for name in frame.select_dtypes("float").columns if DataRule.STORED_TYPES in file.rules else ():
         if name in records[0] and (frame[name].abs() >= 2**53).any():  # gaps have turned long codes into floats
             frame[name] = np.array([record.get(name) for record in records], object)
     return Table(file.name, frame.set_axis(distinct([str(column) for column in frame.columns]), axis=1), lines)

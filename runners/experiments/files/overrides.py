@@ -11,6 +11,7 @@ from pydantic import BaseModel
 
 from ....topology._support.units import is_quantity
 from ..._compat.old_keys import renewed_settings
+from ..._compat.rule_versions import VERSION_KEYS
 from ..experiment import Experiment, ExperimentError
 from ..sections.section import Section
 from .plain_yaml import YamlError, read_yaml
@@ -137,6 +138,8 @@ def _full_key(key: str) -> str:
     """Expands an abbreviated key, such as `moves`, to its full dotted key. A full key is returned unchanged."""
     keys = _keys(Experiment)
     if key in keys or any(key.startswith(f"{name}.") for name, free in keys.items() if free):
+        return key
+    if key in VERSION_KEYS:
         return key
     if key in _SHORT_KEYS:
         return _SHORT_KEYS[key]

@@ -163,7 +163,7 @@ def test_a_damaged_gzip_file_is_named(key):
 )
 def test_a_run_of_an_earlier_version_keeps_its_contacts(tmp_path, text, then):
     content = yaml.safe_load(dump_experiment(contacts(text)))
-    del content["topology"]["rules_version"]
+    del content["topology"]["reading_rules"]
     Path("about.json").write_text('{"format": 4}')
     Path("experiment.yaml").write_text(yaml.safe_dump(content))
     stored = parse_experiment(dump_experiment(load_stored(tmp_path)))

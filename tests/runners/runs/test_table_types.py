@@ -63,4 +63,4 @@ def test_corrections_apply_to_all_models_but_not_to_runs_that_began_without_them
     for names in (("age", "visits"), ("age,visits",)):
         (tmp_path / "experiment.yaml").write_text(yaml.safe_dump(stored))
         assert load_data(load_experiment(tmp_path / "experiment.yaml")).batch.space.names == names
-        stored["data"].pop("rules_version", None)
+        stored["data"].pop("reading_rules", None)

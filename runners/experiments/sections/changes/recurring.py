@@ -73,8 +73,8 @@ def _on_players(experiment: Experiment, section: TopologySection, specs: Mapping
     players = list(specs)
     if section.generator is not None and not section.arguments and "n" in generator_parameters(section.generator):
         section = section.model_copy(update={"arguments": {"n": len(players)}})
-    legacy = 1 in (section.rules_version, experiment.topology.rules_version)
-    graph = bare_graph(section, specs, roles=Roles(section.columns, f"{key}.columns", legacy=legacy))
+    rules = section.rules & experiment.topology.rules
+    graph = bare_graph(section, specs, roles=Roles(section.columns, f"{key}.columns", rules=rules))
     if section.generator is None or not all(isinstance(node, int) for node in graph) or section.generator == "edges":
         names = players_named(map(str, graph), players, key)
     elif len(graph) == len(players):

@@ -8,9 +8,10 @@ from .....games.data.classes import class_names, with_classes
 from .....games.data.coding import numbered_alike, renumbered
 from .....games.data.errors import abridged, warn_misread
 from .....games.data.items import warn_of_numberings
+from .....games.data.reading_rules import DataRule
 from .....games.data.tables.columns import Column
 from ...experiment import Experiment
-from .sources import compares_sources, may_adapt
+from .sources import may_adapt
 
 
 def with_same_numbers(experiment: Experiment, datasets: Sequence[Dataset]) -> list[Dataset]:
@@ -19,7 +20,7 @@ def with_same_numbers(experiment: Experiment, datasets: Sequence[Dataset]) -> li
     numberings = [one.coding.classes for one in datasets if one.label is not None]
     if all(numbering == numberings[0] for numbering in numberings):
         return datasets
-    if may_adapt(experiment) and _share_names(numberings):
+    if _matches_classes(experiment) and may_adapt(experiment) and _share_names(numberings):
         common = _union(numberings)
         return [_renumbered(dataset, common) for dataset in datasets]
     warn_of_numberings("the players' data sets", numberings, "list all names in data.classes to match them by name")
@@ -33,7 +34,7 @@ def numbered_like(experiment: Experiment, tests: Dataset, private: Dataset | Non
         return tests
     own = tests.coding.classes
     wanted = private.coding.classes or _words(private)
-    if compares_sources(experiment) and own.keys() <= wanted.keys():
+    if _matches_classes(experiment) and own.keys() <= wanted.keys():
         if private.coding.classes:
             return _renumbered(tests, wanted, private.classes)
         return _named(tests, list(wanted))
@@ -63,17 +64,21 @@ def named_like(experiment: Experiment, tests: Dataset, private: Dataset) -> Data
     wanted = _words(private)
     if not own or own == wanted:
         return tests
-    if compares_sources(experiment) and own.keys() <= wanted.keys():
+    if _matches_classes(experiment) and own.keys() <= wanted.keys():
         return with_classes(tests, str(tests.label), list(wanted))
     warn_of_numberings("the private rows and the test rows", [wanted, own])
     return tests
+
+
+def _matches_classes(experiment: Experiment) -> bool:
+    return DataRule.MATCHED_CLASSES in experiment.data.rules
 
 
 def _as_listed(experiment: Experiment, dataset: Dataset) -> Dataset:
     """Returns a data set with the classes of `data.classes`, if that lists all names that its source publishes."""
     listed = experiment.data.classes
     own = dataset.coding.classes
-    if not own or not isinstance(listed, list) or not compares_sources(experiment):
+    if not own or not isinstance(listed, list) or not _matches_classes(experiment):
         return dataset
     return _named(dataset, listed) if own.keys() <= set(listed) else dataset
 

@@ -9,10 +9,12 @@ from typing import Annotated, Any, Literal
 from pydantic import Field, ValidationError, field_validator, model_validator
 
 from .....games import fleet
+from .....games.data.reading_rules import DataRule, DataRules
 from .....games.data.tables.schema import Schema
 from .....games.player_spec import Stream
 from .....topology._support.plugins import split_reference
 from ...files.plain_yaml import read_yaml
+from ..rule_names import DataRuleNames, names_of
 from ..section import Conflict, Key, NoEffect, NoEffectInGame, Section, key, means_nothing
 
 OWN_FILES = ("audio", "images", "npz", "table", "text")
@@ -197,12 +199,9 @@ class DataSection(_WithSchema):
     split: SplitSection = key(SplitSection(), "", _NOT_WITH_SYNTHETIC, label="data partition")
     holdout: float = key(0.2, "The fraction of rows held out.", label="held-out fraction of the rows", ge=0, lt=1)
     holdout_gaps: bool = key(True, "Whether rows with missing values can be held out.")
-    rules_version: int = key(
-        4,
-        "The version of the [rules for reading tables](data.md#column-kinds), texts, arrays and folders. "
-        "A stored run keeps its own.",
-        ge=1,
-        le=4,
+    reading_rules: DataRuleNames = key(
+        names_of(DataRule),
+        "The names of the rules by which tables, texts, arrays and folders are read (all). A stored run keeps its own.",
     )
     declared: bool | None = key(
         None,
@@ -367,9 +366,9 @@ class DataSection(_WithSchema):
         return entries or bool(self.encoders) or self.classes is not None or self.source in ("audio", "mixed")
 
     @property
-    def has_earlier_rules(self) -> bool:
-        """Whether the data reaches the models as in 0.5.0 or earlier, which stored runs depend on."""
-        return self.rules_version <= 3
+    def rules(self) -> DataRules:
+        """The rules that `reading_rules` names."""
+        return frozenset(map(DataRule, self.reading_rules))
 
     @property
     def tested(self) -> bool:

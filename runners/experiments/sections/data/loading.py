@@ -16,6 +16,7 @@ import numpy as np
 
 from .....games import Dataset, Space, Variable, split_dataset
 from .....games.data.dataset import coded_like, with_same_kinds, with_same_words
+from .....games.data.reading_rules import DataRule
 from .....games.data.sets.words import Lexicon
 from .....games.data.splits import Shard, holdout, limit_training_rows, split_by_owner, unowned_notes
 from .....games.data.tables.table import load_tables
@@ -274,7 +275,11 @@ def _load_alike(experiment: Experiment, groups: Sequence[dict[str, Any]]) -> lis
         numbered = source == "images" and len({tuple(c.words for c in one.columns) for one in datasets}) == 1
         if not _has_schema(experiment) and not numbered:  # declared words keep their order, and so do numbered classes
             datasets = with_same_words(datasets)
-        return with_same_kinds(datasets) if source in _ARRAYS and experiment.data.rules_version > 2 else datasets
+        return (
+            with_same_kinds(datasets)
+            if source in _ARRAYS and DataRule.MATCHED_KINDS in experiment.data.rules
+            else datasets
+        )
     with naming_options("data.players"):
         datasets = load_tables([file_options(experiment, options)[1] for options in groups])
     return [_noisy(experiment, dataset, options) for dataset, options in zip(datasets, groups, strict=True)]

@@ -9,6 +9,7 @@ from dataclasses import replace
 from .....games import Dataset, Space, Variable
 from .....games.data.coding import INTENSITIES, WHITE, Scale
 from .....games.data.errors import warn_misread
+from .....games.data.reading_rules import DataRule
 from ...experiment import Experiment
 from .sources import may_adapt
 
@@ -45,7 +46,7 @@ def _matched(experiment: Experiment, dataset: Dataset, reference: Dataset, name:
     own = dataset.coding.scales[name]
     wanted = reference.coding.scales[name]
     transformed = name in dataset.encoders or experiment.data.noise > 0
-    if may_adapt(experiment) and not transformed:
+    if DataRule.MATCHED_SCALES in experiment.data.rules and may_adapt(experiment) and not transformed:
         if own.is_unscaled(wanted):
             return _rescaled(dataset, name, to_intensities=True)
         if wanted.is_unscaled(own):

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from .....games import Dataset, load_dataset
+from .....games._compat.rule_versions import with_named_rules
 from .....games.data.classes import renamed, without_label
 from .....games.data.folder_parts import training_folder
 from .....games.data.images import load_images
@@ -19,6 +20,7 @@ from .....games.data.media.paired import load_paired_table
 from .....games.data.media.variables import with_encoders
 from .....games.data.npz import load_npz
 from .....games.data.parquet_images import load_parquet_images
+from .....games.data.reading_rules import DETAILED_KINDS, DataRule
 from .....games.data.registry import DATA_SETS
 from .....games.data.tables.table import TABLE_SUFFIXES, load_table
 from .....games.data.texts import load_texts
@@ -55,8 +57,6 @@ _OF_NUMBERS = ("conditional-gaussian", "flow", "gaussian-mixture", "kernel-densi
 For these kinds and for exponential families, a table column of numeric codes is read as numbers, not as categories.
 """
 
-_LOADER_RULES = 3
-"""The last `data.rules_version` that changed how a loader reads a single file."""
 
 _NO_CLASS = "\x01"
 """The class that texts without a label have while they are read."""
@@ -116,18 +116,13 @@ def is_declared(experiment: Experiment) -> bool:
     return experiment.privacy.has_budget
 
 
-def compares_sources(experiment: Experiment) -> bool:
-    """Returns whether class names, pixel scales and parts of folders are matched, which older stored runs did not."""
-    return not experiment.data.has_earlier_rules
-
-
 def may_adapt(experiment: Experiment) -> bool:
     """Returns whether the content of one file may decide how another is read.
 
     Under a privacy budget, one row must not change other rows. With `data.where: players`, each player must get the
     same rows when it reads only its own file.
     """
-    return compares_sources(experiment) and experiment.data.where == "driver" and not experiment.privacy.has_budget
+    return experiment.data.where == "driver" and not experiment.privacy.has_budget
 
 
 def reads_own_census(experiment: Experiment) -> bool:
@@ -175,13 +170,8 @@ def file_options(
     loaders: Mapping[str, tuple[Callable[..., Dataset], str]] = LOADERS,
 ) -> tuple[str, dict[str, Any]]:
     """Returns the key in `loaders` that reads a group's file, and the arguments of that loader."""
-    section = experiment.data
     source = "table" if is_table(experiment, own) else source_of(experiment, own)
-    inherited = ["file", "label", "player", "columns", "drop", "schema"]
-    if source_of(experiment, own) != section.source:
-        inherited = ["label", "schema"] if source == "table" else ["label"]
-    keys = {key: getattr(section, key) for key in inherited}
-    arguments = {**{key: value for key, value in keys.items() if value}, **options_of(experiment, own)}
+    arguments = {**_inherited_options(experiment, own), **options_of(experiment, own)}
     if source == "images" and str(arguments.get("file")).lower().endswith(".parquet"):
         source = "images in Parquet"
     for option in arguments:
@@ -189,20 +179,7 @@ def file_options(
     if "file" not in arguments and "hub" not in arguments:
         key = "its player a `file` in data.players" if "source" in own else "data.file"
         raise ExperimentError(f"data.source is {source}: give {key}, the path of the file")
-    kinds = [experiment.model.kind, *(entry.get("kind") for entry in experiment.model.players.values())]
-    if source == "table" and is_blind(experiment):
-        arguments["blind"] = True
-    if source == "table" and "trees" in kinds:
-        arguments["model_gaps"] = True
-    if source == "table" and (experiment.model.family is not None or any(kind in _OF_NUMBERS for kind in kinds)):
-        arguments["simple_kinds"] = "rules_version" not in arguments
-    if source in ("table", "text", "npz"):
-        arguments.setdefault("rules_version", min(section.rules_version, _LOADER_RULES))
-    if source in ("audio", "images", "text") and arguments.get("file") and compares_sources(experiment):
-        arguments["file"] = training_folder(Path(arguments["file"]))
-    if source == "npz":
-        arguments.setdefault("channels_first", arguments["rules_version"] == 3)
-    return source, arguments
+    return source, _with_implied_options(experiment, source, with_named_rules(arguments))
 
 
 def is_flat_folder(experiment: Experiment, own: Mapping[str, Any]) -> bool:
@@ -211,6 +188,46 @@ def is_flat_folder(experiment: Experiment, own: Mapping[str, Any]) -> bool:
     if own.get("source", experiment.data.source) != "images" or not folder.is_dir():
         return False
     return not any(path.is_dir() and not path.name.startswith(".") for path in folder.iterdir())
+
+
+def _inherited_options(experiment: Experiment, own: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns the keys of the section `data` that are set and apply to a group's loader."""
+    section = experiment.data
+    if source_of(experiment, own) == section.source:
+        keys = ["file", "label", "player", "columns", "drop", "schema"]
+    elif is_table(experiment, own):
+        keys = ["label", "schema"]
+    else:
+        keys = ["label"]
+    return {key: getattr(section, key) for key in keys if getattr(section, key)}
+
+
+def _with_implied_options(experiment: Experiment, source: str, given: Mapping[str, Any]) -> dict[str, Any]:
+    """Completes the arguments of a loader with those that follow from the rest of the experiment."""
+    if source == "table":
+        return {**_table_options(experiment), **given}
+    arguments = dict(given)
+    rules = experiment.data.rules
+    if source in ("text", "npz"):
+        arguments.setdefault("rules", rules)
+    if source == "npz":
+        arguments.setdefault("channels_first", DataRule.CHANNELS_FIRST in arguments["rules"])
+    if source in ("audio", "images", "text") and arguments.get("file") and DataRule.FOLDER_PARTS in rules:
+        arguments["file"] = training_folder(Path(arguments["file"]))
+    return arguments
+
+
+def _table_options(experiment: Experiment) -> dict[str, Any]:
+    """Returns the options with which a table is read for the experiment's models and privacy settings."""
+    kinds = [experiment.model.kind, *(entry.get("kind") for entry in experiment.model.players.values())]
+    options: dict[str, Any] = {"rules": experiment.data.rules}
+    if is_blind(experiment):
+        options["blind"] = True
+    if "trees" in kinds:
+        options["model_gaps"] = True
+    if experiment.model.family is not None or any(kind in _OF_NUMBERS for kind in kinds):
+        options["rules"] -= DETAILED_KINDS
+    return options
 
 
 def _read_file(

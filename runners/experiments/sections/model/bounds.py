@@ -40,7 +40,7 @@ def public_bounds(dataset: Dataset, space: Space, given: Mapping[str, Any], *, c
 
 
 def unconverted_bounds(dataset: Dataset, space: Space, given: Mapping[str, Any], *, clipped: bool) -> dict[str, Any]:
-    """Returns the bounds that runs of 0.5.0 used. With any others, a resumed run could make a second release."""
+    """Returns the bounds without the rule `bounds_in_file_units`. Others could make a resumed run release again."""
     real = [v for v in dataset.batch.space if v.kind == "real" and v.name in space]
     return {**{v.name: v.bounds for v in real if is_interval(v.bounds)}, **given}
 

@@ -107,12 +107,12 @@ class ModelSection(Section):
         "For black boxes: the [variables that players send](spaces.md#what-players-model-and-send). `observed` "
         "means those that a player's rows have, and the label. It is the default unless `variables` lists others.",
         NOT_WITH_FAMILY,
-        Conflict(lambda s, e: s.rules_version == 1, means_nothing("model.rules_version 1")),
+        Conflict(lambda s, e: s.all_variables, means_nothing("model.all_variables")),
     )
-    rules_version: Literal[1, 2] = key(
-        2,
-        "With version 1, players model and send all variables of the data set, even those that they have never seen. "
-        "Runs that were stored without this key keep version 1.",
+    all_variables: bool = key(
+        False,
+        "Whether players model and send all variables of the data set, even those that they have never seen. "
+        "Runs that were stored before 0.5.0 keep `true`.",
     )
     personal: PersonalSection = key(PersonalSection())
     dimension: int = key(4, "The dimension of `synthetic` data.", _NEEDS_FAMILY, _NEEDS_SYNTHETIC, ge=1, le=10_000)

@@ -8,6 +8,7 @@ import numpy as np
 
 from .....games import Dataset, Space, Variable
 from .....games.data.errors import abridged
+from .....games.data.reading_rules import DataRule
 from .....games.privacy import PrivacyWarning
 from .....topology import require_name
 from .....topology._support.ignored import warn_caller
@@ -43,7 +44,7 @@ def offers_of(
         ValueError: `publish` is not a list of variables of the data.
     """
     model = experiment.model
-    if model.rules_version == 1:
+    if model.all_variables:
         return {k: Offer(part.dataset) for k, part in parts.items()}
     overrides = by_player(model.players, players, "model.players")
     everyone = {v.name: v for part in parts.values() for v in part.dataset.batch.space}
@@ -154,7 +155,7 @@ def _sends_listed_variables(
     They do not if any `publish` is set, or if the uninformed values of their first messages would do lasting harm. A
     mixture fits clusters to such values, and a player without labels would infer its classes from them.
     """
-    if experiment.data.has_earlier_rules:
+    if DataRule.LISTED_VARIABLES not in experiment.data.rules:
         return False
     model = experiment.model
     for entry in ({"kind": model.kind, "publish": model.publish}, *model.players.values()):

@@ -14,4 +14,4 @@ def topology_roles(experiment: Experiment) -> Roles:
 
 def file_roles(experiment: Experiment, columns: Columns, key: str) -> Roles:
     """Returns the roles that the setting `key` of an experiment gives to the columns of a file."""
-    return Roles(columns, key, legacy=experiment.topology.rules_version == 1)
+    return Roles(columns, key, rules=experiment.topology.rules)

@@ -41,7 +41,7 @@ def bare_graph(
     generator has all players but no edges. `roles` replaces the section's own settings for reading a file.
     """
     if section.file is not None:
-        roles = roles or Roles(section.columns, "topology.columns", legacy=section.rules_version == 1)
+        roles = roles or Roles(section.columns, "topology.columns", rules=section.rules)
         graph = read_graph(section.file, directed=section.directed, columns=roles)
     elif not data_inputs(section):
         graph = generate_graph(section.generator or "", seed=section.seed, **section.arguments)

@@ -1,0 +1,82 @@
+"""The named rules by which data is read and passed to the models."""
+
+from enum import StrEnum, auto
+from typing import TypeAlias
+
+
+class DataRule(StrEnum):
+    """A rule for reading data. All rules apply by default.
+
+    A run stores the names of its rules in `data.reading_rules`, so a rule that is added later does not change its rows.
+    The name and the effect of a released rule must therefore stay as they are.
+    """
+
+    # The cells of a file
+    EUROPEAN_ENCODINGS = auto()
+    """Western and Central European encodings are recognised by their alphabets before others are tried."""
+    NUMBER_PAIRS = auto()
+    """Lines such as `34,2` below two column names hold two numbers, and not one with a decimal comma."""
+    LABELLED_AMOUNTS = auto()
+    """An amount that has a value label in a file of a statistical package remains a number."""
+    STORED_TYPES = auto()
+    """Columns keep the data types that a typed file or a pandas frame gives them."""
+
+    # The columns of a table
+    SAVED_INDEX = auto()
+    """The saved index of a pandas frame is omitted."""
+    NESTED_CELLS = auto()
+    """A column of lists or objects is omitted."""
+    ID_PATTERNS = auto()
+    """Sorted numbers, and compound names such as `idcode`, can mark a column as an identifier."""
+    NUMERIC_CODES = auto()
+    """Very long integers, and the numbers in a column with a name such as `zip_code`, are categories."""
+    GAP_MARKERS = auto()
+    """A few repeated words among many numbers or dates are missing values, however frequent they are."""
+    CHECKED_UNITS = auto()
+    """The letter in `1a` is not a unit. Numbers with a unit are never identifiers, and keep it as categories."""
+    DATE_FORMATS = auto()
+    """20220314 and 05JAN2023 are dates, centuries are inferred, and dates keep their precision and their capitals."""
+    TIME_ZONES = auto()
+    """A time may be followed by its time zone."""
+    CONSTANT_COLUMNS = auto()
+    """A column with only one number has exactly this number in generated rows."""
+
+    # Arrays and folders
+    ARRAY_PARTS = auto()
+    """Arrays such as `x_train` and `x_test` are parts of one variable, even if no part is requested."""
+    CHANNELS_FIRST = auto()
+    """Experiments set the option `channels_first` of `load_npz` by default."""
+    FOLDER_PARTS = auto()
+    """Subfolders such as `train` and `test` are parts of a data set, and not its classes."""
+
+    # Several sources in one experiment
+    MATCHED_KINDS = auto()
+    """The arrays of all players get the same kinds and numbers of categories."""
+    MATCHED_CLASSES = auto()
+    """Classes are matched by name if sources number them differently."""
+    MATCHED_SCALES = auto()
+    """The pixels of all sources are brought to one scale."""
+
+    # From the data to the models
+    BOUNDS_IN_FILE_UNITS = auto()
+    """Private models get the bounds of a schema and of images, and their option `bounds` is in the file's units."""
+    LISTED_VARIABLES = auto()
+    """Players may send all variables in their model's option `variables`, even those that their rows lack."""
+
+
+DataRules: TypeAlias = frozenset[DataRule]
+
+ALL_DATA_RULES: DataRules = frozenset(DataRule)
+
+DETAILED_KINDS: DataRules = frozenset(
+    {
+        DataRule.STORED_TYPES,
+        DataRule.SAVED_INDEX,
+        DataRule.NUMERIC_CODES,
+        DataRule.GAP_MARKERS,
+        DataRule.CHECKED_UNITS,
+        DataRule.DATE_FORMATS,
+        DataRule.CONSTANT_COLUMNS,
+    }
+)
+"""The rules that refine the kinds of columns. Experiments leave them out for models that take only numbers."""

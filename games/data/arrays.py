@@ -1,7 +1,7 @@
 """Converts named arrays to a data set, with one variable for each array."""
 
-from collections.abc import Mapping
-from dataclasses import replace
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -9,13 +9,16 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology import require_name
-from ..space import BatchError, Variable
+from ..space import Batch, BatchError, Variable
 from .coding import WHITE, Coding, Scale
-from .dataset import Dataset, Values, batch_with_gaps, numbered, owner_names
-from .errors import DatasetCorrupt, DatasetOptionError, is_whole, require_option
+from .dataset import Dataset, owner_names
+from .errors import DatasetCorrupt, DatasetOptionError, is_whole, numbered, require_option
 from .images import check_binarize
 from .origin import Origin
 from .tables.columns import Column, alike
+from .values import Values, batch_with_gaps
+
+_Arrays = Mapping[str, NDArray[Any]]
 
 _ALL = slice(None)
 
@@ -25,7 +28,7 @@ _IMAGE = 3
 
 def dataset_of_arrays(
     path: Path,
-    arrays: Mapping[str, NDArray[Any]],
+    arrays: _Arrays,
     label: str | None = None,
     *,
     player: str | None = None,
@@ -41,73 +44,159 @@ def dataset_of_arrays(
         rows: the rows to keep. Kinds and categories are inferred from all rows, so all parts of a file have one space.
             The array `player` covers only these rows, unless it is the label.
     """
+    _check_options(label, classes, binarize, channels_first)
+    arrays = _with_flat_roles(path, arrays, label, player)
+    arrays, owners = _without_owners(path, arrays, label, player)
+    origins = {name: _origin_of(array, binarized=binarize is not None) for name, array in arrays.items()}
+    if label is not None:
+        origins[label] = Origin(optional=origins[label].optional, inferred=classes is None)
+    stored_shapes = {name: array.shape[1:] for name, array in arrays.items()}
+    if channels_first:
+        arrays = {name: _channels_first(array) for name, array in arrays.items()}
+    if binarize is not None:
+        arrays = _binarized(path, arrays, label, binarize)
+    encoded = [
+        _encode(path, name, array, rows, is_label=name == label, classes=classes) for name, array in arrays.items()
+    ]
+    batch, gaps = _batch_of(path, encoded)
+    if owners is not None:
+        if player == label:
+            owners = owners[rows]
+        if len(owners) != len(batch):
+            raise DatasetCorrupt(
+                f"{path}: {player!r} has {len(owners):,} owners for {len(batch):,} rows, expected as many"
+            )
+    notes, columns = _described(encoded, batch, stored_shapes)
+    coding = _coding_of(encoded, batch)
+    return Dataset(path.stem, batch, label, gaps, owners, notes, columns, coding=coding, origins=origins)
+
+
+@dataclass(frozen=True, eq=False)
+class _EncodedArray:
+    """An array as the data of a variable.
+
+    Arguments:
+        words: the category labels, or None unless the array contains strings.
+        intensities: whether the array holds images of bytes, which were scaled to [0, 1].
+    """
+
+    data: Values
+    words: tuple[str, ...] | None
+    intensities: bool
+
+
+def _check_options(label: str | None, classes: int | None, binarize: float | None, channels_first: bool) -> None:
     check_binarize(binarize)
     require_option("channels_first", channels_first, isinstance(channels_first, bool), "true or false")
     if classes is not None and (label is None or not is_whole(classes)):
         raise DatasetOptionError(
             f"classes is {classes!r} with label {label!r}, expected a number of categories of a label that is named"
         )
-    arrays = dict(arrays)
+
+
+def _with_flat_roles(path: Path, arrays: _Arrays, label: str | None, player: str | None) -> _Arrays:
+    """Checks that the labels and the owners exist, and flattens them from `[n, 1]`, as Keras and MedMNIST have them."""
+    flat = dict(arrays)
     for name in (label, player):
-        if name is not None and arrays[require_name(f"array in {path},", name, arrays)].shape[1:] == (1,):
-            arrays[name] = arrays[name][:, 0]  # as Keras and MedMNIST store labels
+        if name is None:
+            continue
+        require_name(f"array in {path},", name, arrays)
+        if arrays[name].shape[1:] == (1,):
+            flat[name] = arrays[name][:, 0]
+    return flat
+
+
+def _without_owners(
+    path: Path, arrays: _Arrays, label: str | None, player: str | None
+) -> tuple[_Arrays, NDArray[np.str_] | None]:
+    """Returns the arrays that become variables, and the owner of each row."""
+    variables = dict(arrays)
     owners = None
     if player is not None:
-        owners = owner_names(path, player, arrays[player] if player == label else arrays.pop(player))
-    if not arrays:
+        owners = owner_names(path, player, arrays[player])
+        if player != label:
+            del variables[player]
+    if not variables:
         raise DatasetCorrupt(f"{path} holds only the owners {player!r}, expected an array to learn from")
-    origins = {name: _origin_of(array, binarized=binarize is not None) for name, array in arrays.items()}
-    if label is not None:
-        origins[label] = Origin(optional=origins[label].optional, inferred=classes is None)
-    stored = {name: array.shape[1:] for name, array in arrays.items()}
-    if channels_first:
-        arrays = {name: _channels_first(array) for name, array in arrays.items()}
-    if binarize is not None:
-        white = _white_of(arrays, label)
-        if not white and not any(_is_binary(arrays[name]) for name in arrays if name != label):
-            raise DatasetOptionError(
-                f"binarize is {binarize}, but {path} holds no images of bytes or of values in [0, 1]"
-            )
-        arrays |= {name: (arrays[name] / white[name] > binarize).astype(np.uint8) for name in white}
-    parts, words = [], {}
-    divided = set()
-    for name, array in arrays.items():
-        values, missing, words[name] = _values(array)
-        if missing.size and missing.all():
-            what = "number but NaN" if words[name] is None else "text"
-            raise DatasetCorrupt(f"{path}: array {name!r} holds no {what}; leave it out")
-        if name == label and _are_whole_floats(values):
+    return variables, owners
+
+
+def _binarized(path: Path, arrays: _Arrays, label: str | None, threshold: float) -> _Arrays:
+    """Returns the arrays with the pixels of images set to 0 or 1."""
+    white = _white_of(arrays, label)
+    if not white and not any(_is_binary(arrays[name]) for name in arrays if name != label):
+        raise DatasetOptionError(f"binarize is {threshold}, but {path} holds no images of bytes or of values in [0, 1]")
+    images = {name: (arrays[name] / white[name] > threshold).astype(np.uint8) for name in white}
+    return {**arrays, **images}
+
+
+def _encode(
+    path: Path, name: str, array: NDArray[Any], rows: slice, *, is_label: bool, classes: int | None
+) -> _EncodedArray:
+    """Infers a variable from a whole array, and returns it with the values of `rows`."""
+    values, missing, words = _values(array)
+    if missing.size and missing.all():
+        what = "number but NaN" if words is None else "text"
+        raise DatasetCorrupt(f"{path}: array {name!r} holds no {what}; leave it out")
+    if is_label:
+        if _are_whole_floats(values):
             values = values.astype(np.int32)  # only floats can mark a missing label
-        variable = _variable_of(path, name, values, name == label or words[name] is not None)
-        if name == label and classes is not None:
-            if classes < (variable.categories or 0):
-                raise DatasetOptionError(
-                    f"classes is {classes}, but label {label!r} in {path} needs {variable.categories}; increase classes"
-                )
-            variable = replace(variable, categories=classes)
-        values = values[rows]
-        if variable.kind == "count" and values.dtype == np.uint8 and values.ndim >= _IMAGE:
-            variable, values = replace(variable, kind="real"), np.divide(values, WHITE, order="C")
-            divided.add(name)
-            values.flags.writeable = False  # lets the batch use the array without a copy
-        parts.append(Values(variable, values, missing[rows]))
+        variable = _label_of(path, name, values, classes)
+    else:
+        variable = _variable_of(path, name, values, categorical=words is not None)
+    values = values[rows]
+    intensities = variable.kind == "count" and values.dtype == np.uint8 and values.ndim >= _IMAGE
+    if intensities:
+        variable = replace(variable, kind="real")
+        values = np.divide(values, WHITE, order="C")
+        values.flags.writeable = False  # lets the batch use the array without a copy
+    return _EncodedArray(Values(variable, values, missing[rows]), words, intensities)
+
+
+def _label_of(path: Path, name: str, labels: NDArray[Any], classes: int | None) -> Variable:
+    variable = _variable_of(path, name, labels, categorical=True)
+    if classes is None:
+        return variable
+    if classes < (variable.categories or 0):
+        raise DatasetOptionError(
+            f"classes is {classes}, but label {name!r} in {path} needs {variable.categories}; increase classes"
+        )
+    return replace(variable, categories=classes)
+
+
+def _batch_of(path: Path, encoded: Sequence[_EncodedArray]) -> tuple[Batch, NDArray[np.bool_] | None]:
     try:
-        batch, gaps = batch_with_gaps(parts)
+        return batch_with_gaps([array.data for array in encoded])
     except BatchError as error:
         raise DatasetCorrupt(f"{path}: {error}") from error
-    if owners is not None and player == label:
-        owners = owners[rows]
-    if owners is not None and len(owners) != len(batch):
-        raise DatasetCorrupt(f"{path}: {player!r} has {len(owners):,} owners for {len(batch):,} rows, expected as many")
-    notes, columns = [], []
-    for v, _, missing in parts:
-        moved = "" if v.shape == stored[v.name] else f"; images of shape {stored[v.name]} are read as {v.shape}"
-        notes.append(_note(v, batch[v.name], words[v.name], missing) + moved)
-        if categories := words[v.name]:
-            columns.append(Column(v.name, v.name, "categorical", categories, gaps=int(missing.sum()), note=notes[-1]))
-    measured = [v.name for v in batch.space if v.shape and v.kind in ("real", "count")]
-    coding = Coding(scales={name: Scale.of(batch[name], intensities=name in divided) for name in measured})
-    return Dataset(path.stem, batch, label, gaps, owners, tuple(notes), tuple(columns), coding=coding, origins=origins)
+
+
+def _described(
+    encoded: Sequence[_EncodedArray], batch: Batch, stored_shapes: Mapping[str, tuple[int, ...]]
+) -> tuple[tuple[str, ...], tuple[Column, ...]]:
+    """Returns a note on each array, and the column metadata of the arrays of strings."""
+    notes = []
+    columns = []
+    for array in encoded:
+        variable, _, missing = array.data
+        name = variable.name
+        note = _note(variable, batch[name], array.words, missing)
+        if variable.shape != stored_shapes[name]:
+            note += f"; images of shape {stored_shapes[name]} are read as {variable.shape}"
+        notes.append(note)
+        if array.words:
+            columns.append(Column(name, name, "categorical", array.words, gaps=int(missing.sum()), note=note))
+    return tuple(notes), tuple(columns)
+
+
+def _coding_of(encoded: Sequence[_EncodedArray], batch: Batch) -> Coding:
+    """Records the scale of each variable that has several real values or counts in a row."""
+    scales = {}
+    for array in encoded:
+        variable = array.data.variable
+        if variable.shape and variable.kind in ("real", "count"):
+            scales[variable.name] = Scale.of(batch[variable.name], intensities=array.intensities)
+    return Coding(scales=scales)
 
 
 def _origin_of(array: NDArray[Any], *, binarized: bool) -> Origin:
@@ -131,7 +220,7 @@ def _channels_first(array: NDArray[Any]) -> NDArray[Any]:
     return np.moveaxis(array, 3, 1) if last == 3 and first != 3 else array
 
 
-def _white_of(arrays: Mapping[str, NDArray[Any]], label: str | None) -> dict[str, float]:
+def _white_of(arrays: _Arrays, label: str | None) -> dict[str, float]:
     """Returns the pixel value that stands for white in each image array, keyed by the array's name."""
     white: dict[str, float] = {}
     for name, array in arrays.items():

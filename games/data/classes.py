@@ -7,11 +7,12 @@ from dataclasses import replace
 import numpy as np
 
 from ..space import Space, Variable
-from .dataset import Dataset, Values, batch_with_gaps, numbered, values_of
-from .errors import DatasetCorrupt, DatasetOptionError, abridged
+from .dataset import Dataset, values_of
+from .errors import DatasetCorrupt, DatasetOptionError, abridged, numbered
 from .origin import Origin
 from .tables.columns import Column, alike
 from .tables.declared_rules import recoded_rules
+from .values import Values, batch_with_gaps
 
 
 def class_names(columns: Sequence[Column], label: Variable) -> tuple[str, ...] | int:

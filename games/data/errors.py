@@ -91,3 +91,8 @@ def refuse_pickle(path: Path) -> None:
 def abridged(items: Sequence[str], most: int) -> str:
     """Joins the first `most` items with commas, and adds an ellipsis if there are more, as in `a, b, …`."""
     return ", ".join(items[:most]) + ", …" * (len(items) > most)
+
+
+def numbered(words: Sequence[str]) -> str:
+    """Returns a text that lists up to six category labels with their indices, as in `0 cold, 1 flu`."""
+    return abridged([f"{k} {word}" for k, word in enumerate(words)], 6)

@@ -28,7 +28,7 @@ from .images import check_media, media_type, name_files
 from .reading_rules import ALL_DATA_RULES, DataRule, DataRules
 from .strings import array_of_cells
 from .tables.columns import Table, words_of
-from .tables.table import TABLE_SUFFIXES, read_cells
+from .tables.files.cells import TABLE_SUFFIXES, read_cells
 
 _MOST_BYTES = 1_000_000_000
 """The maximum total size of all text rows, in bytes. In memory, the rows take four times this size."""

@@ -1,11 +1,12 @@
 """One variable of a data set with its data."""
 
+from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
-from ..space import Variable
+from ..space import Batch, Space, Variable
 
 
 class Values(NamedTuple):
@@ -18,3 +19,13 @@ class Values(NamedTuple):
     variable: Variable
     values: NDArray[Any]
     missing: NDArray[np.bool_]
+
+
+def batch_with_gaps(parts: Sequence[Values]) -> tuple[Batch, NDArray[np.bool_] | None]:
+    """Combines the data of several variables, and returns a batch and its mask of missing values.
+
+    The mask has the shape `[n, variables]`, as in `Dataset.gaps`. It is None if no value is missing.
+    """
+    batch = Space(tuple(part.variable for part in parts)).batch({part.variable.name: part.values for part in parts})
+    gaps = np.stack([part.missing for part in parts], axis=1)
+    return batch, gaps if gaps.any() else None

@@ -191,6 +191,9 @@ MODULES: dict[str, str] = {
     "runners.experiments.quantities": "runners.experiments.files.quantities",
     "runners.experiments.recurring": "runners.experiments.sections.changes.recurring",
     "runners.experiments.sections": "runners.experiments.experiment",
+    "runners.experiments.sections.data.loading": (
+        "runners.experiments.sections.data.evaluation_rows runners.experiments.sections.data.parts"
+    ),
     "runners.experiments.timeline": "runners.experiments.sections.network.timeline",
     "runners.experiments.understood": "runners.experiments.data_view",
     "runners.figure_graph": "runners",

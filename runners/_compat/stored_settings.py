@@ -6,7 +6,7 @@ from typing import Any
 
 from ...games._compat.rule_versions import DATA_VERSIONS
 from ...games.data.reading_rules import ALL_DATA_RULES
-from ...games.data.tables.table import TABLE_SUFFIXES
+from ...games.data.tables.files.cells import TABLE_SUFFIXES
 from ...topology._support.json_text import load_json
 from ..experiments.experiment import Experiment, ExperimentError
 from ..experiments.files.inputs import Search, locate

@@ -15,8 +15,9 @@ from ..storage.releases import read_releases
 from .conditions import require_game
 from .experiment import Experiment, ExperimentError, inputs_of, releases_folder
 from .players import specs_and_parts
-from .sections.data.loading import Part, Purpose, spawned_rng
+from .sections.data.parts import Part
 from .sections.data.private_rows import family_of_synthetic
+from .sections.data.streams import Purpose, spawned_rng
 from .sections.topology.graph import data_inputs, graph_with_alpha, topology_graph
 from .sections.topology.overlays import designed_graph
 

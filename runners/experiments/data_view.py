@@ -14,16 +14,17 @@ from ...games.data.errors import PICKLE_SUFFIXES
 from ...games.data.images import media_type
 from ...games.data.parquet_images import has_images
 from ...games.data.splits import owner_notes
+from ...games.data.tables.files.cells import TABLE_SUFFIXES
 from ...games.data.tables.grid import UNKNOWN, Grid
 from ...games.data.tables.rules import find_rules
-from ...games.data.tables.table import TABLE_SUFFIXES
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game import privacy_caveats, title_of
 from .conditions import require_game
 from .experiment import Experiment, ExperimentError, inputs_of
 from .files.loading import experiment_of
 from .sections.data.keys import OWN_FILES
-from .sections.data.loading import Part, groups_of, load_data, parts_of
+from .sections.data.loading import groups_of, load_data
+from .sections.data.parts import Part, parts_of
 from .sections.data.private_rows import synthetic_shards
 from .sections.data.sources import reads_own_census
 from .sections.topology.graph import topology_graph

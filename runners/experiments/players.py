@@ -23,7 +23,7 @@ from ...topology._support.plugins import load_plugin
 from .experiment import Experiment, ExperimentError
 from .sections.audit.canaries import plant_canaries
 from .sections.conduct import attacks_of
-from .sections.data.loading import Part, Purpose, parts_of, spawned_rng
+from .sections.data.parts import Part, parts_of
 from .sections.data.private_rows import (
     FamilyShard,
     PrivateRows,
@@ -33,6 +33,7 @@ from .sections.data.private_rows import (
     private_rows,
     synthetic_shards,
 )
+from .sections.data.streams import Purpose, spawned_rng
 from .sections.defence import defences_of
 from .sections.model.black_boxes import black_box
 from .sections.model.bounds import public_bounds, unconverted_bounds

@@ -44,17 +44,10 @@ from .remote_rows import SpecReader, forget_specs, lean_plan_and_game, spec_sour
 from .sections.changes.building import build_changes as build_changes
 from .sections.changes.graph_files import contact_notes
 from .sections.changes.recurring import on_mean_graph
-from .sections.data.loading import (
-    Purpose,
-    entries_of,
-    groups_of,
-    lexicon_of,
-    load_data,
-    load_tests,
-    spawned_rng,
-    unbounded,
-)
+from .sections.data.evaluation_rows import load_tests
+from .sections.data.loading import entries_of, groups_of, lexicon_of, load_data, unbounded
 from .sections.data.private_rows import by_variables
+from .sections.data.streams import Purpose, spawned_rng
 from .sections.model.black_boxes import judge_of
 from .sections.network.building import build_network as build_network
 from .sections.network.building import network_notes

@@ -11,9 +11,9 @@ from ...agents import HasClasses
 from ...games import Space
 from ...games.data.classes import class_names
 from ...games.data.coding import Scale
-from ...games.data.dataset import batch_with_gaps
 from ...games.data.errors import warn_misread
 from ...games.data.media.encoders import Encoder, EncoderError, load_encoder
+from ...games.data.values import batch_with_gaps
 from ...topology import require_name
 from ...topology.graph import first_names
 from ..experiments.experiment import Experiment

@@ -9,7 +9,7 @@ import numpy as np
 
 from ...games import BatchError, Space, Variable
 from ...games.data.arrays import dataset_of_arrays
-from ...games.data.dataset import Values, values_of
+from ...games.data.dataset import values_of
 from ...games.data.errors import DatasetCorrupt, DatasetNotFound, abridged
 from ...games.data.images import media_type
 from ...games.data.media.encoders import Encoder
@@ -19,8 +19,9 @@ from ...games.data.media.values import Medium, RawValues
 from ...games.data.media.variables import converted, with_encoders
 from ...games.data.npz import read_archive
 from ...games.data.tables.columns import Column, NumberReader, Table, conventions_of, key_of, words_of
-from ...games.data.tables.table import TABLE_SUFFIXES, read_cells
+from ...games.data.tables.files.cells import TABLE_SUFFIXES, read_cells
 from ...games.data.texts import read_text
+from ...games.data.values import Values
 from ...games.space import is_text
 from ...topology import require_name
 

@@ -13,7 +13,7 @@ from typing import final
 import numpy as np
 from numpy.typing import NDArray
 
-from ..dataset import cache_folder
+from ..cache import cache_folder
 
 
 @final

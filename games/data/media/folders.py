@@ -8,10 +8,11 @@ import numpy as np
 
 from ...space import Variable
 from ..coding import INTENSITIES, Coding
-from ..dataset import Dataset, Values, batch_with_gaps, label_column
+from ..dataset import Dataset, label_column
 from ..errors import DatasetCorrupt, DatasetNotFound
 from ..folder_parts import warn_of_parts
 from ..images import check_image_options, is_picture, media_type, name_files
+from ..values import Values, batch_with_gaps
 from .encoders import Encoder
 from .values import RawValues
 from .variables import converted

@@ -10,12 +10,14 @@ from numpy.typing import NDArray
 
 from ...space import Variable
 from ..coding import INTENSITIES, Coding
-from ..dataset import Dataset, Values, batch_with_gaps, dataset_of, values_of
+from ..dataset import Dataset, dataset_of, values_of
 from ..errors import DatasetCorrupt, is_whole, require_option
 from ..images import check_image_options, medium_of_paths
 from ..tables.columns import Table, key_of
+from ..tables.files.cells import read_cells
 from ..tables.gap_variables import with_units
-from ..tables.table import read_cells, reading_options
+from ..tables.table import reading_options
+from ..values import Values, batch_with_gaps
 from .encoders import Encoder
 from .values import Medium, RawValues
 from .variables import converted

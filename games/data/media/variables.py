@@ -8,9 +8,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...space import Variable, is_text
-from ..dataset import Dataset, Values, batch_with_gaps, values_of
+from ..dataset import Dataset, values_of
 from ..images import read_pictures
 from ..texts import decode_texts, encode_texts, text_variable
+from ..values import Values, batch_with_gaps
 from .encoders import Encoder, EncoderError, load_encoder
 from .values import RawValues
 

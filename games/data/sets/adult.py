@@ -4,7 +4,8 @@ import os
 from pathlib import Path
 from typing import Any
 
-from ..dataset import Dataset, dataset_of, own_folders
+from ..cache import own_folders
+from ..dataset import Dataset, dataset_of
 from ..errors import DatasetCorrupt, require_option
 from .downloads import locate
 

@@ -11,11 +11,13 @@ import numpy as np
 
 from ....topology import require_name
 from ...space import Variable
-from ..dataset import Dataset, Values, batch_with_gaps, cache_folder
+from ..cache import cache_folder
+from ..dataset import Dataset
 from ..errors import DatasetCorrupt, DatasetOptionError, is_whole, require_option
 from ..media.encoders import Encoder
 from ..media.values import RawValues
 from ..media.variables import converted
+from ..values import Values, batch_with_gaps
 from .downloads import locate
 
 _URL = "https://github.com/Jakobovski/free-spoken-digit-dataset/archive/26eb9aaf76e81b692f806f9140c2d2777410d7a1"

@@ -16,7 +16,8 @@ from numpy.typing import NDArray
 from ....topology import require_name
 from ....topology._support.extras import install_command
 from ...space import Space, Variable
-from ..dataset import Dataset, cache_folder, own_folders, user_cache
+from ..cache import cache_folder, own_folders, user_cache
+from ..dataset import Dataset
 from ..errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option, unreadable
 from ..images import check_binarize, image_dataset, shades
 from ..npz import read_archive

@@ -428,6 +428,16 @@ class Numbers:
     date: str | None = None
     capitals: bool = False
 
+    @cached_property
+    def present(self) -> NDArray[np.float64]:
+        """The values that are not missing."""
+        return self.values[~np.isnan(self.values)]
+
+    @property
+    def are_whole(self) -> bool:
+        """Whether all values that are not missing are integers."""
+        return bool((self.present == np.round(self.present)).all())
+
 
 class NumberReader:
     """Parses one column as numbers or dates. Each distinct text is parsed once.

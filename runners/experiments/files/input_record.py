@@ -13,7 +13,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from ....games.data.dataset import cache_folder
+from ....games.data.cache import cache_folder
 from ....topology._support.json_text import load_json
 from ...storage.atomic import write_whole
 from ...storage.paths import RunPath

@@ -8,8 +8,9 @@ from typing import Any
 
 import numpy as np
 
+from ....games.data.cache import cache_folder
 from ....games.data.coding import numbered_alike, renumbered
-from ....games.data.dataset import cache_folder, has_items
+from ....games.data.dataset import has_items
 from ....games.data.items import arrays_of_items, class_numbers, warn_of_numberings
 from ....games.data.strings import array_of_cells
 from ..experiment import ExperimentError

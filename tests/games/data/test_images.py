@@ -7,9 +7,9 @@ import numpy as np
 import pytest
 from PIL import Image, ImageOps
 
-from nashgossip.games.data.dataset import with_same_words
 from nashgossip.games.data.errors import DatasetCorrupt
 from nashgossip.games.data.images import load_images
+from nashgossip.games.data.matching import with_same_words
 
 RAMP = np.linspace(0, 65535, 12).reshape(3, 4).round().astype(np.uint16)
 """A scan of 16 bits."""

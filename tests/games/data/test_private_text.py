@@ -7,7 +7,8 @@ import pandas as pd
 import pytest
 
 from nashgossip.games import Dataset
-from nashgossip.games.data.tables.table import load_table, read_cells
+from nashgossip.games.data.tables.files.cells import read_cells
+from nashgossip.games.data.tables.table import load_table
 
 SYLLABLES = ["Bra", "Tol", "Mek", "Zan", "Orv", "Quil"]
 NAMES = [f"{a}na {b}wick" for a, b in itertools.product(SYLLABLES, repeat=2)]

@@ -7,7 +7,7 @@ import pytest
 from nashgossip.agents.blueprint import model_of
 from nashgossip.runners import ExperimentError, build_game, load_experiment, play
 from nashgossip.runners.experiments.files.loading import experiment_of
-from nashgossip.runners.experiments.sections.data.loading import parts_of
+from nashgossip.runners.experiments.sections.data.parts import parts_of
 
 PLAYERS = ["a", "b", "c"]
 

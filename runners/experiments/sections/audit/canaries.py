@@ -8,7 +8,7 @@ import numpy as np
 
 from .....games import Batch, PlayerSpec
 from ...experiment import Experiment, ExperimentError
-from ..data.loading import Purpose, spawned_rng
+from ..data.streams import Purpose, spawned_rng
 
 DECOYS = 5000
 """The number of non-member canaries per player in a membership inference audit.

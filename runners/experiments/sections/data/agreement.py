@@ -6,10 +6,12 @@ from typing import Any, NamedTuple
 
 from .....games import Dataset, PlayerSpec, Space, Variable
 from .....games.data.classes import class_names, common_classes, with_classes
-from .....games.data.dataset import batch_with_gaps, coded_like, values_of, with_same_kinds, with_same_words
+from .....games.data.dataset import values_of
 from .....games.data.errors import abridged
+from .....games.data.matching import coded_like, with_same_kinds, with_same_words
 from .....games.data.media.encoders import require_same_encoders
 from .....games.data.tables.columns import Column
+from .....games.data.values import batch_with_gaps
 from .....games.player_spec import row_spaces
 from .....topology import require_name
 from ...experiment import Experiment, ExperimentError

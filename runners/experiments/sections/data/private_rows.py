@@ -13,7 +13,9 @@ from .....games.families.registry import synthetic_data, synthetic_family
 from .....topology import require_name
 from ...experiment import Experiment, ExperimentError
 from .blind import lacks_labels
-from .loading import Part, Purpose, entries_of, naming_options, spawned_rng
+from .loading import entries_of, naming_options
+from .parts import Part
+from .streams import Purpose, spawned_rng
 
 PrivateRows: TypeAlias = Batch | tuple[Batch, ...]
 FamilyShard: TypeAlias = tuple[ExponentialFamily, Shard]
@@ -105,39 +107,19 @@ def private_rows(
     titles = ", ".join(dict.fromkeys(repr(part.dataset.name) for part in parts.values()))
     all_observed = entries_of("data.observed", experiment.data.observed, players)
     all_missing = entries_of("data.missing", experiment.data.missing, players)
-    result: list[tuple[PrivateRows, Batch]] = []
+    result = []
     for (k, part), space in zip(parts.items(), spaces, strict=True):
         for key, names in (all_observed[k], all_missing[k]):
             # If only some players are loaded, `default` may name variables that only the other players have.
             if len(parts) == len(players) or not key.endswith(".default"):
                 for name in names or ():
                     require_name(f"variable of data set {titles} in {key},", name, variables)
-        shard, available = part.shard, part.dataset.batch.space.names
-        key, observed = all_observed[k]
-        _require_modelled(key, observed or (), players[k], space)
-        visible = available if observed is None else observed
-        if lacks_labels(experiment, part.dataset):
-            visible = [name for name in visible if name != part.dataset.label]
-        held = tuple(v for v in space if v.name in available and (v.gap_of or v.name) in visible)
-        if not held:
-            raise ExperimentError(
-                f"player {players[k]} observes no variable of its model: the model has {', '.join(space.names)}, and "
-                f"the rows hold {', '.join(visible) or 'nothing'}; change data.observed or the model's `variables`"
-            )
-        over = Space(held)
-        train, holdout = (over.batch({v.name: rows[v.name] for v in over}) for rows in (shard.train, shard.holdout))
-        gaps, held_gaps = (_gaps_over(over, part, mask) for mask in (shard.gaps, shard.holdout_gaps))
-        if held_gaps is not None:
-            holdout = holdout.select(np.flatnonzero(~held_gaps.any(axis=1)))
-        key, missing = all_missing[k]
-        if missing or (gaps is not None and (gaps.any() or part.dataset.classed.any())):
-            _require_modelled(key, missing or (), players[k], over)
-            groups = _with_missing(train, missing or {}, key, spawned_rng(experiment, Purpose.MISSING, k), gaps)
-            if not groups:
-                raise ExperimentError(f"{key} removes all values from the rows; lower one of its shares")
-            result.append((groups[0] if len(groups) == 1 else groups, holdout))
-        else:
-            result.append((train, holdout))
+        observed_key, _ = all_observed[k]
+        missing_key, _ = all_missing[k]
+        observed = _observed_space(experiment, players[k], part, space, observed_key)
+        _require_modelled(missing_key, part.missing, players[k], observed)
+        train = _training_rows(part, observed, missing_key, spawned_rng(experiment, Purpose.MISSING, k))
+        result.append((train, _complete_holdout(part, observed)))
     return result
 
 
@@ -159,6 +141,46 @@ def holdouts_with_gaps(
             rng = spawned_rng(experiment, Purpose.MISSING, k, 1)
             result[k] = _with_missing(rows, missing or {}, key, rng, _gaps_over(over, part, shard.holdout_gaps))
     return result
+
+
+def _observed_space(experiment: Experiment, player: Hashable, part: Part, space: Space, key: str) -> Space:
+    """Returns the variables of a model's `space` that the player's rows have. `key` is its entry in `data.observed`."""
+    available = part.dataset.batch.space.names
+    visible: Sequence[str] = available
+    if part.observed is not None:
+        _require_modelled(key, part.observed, player, space)
+        visible = part.observed
+    if lacks_labels(experiment, part.dataset):
+        visible = [name for name in visible if name != part.dataset.label]
+    observed = tuple(v for v in space if v.name in available and (v.gap_of or v.name) in visible)
+    if not observed:
+        raise ExperimentError(
+            f"player {player} observes no variable of its model: the model has {', '.join(space.names)}, and "
+            f"the rows hold {', '.join(visible) or 'nothing'}; change data.observed or the model's `variables`"
+        )
+    return Space(observed)
+
+
+def _training_rows(part: Part, space: Space, key: str, rng: np.random.Generator) -> PrivateRows:
+    """Returns a player's training rows, grouped by their variables. `key` is its entry in `data.missing`."""
+    rows = space.batch({name: part.shard.train[name] for name in space.names})
+    gaps = _gaps_over(space, part, part.shard.gaps)
+    grouped_by_gaps = gaps is not None and (gaps.any() or part.dataset.classed.any())
+    if not part.missing and not grouped_by_gaps:
+        return rows
+    groups = _with_missing(rows, part.missing, key, rng, gaps)
+    if not groups:
+        raise ExperimentError(f"{key} removes all values from the rows; lower one of its shares")
+    return groups[0] if len(groups) == 1 else groups
+
+
+def _complete_holdout(part: Part, space: Space) -> Batch:
+    """Returns the held-out rows of a player that have all variables of `space`."""
+    rows = space.batch({name: part.shard.holdout[name] for name in space.names})
+    gaps = _gaps_over(space, part, part.shard.holdout_gaps)
+    if gaps is None:
+        return rows
+    return rows.select(np.flatnonzero(~gaps.any(axis=1)))
 
 
 def _gaps_over(space: Space, part: Part, gaps: NDArray[np.bool_] | None) -> NDArray[np.bool_] | None:

@@ -22,7 +22,8 @@ from .....games.data.npz import load_npz
 from .....games.data.parquet_images import load_parquet_images
 from .....games.data.reading_rules import DETAILED_KINDS, DataRule
 from .....games.data.registry import DATA_SETS
-from .....games.data.tables.table import TABLE_SUFFIXES, load_table
+from .....games.data.tables.files.cells import TABLE_SUFFIXES
+from .....games.data.tables.table import load_table
 from .....games.data.texts import load_texts
 from .....topology import UnknownNameError, require_name
 from ...experiment import Experiment, ExperimentError

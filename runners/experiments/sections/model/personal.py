@@ -12,7 +12,7 @@ from .....games.personal import NETWORKS, SAME, Personal
 from .....topology import named, require_name
 from ...experiment import Experiment, ExperimentError
 from ..conduct import attacks_of
-from ..data.loading import Purpose, spawned_rng
+from ..data.streams import Purpose, spawned_rng
 from ..player_names import by_player, players_named
 from .black_boxes import BLACK_BOXES, black_box, neural
 from .keys import PersonalSection

@@ -14,7 +14,8 @@ from .....topology import require_name
 from .....topology._support.ignored import warn_caller
 from ...experiment import Experiment, ExperimentError
 from ..data.blind import is_blind
-from ..data.loading import Part, entries_of
+from ..data.loading import entries_of
+from ..data.parts import Part
 from ..player_names import by_player
 
 

@@ -14,8 +14,8 @@ from .....topology import self_weights
 from ...conditions import require_budgets
 from ...experiment import Experiment, ExperimentError
 from ..data.blind import is_blind
-from ..data.loading import Purpose
 from ..data.sources import is_declared, reads_own_census
+from ..data.streams import Purpose
 from ..player_names import by_player
 from ..topology.graph import graph_with_alpha, topology_graph
 

@@ -12,7 +12,7 @@ from .....games.privacy import inferred_columns
 from ...experiment import Experiment
 from ..data.blind import BLIND_SPLITS, is_blind, is_own_data
 from ..data.keys import OWN_FILES
-from ..data.loading import Part
+from ..data.parts import Part
 from ..data.sources import is_table, options_of, source_of
 
 _GUESSABLE = 2**32

@@ -5,7 +5,7 @@ from typing import Any
 
 from .....games.adversaries import SCORES, ByJudge, Verifier
 from ...experiment import Experiment, ExperimentError
-from ..data.loading import rows_to_deal
+from ..data.parts import rows_to_deal
 from ..model.black_boxes import judge_of
 from ..player_names import by_player
 from ..plugins import plugin_at

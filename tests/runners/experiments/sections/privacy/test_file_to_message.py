@@ -16,7 +16,7 @@ from PIL import Image
 from nashgossip.games.game import privacy_caveats
 from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.experiments.sections.data.loading import parts_of
+from nashgossip.runners.experiments.sections.data.parts import parts_of
 
 pytestmark = [
     pytest.mark.filterwarnings("ignore::nashgossip.games.privacy.PrivacyWarning"),

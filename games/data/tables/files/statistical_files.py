@@ -5,8 +5,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from ....topology._support.extras import missing_extra
-from ..errors import DatasetNotFound
+from .....topology._support.extras import missing_extra
+from ...errors import DatasetNotFound
 
 _PYREADSTAT = {".sav": "read_sav", ".zsav": "read_sav", ".sas7bdat": "read_sas7bdat", ".xpt": "read_xport"}
 

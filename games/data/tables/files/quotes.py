@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from itertools import chain
 from statistics import multimode
 
-from .columns import is_gap
+from ..columns import is_gap
 
 _NUMERIC = re.compile(r"[-+.,:/ ]*\d[-+.,:/ \dTZeE%]*")
 """Matches a number, a date or a time."""

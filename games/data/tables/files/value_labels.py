@@ -4,8 +4,8 @@ import re
 from collections.abc import Sequence
 from typing import Any
 
-from ..errors import abridged
-from .columns import Column, is_gap, number_in, word_of
+from ...errors import abridged
+from ..columns import Column, is_gap, number_in, word_of
 
 _NO_ANSWER = re.compile(
     r"refus|declin|missing|unknown|inapplic|invalid|skip|unsure|\b(?:dk|na|n/a|nap|iap|niu)\b|\bno (?:answer|resp|data)"

@@ -1,0 +1,1 @@
+"""Reads the raw cells of a table from each file format."""

@@ -31,7 +31,7 @@ def with_named_rules(options: dict[str, Any]) -> dict[str, Any]:
 
 
 def load_by_version(load: Callable[..., Any], /, *arguments: Any, simple_kinds: bool = False, **options: Any) -> Any:
-    """Leave it out, or pass the names of the reading rules as `rules`."""
+    """Leave it out, or pass the `data.rules` of an experiment as `rules`."""
     options = with_named_rules(options)
     if simple_kinds:
         options["rules"] = options.get("rules", ALL_DATA_RULES) - DETAILED_KINDS

@@ -13,7 +13,7 @@ from ..space import Batch, describe_variables
 from .coding import Coding
 from .errors import DatasetCorrupt, DatasetOptionError, require_option
 from .origin import Origin
-from .reading_rules import ALL_DATA_RULES, DataRule, DataRules
+from .reading_rules import ALL_DATA_RULES, DataRule, DataRules, check_rules
 from .tables.column_names import distinct
 from .tables.columns import (
     Column,
@@ -252,7 +252,7 @@ def dataset_of(
         model_gaps: whether to add what a model needs to reproduce missing values and decimal places. Each column with
             missing values then gets a second variable that indicates them, and each numeric variable records its
             resolution. `agents.TreeModel` uses both, and experiments set this option for that model.
-        rules: the names of the reading rules that apply. A stored run uses those under which it began, so that it keeps
+        rules: the set of reading rules that apply. A stored run uses those under which it began, so that it keeps
             its variables.
 
     Raises:
@@ -264,6 +264,7 @@ def dataset_of(
     >>> rows.batch["illness"].tolist(), rows.gaps[:, 1].tolist()
     ([0, 1, 0], [False, True, False])
     """
+    check_rules(rules)
     table = _as_table(frame, name, rules)
     require_option("decimal", decimal, decimal in (None, ".", ","), "'.' or ','")
     selection = select_columns(

@@ -13,7 +13,7 @@ from ...topology import require_name
 from .arrays import dataset_of_arrays
 from .dataset import Dataset
 from .errors import CONVERT_PICKLE, DatasetCorrupt, DatasetOptionError, refuse_pickle, unreadable
-from .reading_rules import ALL_DATA_RULES, DataRule, DataRules
+from .reading_rules import ALL_DATA_RULES, DataRule, DataRules, check_rules
 
 _PARTS = {"train": "train", "test": "test", **dict.fromkeys(("val", "valid", "validation"), "validation")}
 """Maps each word that marks a part in the name of an array to the name of the part."""
@@ -52,7 +52,7 @@ def load_npz(
         part: `train` (the default), `test` or `validation`, for a file with several parts.
         channels_first: whether images with a channel axis in either position get the layout that all models accept:
             `[n, rows, columns]` for one channel, and `[n, 3, rows, columns]` for three. Experiments set this option.
-        rules: the names of the reading rules. Without `array_parts`, parts are looked for only if `part` is given.
+        rules: the set of reading rules. Without `array_parts`, parts are looked for only if `part` is given.
 
     Raises:
         DatasetOptionError: `classes` is given without a label or is too small, or `binarize` is invalid or finds no
@@ -62,6 +62,7 @@ def load_npz(
         DatasetCorrupt: the file is not a valid archive, or contains an array that cannot become a variable.
     """
     path = Path(file)
+    check_rules(rules)
     arrays = read_archive(path)
     options: dict[str, Any] = {"classes": classes, "binarize": binarize, "channels_first": channels_first}
     parts = _parts_in(arrays) if DataRule.ARRAY_PARTS in rules or part is not None else {}

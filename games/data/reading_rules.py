@@ -3,6 +3,8 @@
 from enum import StrEnum, auto
 from typing import TypeAlias
 
+from .errors import require_option
+
 
 class DataRule(StrEnum):
     """A rule for reading data. All rules apply by default.
@@ -80,3 +82,9 @@ DETAILED_KINDS: DataRules = frozenset(
     }
 )
 """The rules that refine the kinds of columns. Experiments leave them out for models that take only numbers."""
+
+
+def check_rules(rules: object) -> None:
+    """Raises `DatasetOptionError` unless the argument `rules` of a loader is a set of reading rules."""
+    valid = isinstance(rules, set | frozenset) and rules <= ALL_DATA_RULES
+    require_option("rules", rules, valid, "a set of reading rules, such as the `data.rules` of an experiment")

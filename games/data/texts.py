@@ -25,7 +25,7 @@ from .dataset import Dataset, label_column
 from .errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option, unreadable
 from .folder_parts import warn_of_parts
 from .images import check_media, media_type, name_files
-from .reading_rules import ALL_DATA_RULES, DataRule, DataRules
+from .reading_rules import ALL_DATA_RULES, DataRule, DataRules, check_rules
 from .strings import array_of_cells
 from .tables.columns import Table, words_of
 from .tables.files.cells import TABLE_SUFFIXES, read_cells
@@ -113,6 +113,7 @@ def load_texts(
     require_name("way to cut texts: by", by, ("line", "paragraph", "text", "length"))
     require_name("what happens to long texts: long", long, ("split", "cut"))
     _require_length(length)
+    check_rules(rules)
     if by == "length" and long == "cut":
         raise DatasetOptionError("long is cut, but by is length, which splits texts wherever a row is full; drop one")
     table = _from_hugging_face(hub, stored=False) if hub is not None else _read_path(Path(str(file)), encoding, rules)

@@ -67,6 +67,8 @@ def test_the_graphs_of_a_cycle_take_a_version():
 def test_an_unknown_rule_is_refused():
     with pytest.raises(ExperimentError, match="reading rule 'time_zone'.*time_zones"):
         load_experiment("digits", ["data.reading_rules=[time_zone]"])
+    with pytest.raises(ValueError, match="expected a set of reading rules"):
+        Dataset.of({"x": [1.5, 2.5]}, rules={"time_zone"})
 
 
 def test_simple_kinds_still_reads_codes_as_numbers():

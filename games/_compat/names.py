@@ -49,6 +49,10 @@ MODULES: dict[str, str] = {
     "games.data.cells": "games.data.tables.columns",
     "games.data.census": "games.data.sets.census",
     "games.data.columns": "games.data.tables.columns",
+    "games.data.dataset": (
+        "games.data.cache games.data.errors games.data.matching games.data.tables.column_names "
+        "games.data.tables.columns"
+    ),
     "games.data.dates": "games.data.tables.dates",
     "games.data.downloads": "games.data.sets.downloads",
     "games.data.gap_variables": "games.data.tables.gap_variables",
@@ -56,14 +60,18 @@ MODULES: dict[str, str] = {
     "games.data.identifiers": "games.data.tables.identifiers",
     "games.data.mnist": "games.data.sets.mnist",
     "games.data.polymnist": "games.data.sets.mnist",
-    "games.data.quotes": "games.data.tables.quotes",
+    "games.data.quotes": "games.data.tables.files.quotes",
     "games.data.registry": "games.data.sets.bundled",
     "games.data.schema": "games.data.tables.schema",
-    "games.data.statistical_files": "games.data.tables.statistical_files",
+    "games.data.statistical_files": "games.data.tables.files.statistical_files",
     "games.data.stored_types": "games.data.tables.stored_types",
     "games.data.table": "games.data.tables.table",
+    "games.data.tables.quotes": "games.data.tables.files.quotes",
+    "games.data.tables.statistical_files": "games.data.tables.files.statistical_files",
+    "games.data.tables.table": "games.data.tables.files.cells",
+    "games.data.tables.value_labels": "games.data.tables.files.value_labels",
     "games.data.time_zones": "topology._support.time_zones",
-    "games.data.value_labels": "games.data.tables.value_labels",
+    "games.data.value_labels": "games.data.tables.files.value_labels",
     "games.data.words": "games.data.sets.words",
     "games.encoding": "games.messages.encoding",
     "games.fleet.arrays": "games.fleet.game",
@@ -90,8 +98,14 @@ MODULES: dict[str, str] = {
     "games.verifier": "games.adversaries",
 }
 
+_BY_VERSION = ("games._compat.rule_versions.load_by_version", "rules_version", "simple_kinds")
+
 ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
-    "games.data.npz": {"load_npz": [takes_old(path="file")]},
+    "games.data.dataset": {"dataset_of": [takes_old(*_BY_VERSION)]},
+    "games.data.media.paired": {"load_paired_table": [takes_old(*_BY_VERSION)]},
+    "games.data.npz": {"load_npz": [takes_old(*_BY_VERSION, path="file")]},
+    "games.data.tables.table": {"load_table": [takes_old(*_BY_VERSION)]},
+    "games.data.texts": {"load_texts": [takes_old(*_BY_VERSION)]},
     "games.families.base": {"ExponentialFamily": [old_members(sample_rows="games._compat.released.one_row_each")]},
     "games.fleet.prediction": {"predict_fleet": [takes_old(oracle="closed_form")]},
     "games.gossip": {"Gossip": [takes_old(keep="memory"), old_members(keep="keeps.window")]},

@@ -23,6 +23,7 @@ from .gossip import Gossip as Gossip
 from .gossip import Memory as Memory
 from .learned_weights import LearnedWeights as LearnedWeights
 from .messages.stratified import stratify_by as stratify_by
+from .model_traits import ModelTags as ModelTags
 from .peer_sampling import PeerContext as PeerContext
 from .personal import Personal as Personal
 from .player_spec import PlayerSpec as PlayerSpec

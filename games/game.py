@@ -19,7 +19,7 @@ from .exchange.settings import Exchange
 from .families.base import Array, BoundaryError, ExponentialFamily
 from .gossip import Gossip, Memory
 from .learned_weights import LearnedWeights
-from .model_traits import ModelFactory, ModelTraits, Tabulated
+from .model_traits import ModelFactory, ModelTraits, Tabulated, unaccounted_methods
 from .player_spec import PlayerSpec, row_spaces
 from .privacy import Privacy, PrivacyError, inferred_columns, row_bound
 from .space import Space, SpaceError, Variable
@@ -441,6 +441,11 @@ def privacy_caveats(game: Game) -> tuple[str, ...]:
     for spec in game.specs.values():
         if spec.private is not None:
             sentences += spec.private.exclusions or inferred_columns(spec.columns)
+            if spec.traits is not None and (methods := unaccounted_methods(spec.traits.model_class)):
+                sentences.append(
+                    f"ε does not cover the code with which {spec.traits.name} replaces {', '.join(methods)} of a "
+                    "built-in model; check that only the inherited code uses the private rows and the budget."
+                )
             if spec.personal is not None:
                 sentences.append(
                     "ε does not cover personal models and their scores, which use the private rows without noise; "

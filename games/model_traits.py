@@ -1,11 +1,15 @@
-"""The properties of a black-box model. A game needs to know them before it is played."""
+"""The properties of a black-box model. A game needs to know them before it is played.
+
+`ModelTags` are declared by a class, and determine how its models are built. `ModelTraits` are read from a built model.
+"""
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import cached_property, partial
-from typing import Any, Protocol, final, runtime_checkable
+from inspect import isfunction
+from typing import Any, Literal, Protocol, final, runtime_checkable
 
 import numpy as np
 from numpy.typing import NDArray
@@ -13,6 +17,14 @@ from numpy.typing import NDArray
 from .privacy import Privacy
 from .space import Space
 from .step_size import StepSize
+
+_PACKAGE = __name__.partition(".")[0]
+
+_CORE_METHODS = frozenset({"__init__", "learn", "generate"})
+_CLASS_METHODS = frozenset({"class_shares", "class_probabilities", "generate_classes"})
+
+_OUTSIDE_MECHANISM = frozenset({"__init__", "losses", "draw", "generate"})
+"""The methods that a subclass can replace under a privacy budget. They get no rows, or run inside of DP-SGD."""
 
 BUILDING_ON_CPU = ContextVar("building_on_cpu", default=False)
 """Whether models are currently built on the CPU, for use by the driver. The driver may lack the players' device."""
@@ -61,6 +73,85 @@ class Tabulated(Protocol):
         ...
 
 
+@dataclass(frozen=True, kw_only=True)
+class ModelTags:
+    """What a model can do and what it needs. A class or a factory function declares it as its attribute `model_tags`.
+
+    Arguments:
+        label: whether the model's space includes the class label by default.
+        gaps: whether the space includes the variables that indicate the missing values of a table.
+        numeric: whether the model rejects categorical features. A table's numeric codes are then read as numbers.
+        privacy: how the model spends a privacy budget: on one `release`, or on training `steps`. It then takes the
+            argument `privacy` and has an `accountant`. With None, an experiment refuses to give it a budget.
+        multimodal: whether the model takes any number of arrays, so that `data.pool` gives it those of all players.
+        needs_informed_rows: whether values that a sender has not learned yet do lasting harm to the model. Players
+            then send only the variables that they observe, unless `publish` lists others.
+        refits: whether each call of `learn` is a cheap fit from scratch. Gains are then measured by default.
+        large: whether the model is too large to be built only for inspection. It must keep the space that it is given.
+            Its options `model` and `tokenizer` may name files on Hugging Face's hub.
+
+    Raises:
+        ValueError: `privacy` has another value.
+
+    >>> class Centres:
+    ...     model_tags = ModelTags(label=True)
+    """
+
+    label: bool = False
+    gaps: bool = False
+    numeric: bool = False
+    privacy: Literal["release", "steps"] | None = None
+    multimodal: bool = False
+    needs_informed_rows: bool = False
+    refits: bool = False
+    large: bool = False
+
+    def __post_init__(self) -> None:
+        if self.privacy not in ("release", "steps", None):
+            raise ValueError(f"the tag privacy is {self.privacy!r}, expected 'release', 'steps' or None")
+
+
+def tags_of(model: Any) -> ModelTags:
+    """Returns the tags that apply to a model class or a factory function.
+
+    A subclass that replaces `__init__`, `learn` or `generate` may not handle the variables that its parent handles.
+    Unless it repeats the declaration, it inherits only `privacy`, which a game checks on the built model. Like a class
+    without any declaration, it gets the label if it defines a method that needs one.
+    """
+    declared = declared_tags(model)
+    own = members_below(model, "model_tags")
+    if declared is not None and own.isdisjoint(_CORE_METHODS):
+        return declared
+    inherited = declared or ModelTags()
+    return ModelTags(label=bool(own & _CLASS_METHODS), privacy=inherited.privacy)
+
+
+def declared_tags(model: Any) -> ModelTags | None:
+    """Returns the declaration of a model class, of its nearest base class that has one, or of a factory function."""
+    tags = getattr(model, "model_tags", None)
+    return tags if isinstance(tags, ModelTags) else None
+
+
+def members_below(model: Any, attribute: str) -> set[str]:
+    """Returns the names that a class adds to, or replaces in, the nearest base class that defines `attribute`."""
+    members: set[str] = set()
+    for base in getattr(model, "__mro__", ()):
+        if attribute in vars(base):
+            break
+        members.update(vars(base))
+    return members
+
+
+def unaccounted_methods(model_class: type) -> list[str]:
+    """Returns the methods of a built-in model that a user's subclass replaces, and that could bypass its accountant."""
+    own: set[str] = set()
+    for base in model_class.__mro__:
+        if base.__module__.startswith(f"{_PACKAGE}.") and Protocol not in base.__bases__:
+            return sorted(name for name in own - _OUTSIDE_MECHANISM if isfunction(getattr(base, name, None)))
+        own.update(vars(base))
+    return []
+
+
 @dataclass(frozen=True, eq=False)
 class ModelTraits:
     """The properties of a black-box model. They are needed to validate and analyse a game.
@@ -77,6 +168,7 @@ class ModelTraits:
         class_variable: the variable by which the model can balance its messages, or None; see `class_variable_of`.
         forgets: whether the model is an exponential family with a constant step size of 1.
         rows_needed: the number of private rows below which the model's privacy noise exceeds the signal; 0 if unknown.
+        model_class: the class of the model.
     """
 
     name: str
@@ -90,6 +182,7 @@ class ModelTraits:
     class_variable: str | None = None
     forgets: bool = False
     rows_needed: int = 0
+    model_class: type = object
 
     @staticmethod
     def of(model: Any) -> "ModelTraits":
@@ -106,6 +199,20 @@ class ModelTraits:
             class_variable=class_variable_of(model),
             forgets=isinstance(step := getattr(model, "step", None), StepSize) and step == StepSize(),
             rows_needed=getattr(model, "rows_needed", 0),
+            model_class=type(model),
+        )
+
+    @staticmethod
+    def of_class(model_class: type, space: Space) -> "ModelTraits":
+        """Returns the traits of a model without a privacy budget, as far as its class shows them."""
+        return ModelTraits(
+            name=model_class.__name__,
+            space=space,
+            completes=callable(getattr(model_class, "complete", None)),
+            table=None,
+            budget=None,
+            stratifies=getattr(model_class, "stratifies", False) is True,
+            model_class=model_class,
         )
 
 
@@ -132,6 +239,7 @@ class ModelFactory:
         declared: a pair that holds the model class's name and the value of its attribute `stratifies`. The pair is
             needed only if `make` is not the class itself.
         device: the option `device` of the models, if it is known without building one.
+        source: the class that generates the rows, if `make` is not that class itself.
     """
 
     def __init__(
@@ -140,9 +248,12 @@ class ModelFactory:
         traits: ModelTraits | None = None,
         declared: tuple[str, bool] | None = None,
         device: str | None = None,
+        source: Any = None,
     ) -> None:
+        self.make = make
+        self.source = source or getattr(make, "func", make)
+        self.declared = declared or declared_sampling(self.source)
         self._device = device
-        self.make, self.declared = make, declared or declared_sampling(getattr(make, "func", make))
         if traits is not None:
             self.__dict__["traits"] = traits
 
@@ -179,8 +290,16 @@ class ModelFactory:
             return self.declared
         return self.traits.name, self.traits.stratifies
 
+    @property
+    def model_class(self) -> type:
+        """The class of the models. A model is built only if the class is not known otherwise."""
+        if isinstance(self.source, type) and "traits" not in vars(self):
+            return self.source
+        return self.traits.model_class
+
     def __reduce__(self) -> tuple[Any, ...]:
-        return ModelFactory, (self.make, None, self.declared, self.device)  # players are built without the traits
+        # Players are built without the traits.
+        return ModelFactory, (self.make, None, self.declared, self.device, self.source)
 
 
 def declared_sampling(model: Any) -> tuple[str, bool] | None:

@@ -8,6 +8,7 @@ from typing import Literal, TypeAlias, cast
 import numpy as np
 
 from ...games import Batch
+from ...games.model_traits import tags_of
 from ..blueprint import model_of
 from ..models.exponential_family import ExponentialFamilyModel
 from ..models.protocol import (
@@ -204,12 +205,7 @@ def is_cheap(model: GenerativeModel) -> bool:
 
 def _is_refitted(model: GenerativeModel) -> bool:
     """Returns whether each call of `learn` refits a model. Its previous fit then only imputes missing values."""
-    if _is_family(model):
-        return False  # This spares a small player the import of SciPy, which is a fifth of its start.
-    from ..models.ngram import NgramModel
-    from ..models.trees.model import TreeModel
-
-    return type(model) in (TreeModel, NgramModel)
+    return tags_of(type(model)).refits
 
 
 def _is_family(model: GenerativeModel) -> bool:

@@ -7,13 +7,15 @@ import sys
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
-from typing import Any, final
+from typing import Any, Self, final
 
 import numpy as np
 from numpy.typing import NDArray
 
 from ...games import Batch, ExponentialFamily, Space, SpaceError
+from ...games.model_traits import ModelTags
 from ...games.space import from_matrix, require_real, to_matrix
+from ...topology import named
 from .protocol import Array, GenerativeModel, HasClasses, Source, State, not_learned, require_at_least, require_whole
 from .sampling import allocate
 
@@ -85,7 +87,6 @@ class _Refitted(ABC):
         self._training, self._seed = training, seed
 
 
-@final
 class EstimatorModel(_Refitted):
     """Refits a clone of a scikit-learn estimator on rows resampled from the sources, in proportion to their weights.
 
@@ -139,7 +140,6 @@ class EstimatorModel(_Refitted):
         return from_matrix(self.space, rows[rng.permutation(n)])  # a mixture returns rows sorted by component
 
 
-@final
 class SynthesizerModel(_Refitted):
     """Fits a fresh synthesizer to rows drawn from the sources, in proportion to their weights.
 
@@ -190,6 +190,8 @@ class SynthesizerModel(_Refitted):
     5
     """
 
+    model_tags = ModelTags(label=True)
+
     def __init__(self, space: Space, *, make: Callable[..., Any], rows: int = 1000) -> None:
         wide = [v.name for v in space if v.shape]
         if wide:
@@ -198,6 +200,11 @@ class SynthesizerModel(_Refitted):
             )
         super().__init__(space, rows)
         self._make = make
+
+    @classmethod
+    def from_options(cls, space: Space, *, make: str, **options: Any) -> Self:
+        """Builds the model from the options of an experiment, in which `make` is a name such as `my_module:Name`."""
+        return cls(space, make=named("synthesizer", make, {}), **options)
 
     def _draw(self, sources: Sequence[Source], rng: np.random.Generator) -> Batch:
         return _subsampled(sources, self.space, self._rows, rng)
@@ -267,7 +274,6 @@ def _seeded(seed: int) -> Iterator[None]:
 # --- models that keep rows --------------------------------------------------------------------------------------------
 
 
-@final
 class EmpiricalModel:
     """Stores rows resampled from its sources, and samples from them with replacement (a bootstrap).
 
@@ -282,6 +288,7 @@ class EmpiricalModel:
         ValueError: `rows` is below 1.
     """
 
+    model_tags = ModelTags(label=True)
     space: Space
 
     def __init__(self, space: Space, *, rows: int = 10_000) -> None:

@@ -9,13 +9,13 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
 from ...games import Batch, Space, SpaceError
+from ...games.model_traits import ModelTags
 from ...games.space import is_text
 from .protocol import Array, Source, State, not_learned
 
 Ids: TypeAlias = NDArray[np.int64]
 
 
-@final
 class NgramModel:
     """An n-gram model, p(x) = Π_t p(x_t | the previous order − 1 symbols), interpolated with shorter contexts.
 
@@ -56,6 +56,7 @@ class NgramModel:
     [0.667, 0.667, 0.333]
     """
 
+    model_tags = ModelTags(refits=True)
     space: Space
     stratifies = True
 

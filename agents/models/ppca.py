@@ -2,17 +2,17 @@
 
 import copy
 from collections.abc import Sequence
-from typing import Any, final
+from typing import Any
 
 import numpy as np
 from scipy.special import ndtri
 
 from ...games import Batch, Space, SpaceError
+from ...games.model_traits import ModelTags
 from ...games.space import require_count, require_real, to_matrix
 from .protocol import Array, Source, State, not_learned, require_whole
 
 
-@final
 class PPCAModel:
     """A probabilistic PCA for each class: p(c) N(x; m_c, W_c W_cᵀ + σ_c² I).
 
@@ -44,6 +44,7 @@ class PPCAModel:
     [0, 2]
     """
 
+    model_tags = ModelTags(label=True)
     stratifies = True
 
     def __init__(self, space: Space, *, components: int = 10) -> None:

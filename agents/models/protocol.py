@@ -44,6 +44,8 @@ class GenerativeModel(Protocol):
     stratified sampling (`gossip.sampling: stratified`). In that case, `generate` must draw every array of random
     numbers with the rows along the first axis.
 
+    A class declares what it needs from an experiment, such as the label, in `model_tags`; see `games.ModelTags`.
+
     For class-balanced messages (`gossip.balanced`), a model needs the method `class_shares()`, which returns p(c),
     `[classes]`. It also needs `complete`, which is called with rows that have only the class. A model that cannot
     impute other variables may offer this one case as `generate_classes(batch, rng)` instead.

@@ -12,6 +12,7 @@ from scipy.special import logsumexp, softmax
 from ...games import Batch, BoundaryError, Privacy, Space, SpaceError, StepSize, Variable, family_for, stratify_by
 from ...games.families.composite import ClassConditional, Product
 from ...games.families.discrete import Cells, completed
+from ...games.model_traits import ModelTags
 from ...games.privacy import PrivacyError
 from ...games.space import from_matrix, require_real
 from .accounting import PrivacyPlan
@@ -22,7 +23,6 @@ from .protocol import Array, State, require_choice
 # --- a joint table ----------------------------------------------------------------------------------------------------
 
 
-@final
 class JointTable(ExponentialFamilyModel):
     """A full joint probability table p(x) over discrete variables. The table is trained by EM on incomplete rows.
 
@@ -56,6 +56,7 @@ class JointTable(ExponentialFamilyModel):
            [0.  , 0.75]])
     """
 
+    model_tags = ModelTags(label=True)
     family: "TableFamily"
 
     def __init__(
@@ -176,7 +177,6 @@ class TableFamily(PartialFamily):
 # --- naive Bayes ------------------------------------------------------------------------------------------------------
 
 
-@final
 class NaiveBayesModel(ExponentialFamilyModel):
     """A naive Bayes model, p(c) Π_v p(x_v | c), over categorical, binary, count and real-valued columns.
 
@@ -208,6 +208,7 @@ class NaiveBayesModel(ExponentialFamilyModel):
     array([0, 1])
     """
 
+    model_tags = ModelTags(label=True, privacy="release")
     family: "IndependentColumns"
 
     def __init__(
@@ -360,7 +361,6 @@ _SINGULAR = 1e-12
 """The lower limit on a correlation matrix's eigenvalues. Below it, conditionals cannot be computed in float64."""
 
 
-@final
 class ConditionalGaussianModel(ExponentialFamilyModel):
     """A class-conditional Gaussian model p(c) p(x | c), where the vector x holds a row's real-valued variables.
 
@@ -398,6 +398,7 @@ class ConditionalGaussianModel(ExponentialFamilyModel):
     array([[0.05, 0.95]])
     """
 
+    model_tags = ModelTags(label=True, numeric=True)
     family: "ConditionalGaussian"
 
     def __init__(

@@ -177,6 +177,9 @@ MODULES: dict[str, str] = {
     "runners.experiments.inputs": "runners.experiments.files.inputs",
     "runners.experiments.loading": "runners.experiments.files.loading",
     "runners.experiments.models": "runners.experiments.sections.model.black_boxes",
+    "runners.experiments.sections.model.black_boxes": (
+        "runners.experiments.sections.model.kinds runners._compat.model_kinds"
+    ),
     "runners.experiments.needs": (
         "runners.experiments.conditions runners.experiments.sections.data.keys runners.experiments.sections.section"
     ),

@@ -43,7 +43,7 @@ def mixture_ratio(members: Batch, others: Batch, published: Batch, rng: np.rando
 
 def uses_mixture(spec: PlayerSpec) -> bool:
     """Returns whether a low-rank mixture generates the player's messages."""
-    return isinstance(spec.model, ModelFactory) and spec.model.sampling[0] == LowRankMixtureModel.__name__
+    return isinstance(spec.model, ModelFactory) and issubclass(spec.model.model_class, LowRankMixtureModel)
 
 
 def _log_density(rows: Batch, training: Batch, rows_per_cluster: int, rng: np.random.Generator) -> Matrix:

@@ -36,6 +36,7 @@ from .sections.defence import defences_of
 from .sections.model.black_boxes import black_box
 from .sections.model.bounds import public_bounds, unconverted_bounds
 from .sections.model.devices import on_present_devices
+from .sections.model.lookup import kind_finder
 from .sections.model.personal import personal_sections, with_personal
 from .sections.model.variables import offers_of
 from .sections.player_names import by_player, players_named
@@ -131,7 +132,9 @@ def model_factories(
     for player, override in overrides.items():
         for key in override:
             require_name(f"key of model.players.{player},", key, ("kind", "options", "personal", "publish"))
-    factories, exchange = [], Exchange.of(experiment.play.exchange)
+    factories = []
+    find = kind_finder(experiment)
+    exchange = Exchange.of(experiment.play.exchange)
     common = exchange is not None and not exchange.is_plain
     bounds_of = unconverted_bounds if experiment.data.has_earlier_rules else public_bounds
     for k, dataset in datasets.items():
@@ -145,9 +148,10 @@ def model_factories(
         where = f"model.players.{players[k]}.options" if own.keys() & {"kind", "options"} else "model.options"
         budget = (private or {}).get(k)
         try:
-            factories.append(black_box(kind, options, dataset, seed, private=budget, key=where, bounds_of=bounds_of))
+            factory = black_box(kind, options, dataset, seed, private=budget, key=where, bounds_of=bounds_of, find=find)
         except PrivacyError as error:
             raise PrivacyError(f"player {players[k]}: {error}") from None
+        factories.append(factory)
     return factories
 
 

@@ -8,6 +8,7 @@ from ...games.data.errors import DatasetNotFound
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ..experiments.experiment import Experiment, ExperimentError, inputs_of
 from ..experiments.prepare import build_measurements, prepare
+from ..experiments.sections.model.lookup import kind_tags
 
 _TOKENIZER_FILES = ["*.json", "*.txt", "*.model", "*.jinja", "*.tiktoken"]
 
@@ -76,8 +77,9 @@ def _hub_models(plan: Experiment) -> list[tuple[str, bool]]:
         if isinstance(second := options.get("generator"), dict):
             models.append((second.get("kind"), second.get("options") or {}))
     absent = [one.path for one in inputs_of(plan).entries if one.folder is None and not _BUILT_IN.fullmatch(one.path)]
-    named = [(given.get(key), key) for kind, given in models if kind == "causal-lm" for key in ("model", "tokenizer")]
-    return sorted({(name, key == "model") for name, key in named if name in absent})
+    named = [(kind, key, given.get(key)) for kind, given in models for key in ("model", "tokenizer")]
+    on_hub = [(kind, key, name) for kind, key, name in named if name in absent]
+    return sorted({(name, key == "model") for kind, key, name in on_hub if kind_tags(plan, kind).large})
 
 
 def _download(name: str, *, weights: bool) -> None:

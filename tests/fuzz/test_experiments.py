@@ -16,7 +16,7 @@ from nashgossip.runners import build_game
 from nashgossip.runners.experiments.experiment import Experiment
 from nashgossip.runners.experiments.files.loading import dump_experiment, parse_experiment
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.experiments.sections.model.black_boxes import BLACK_BOXES
+from nashgossip.runners.experiments.sections.model.kinds import BLACK_BOXES
 from nashgossip.runners.studies.study import dump_study, parse_study
 from nashgossip.topology import generator_names
 

@@ -1,13 +1,14 @@
 """The model `low-rank-mixture`."""
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Literal, final
+from typing import Any, Literal
 
 import numpy as np
 from numpy.typing import NDArray
 from scipy.special import logsumexp, softmax
 
 from ....games import Batch, Privacy, Space, SpaceError, Variable
+from ....games.model_traits import ModelTags
 from ....games.space import require_count
 from ..accounting import PrivacyPlan
 from ..protocol import Array, Source, State, not_learned, require_at_least, require_choice
@@ -22,7 +23,6 @@ _BACKGROUND = 1e-6
 """The weight in `log_density` of a broad Gaussian, which keeps the density of an unknown class finite."""
 
 
-@final
 class LowRankMixtureModel:
     """A mixture of low-rank Gaussians for each class, with the marginal distributions of the training rows.
 
@@ -78,6 +78,8 @@ class LowRankMixtureModel:
     >>> model.complete(Space((space["c"],)).batch({"c": [0, 2]}), rng)["x"].shape
     (2, 4)
     """
+
+    model_tags = ModelTags(label=True, privacy="release", multimodal=True, needs_informed_rows=True)
 
     def __init__(
         self,

@@ -4,7 +4,7 @@ import math
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any, Literal, Protocol, TypeAlias, cast, final
+from typing import Any, Literal, Protocol, Self, TypeAlias, cast
 
 import numpy as np
 import torch
@@ -13,6 +13,7 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from ....games import Batch, Space, SpaceError, Variable
+from ....games.model_traits import ModelTags
 from ..protocol import require_at_least, require_choice
 from .modes import inference
 from .steps import RowLosses, has_secret_gaps, use_threads
@@ -35,7 +36,7 @@ from .tensors import (
     to_tensors,
     torch_stream,
 )
-from .training import SourceRows, TorchModel, require_label
+from .training import SourceRows, TorchModel, named_architecture, require_label
 
 Seen: TypeAlias = Mapping[str, Tensor]
 """A mask that marks which input variables a network can see. It has a boolean `[n]` for each variable name."""
@@ -44,7 +45,6 @@ _COLOURS = (1, 3, 4)
 """The channel counts by which the channel axis of an image is recognised."""
 
 
-@final
 class DependencyNetwork(TorchModel["Gibbs"]):
     """A dependency network, which models p(v | all other variables) with a separate network for every variable v.
 
@@ -99,6 +99,7 @@ class DependencyNetwork(TorchModel["Gibbs"]):
     (('c', 's'), (2, 3))
     """
 
+    model_tags = ModelTags(label=True, privacy="steps")
     stratifies = True
 
     def __init__(
@@ -138,6 +139,23 @@ class DependencyNetwork(TorchModel["Gibbs"]):
             parts={name: (f"networks.{space.names.index(name)}.",) for name in taught},  # as `Gibbs` names them
             **training,
         )
+
+    @classmethod
+    def from_options(
+        cls,
+        space: Space,
+        *,
+        latents: Mapping[str, int] | None = None,
+        architecture: str = "fast",
+        networks: Mapping[str, Any] | None = None,
+        **options: Any,
+    ) -> Self:
+        """Builds the model from the options of an experiment.
+
+        `architecture` is a name in `CONDITIONAL_ARCHITECTURES`, and `networks` holds its arguments.
+        """
+        layout = named_architecture(CONDITIONAL_ARCHITECTURES, architecture, networks)
+        return cls(space, latents, architecture=layout, **options)
 
     def losses(self, minibatch: Sequence[SourceRows], stream: torch.Generator) -> Iterator[RowLosses]:
         """Yields the losses of each network, on the rows that are valid training targets for it.

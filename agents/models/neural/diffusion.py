@@ -3,12 +3,13 @@
 import inspect
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import Any, final
+from typing import Any, Self
 
 import torch
 from torch import Tensor, nn
 
 from ....games import Space, SpaceError
+from ....games.model_traits import ModelTags
 from .pretrained import PretrainedError, loading
 from .steps import RowLosses
 from .tensors import Rows, chunk_sizes, draw_classes, is_image, joined, normal, stratify_by
@@ -29,7 +30,6 @@ _MEMORY = 0.05
 """The weight of a minibatch in the moving average of class frequencies. The average spans about 20 minibatches."""
 
 
-@final
 class DiffusionModel(TorchModel["_Denoiser"]):
     """A denoising diffusion model p(c) p(x | c) of images. Conditioning on a class is optional.
 
@@ -63,6 +63,7 @@ class DiffusionModel(TorchModel["_Denoiser"]):
     (3, 8, 8)
     """
 
+    model_tags = ModelTags()
     stratifies = True
 
     def __init__(
@@ -95,6 +96,11 @@ class DiffusionModel(TorchModel["_Denoiser"]):
         super().__init__(
             space, lambda: _Denoiser(model, shape, count), **{"batch": 64, "steps": 100, "chunk": 100, **training}
         )
+
+    @classmethod
+    def from_options(cls, space: Space, *, label: bool = False, **options: Any) -> Self:
+        """Builds the model from the options of an experiment. With `label`, `space` includes the class."""
+        return cls(space, **options)
 
     def losses(self, minibatch: Sequence[SourceRows], stream: torch.Generator) -> Iterator[RowLosses]:
         """Yields the squared error of the network's predictions for noised images.

@@ -1,7 +1,7 @@
 """A normalising flow over real-valued variables. The flow has an exact log-density and is trained by gradient steps."""
 
 from collections.abc import Iterator, Sequence
-from typing import Any, final
+from typing import Any
 
 import numpy as np
 import torch
@@ -9,6 +9,7 @@ from numpy.typing import ArrayLike, NDArray
 from torch import Tensor, nn
 
 from ....games import Batch, Space
+from ....games.model_traits import ModelTags
 from ....games.privacy import PrivacyError
 from ....games.space import from_matrix, require_real, to_matrix
 from ..protocol import Source, not_learned, require_at_least
@@ -20,7 +21,6 @@ _CHUNK = 2000
 """The number of rows per forward pass when generating or evaluating."""
 
 
-@final
 class FlowModel(TorchModel["_ScaledFlow"]):
     """A neural spline flow with coupling layers: x = m + s · f⁻¹(z), z standard normal, f learned.
 
@@ -60,6 +60,7 @@ class FlowModel(TorchModel["_ScaledFlow"]):
     [3.0, -1.0]
     """
 
+    model_tags = ModelTags(numeric=True, privacy="steps")
     stratifies = True
 
     def __init__(

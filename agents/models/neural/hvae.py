@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from itertools import pairwise
-from typing import Any, Literal, Protocol, TypeAlias, cast, final
+from typing import Any, Literal, Protocol, Self, TypeAlias, cast
 
 import numpy as np
 import torch
@@ -14,6 +14,8 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from ....games import Batch, Space, SpaceError, Variable
+from ....games.model_traits import ModelTags
+from ....games.space import describe_variables
 from ..protocol import require_at_least, require_choice
 from .modes import inference
 from .steps import RowLosses, has_secret_gaps, use_threads
@@ -42,7 +44,7 @@ from .tensors import (
     torch_stream,
     uniform,
 )
-from .training import SourceRows, TorchModel, require_label
+from .training import SourceRows, TorchModel, named_architecture, require_label
 
 Shape: TypeAlias = tuple[int, ...]
 
@@ -63,7 +65,6 @@ keeps much of its probability for thousands of steps.
 """
 
 
-@final
 class HVAE(TorchModel["Hierarchy"]):
     """A hierarchical VAE with binary latent variables, whose decoder and encoder are trained as a two-player game.
 
@@ -109,6 +110,7 @@ class HVAE(TorchModel["Hierarchy"]):
     (3, 8, 8)
     """
 
+    model_tags = ModelTags(privacy="steps")
     stratifies = True
 
     def __init__(
@@ -160,6 +162,38 @@ class HVAE(TorchModel["Hierarchy"]):
             parts=parts,
             **{"chunk": 125, **training},
         )
+
+    @classmethod
+    def from_options(
+        cls,
+        space: Space,
+        *,
+        latents: Mapping[str, int],
+        architecture: str = "fast",
+        networks: Mapping[str, Any] | None = None,
+        label: bool = False,
+        **options: Any,
+    ) -> Self:
+        """Builds the model from the options of an experiment.
+
+        `architecture` is a name in `ARCHITECTURES`, and `networks` holds its arguments. `label` determines whether the
+        class is modelled.
+        """
+        layout = named_architecture(ARCHITECTURES, architecture, networks)
+        images = [v for v in space if len(v.shape) == 2]
+        if len(images) != 1:
+            raise SpaceError(
+                f"model 'hvae' needs one image variable of shape (rows, columns), the data has "
+                f"{describe_variables(space)}; for colour images, use dependency-network"
+            )
+        label_variable = space[space.labels[0]] if label and space.labels else None
+        others = [v.name for v in space if v not in (images[0], label_variable)]
+        if others:
+            raise SpaceError(
+                f"model 'hvae' takes one image and the label, and cannot model {', '.join(others)}; list the variables "
+                "to model in its option `variables`"
+            )
+        return cls(images[0], latents, label=label_variable, architecture=layout, **options)
 
     def losses(self, minibatch: Sequence[SourceRows], stream: TorchStream) -> Iterator[RowLosses]:
         """Yields the losses of the decoder, of the encoder of each latent variable, and of the classifier.

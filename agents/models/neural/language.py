@@ -9,7 +9,7 @@ from contextlib import AbstractContextManager, nullcontext
 from functools import cached_property
 from inspect import signature
 from pathlib import Path
-from typing import Any, Protocol, cast, final
+from typing import Any, Protocol, Self, cast
 
 import numpy as np
 import torch
@@ -18,7 +18,7 @@ from torch import Tensor, nn
 
 from ....games import Batch, Space, SpaceError
 from ....games.data.texts import decode_texts, encode_texts, load_python_texts, text_variable
-from ....games.model_traits import BUILDING_ON_CPU
+from ....games.model_traits import BUILDING_ON_CPU, ModelTags
 from ....games.space import is_text
 from ....topology import require_name
 from ....topology._support.file_locks import has_file_locks
@@ -44,7 +44,6 @@ _CHANGED = 0.02
 """The largest fraction of private texts that may change in a round trip through the tokenizer."""
 
 
-@final
 class LanguageModel(TorchModel[nn.Module]):
     """A causal language model from the transformers library, p(text) = Π_t p(token t | the preceding tokens).
 
@@ -94,6 +93,8 @@ class LanguageModel(TorchModel[nn.Module]):
     True
     """
 
+    model_tags = ModelTags(large=True)
+
     def __init__(
         self,
         space: Space,
@@ -134,6 +135,12 @@ class LanguageModel(TorchModel[nn.Module]):
         self._context = getattr(self.network.config, "max_position_embeddings", None) or 1 << 30
         self._checked = self._fits = False
         _require_causal(self.network, self._tokens, model, self.device)
+
+    @classmethod
+    def from_options(cls, space: Space, *, model: str | Mapping[str, Any], **options: Any) -> Self:
+        """Builds the model from the options of an experiment, in which `model` may name a `tiny_language_model`."""
+        tiny = tiny_language_model(model) if isinstance(model, str) else None
+        return cls(space, model=tiny or model, **options)
 
     def losses(self, minibatch: Sequence[SourceRows], stream: torch.Generator) -> Iterator[RowLosses]:
         """Yields the negative log-likelihood of each text."""

@@ -2,13 +2,14 @@
 
 import math
 from collections.abc import Iterator, Sequence
-from typing import Any, final
+from typing import Any
 
 import numpy as np
 import torch
 from torch import Tensor, nn
 
 from ....games import Batch, Space, SpaceError
+from ....games.model_traits import ModelTags
 from ....games.space import describe_variables, require_count
 from ..protocol import Array, Source, not_learned
 from .steps import RowLosses, use_threads
@@ -33,7 +34,6 @@ _CHUNK = 1000
 """The number of rows per forward pass when generating."""
 
 
-@final
 class LatentFlowModel(TorchModel["_Networks"]):
     """A model p(c) p(z | c) p(x | z) of images, with a dense autoencoder and a continuous flow over its codes z.
 
@@ -66,6 +66,9 @@ class LatentFlowModel(TorchModel["_Networks"]):
     >>> model.class_shares().tolist()
     [0.25, 0.0, 0.75]
     """
+
+    # The constructor receives a budget only to refuse it, so that the error can name the option `latent`.
+    model_tags = ModelTags(label=True, numeric=True, privacy="steps")
 
     def __init__(self, space: Space, *, latent: int = 32, width: int = 256, **training: Any) -> None:
         arrays = [v for v in space if v.kind == "real" and v.shape]

@@ -1,6 +1,7 @@
 """The base class of PyTorch models. This class trains and samples the models individually or in stacks."""
 
 import copy
+import inspect
 import logging
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
@@ -15,7 +16,9 @@ from numpy.typing import NDArray
 from torch import Tensor, nn
 
 from ....games import Batch, Privacy, Space, SpaceError
+from ....games.model_traits import ModelTags
 from ....games.privacy import PrivacyError
+from ....topology import named, require_name
 from ....topology._support.machine_limits import usable_cpus
 from ..accounting import GradientAccountant, PrivacyPlan
 from ..protocol import ModelError, Source, State, require_at_least, require_whole
@@ -157,6 +160,7 @@ class TorchModel(ABC, Generic[Net]):
     [3.0, 3.0]
     """
 
+    model_tags = ModelTags(privacy="steps")
     space: Space
     stratifies: bool = False
     """Whether `generate` supports stratified sampling.
@@ -433,7 +437,8 @@ class TorchModel(ABC, Generic[Net]):
         own = {name: value for name, value in vars(self).items() if name not in _CHANGING | _EXECUTION}
         settings = {name: value for name, value in own.items() if isinstance(value, _COMPARED)}
         layers = [(name, type(layer).__name__, layer.extra_repr()) for name, layer in self.network.named_modules()]
-        return type(self).__name__, settings, layers, self._trainer.pace
+        implementation = next(base for base in type(self).__mro__ if not _is_empty(base))
+        return implementation.__name__, settings, layers, self._trainer.pace
 
     def _minibatch(
         self, sources: Sequence[Source], picks: Sequence[NDArray[np.int64]], *, expected: int = 0
@@ -495,6 +500,15 @@ def require_label(label: str, minibatch: Sequence[SourceRows]) -> None:
     """Raises `SpaceError` if no source of the minibatch has the label that a classifier needs."""
     if not any(label in part.rows for part in minibatch):
         raise SpaceError(f"only the classifier learns, but no source holds the label {label!r}")
+
+
+def named_architecture(architectures: Mapping[str, Any], name: str, networks: Mapping[str, Any] | None) -> Any:
+    """Builds the named network architecture with the arguments in `networks`."""
+    make = named("architecture", name, architectures)
+    arguments = dict(networks or {})
+    for option in arguments:
+        require_name(f"option of architecture {name!r},", option, inspect.signature(make).parameters)
+    return make(**arguments)
 
 
 def refuse_privacy(model: str, privacy: Privacy | None) -> None:
@@ -624,3 +638,9 @@ def _generate_stacked(models: Sequence[TorchModel[Any]], requests: _Requests) ->
     with torch.no_grad():
         drawn = stack.compute(lambda rows, stream: first.draw(n, stream), [])
     return [(to_batch(first.space, {name: rows[k] for name, rows in drawn.items()}),) for k in range(len(models))]
+
+
+def _is_empty(model_class: type) -> bool:
+    """Returns whether a class has only one base class, and only the members that Python gives to every class."""
+    members = [name for name in vars(model_class) if name == "__init__" or not name.startswith(("__", "_abc_"))]
+    return not members and len(model_class.__bases__) == 1

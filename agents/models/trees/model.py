@@ -2,7 +2,6 @@
 
 import copy
 from collections.abc import Sequence
-from typing import final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -11,6 +10,7 @@ from ....games import Batch, Privacy, Space, SpaceError
 from ....games.data.tables.allowed import mended
 from ....games.data.tables.declared_rules import DeclaredRules
 from ....games.data.tables.grid import PRESENT, UNKNOWN, Cells, Grid
+from ....games.model_traits import ModelTags
 from ..accounting import PrivacyPlan, ReleaseAccountant
 from ..protocol import Array, Source, State, not_learned, require_at_least
 from . import inference
@@ -25,7 +25,6 @@ dependence between columns with every round.
 """
 
 
-@final
 class TreeModel:
     """A model of tables. It draws each column from a decision tree, conditional on the columns drawn before.
 
@@ -62,6 +61,7 @@ class TreeModel:
     [('Oslo', 'NO'), ('Rome', 'IT')]
     """
 
+    model_tags = ModelTags(label=True, gaps=True, privacy="release", refits=True)
     stratifies = True
 
     def __init__(

@@ -11,6 +11,7 @@ import numpy as np
 from ....agents.metrics.views import PlayerView
 from ....games import FleetGame, Game, PlayerSpec, Prediction, predict
 from ....games.adversaries import ATTACKS, Attack, Flooder, Poisoner
+from ....games.model_traits import tags_of
 from ....games.theory.costs import honest_players, predict_poisoned, predict_privacy
 from ....games.theory.equilibrium import NoClosedFormError
 from ....topology import mixing_matrix
@@ -146,7 +147,7 @@ def _learns_by_steps(spec: PlayerSpec) -> bool:
     Exponential families, trees, mixtures and naive Bayes read the private rows only once.
     """
     model = spec.traits
-    return model is not None and model.name not in ("TreeModel", "LowRankMixtureModel", "NaiveBayesModel")
+    return model is not None and tags_of(model.model_class).privacy != "release"
 
 
 _PRIVACY_FIGURES = (

@@ -3,32 +3,16 @@
 Only certain obstacles are reported. What depends on the data or on the user's code shows in the first trial.
 """
 
+from collections.abc import Callable
 from dataclasses import dataclass
 
+from ....agents import ExponentialFamilyModel, HasClasses
 from ....games.families.registry import FAMILIES
 from ....games.personal import NETWORKS, SAME
-from ...experiments.experiment import Experiment
-from ...experiments.sections.model.black_boxes import BLACK_BOXES
+from ...experiments.experiment import Experiment, ExperimentError
+from ...experiments.sections.model.kinds import BLACK_BOXES, ModelKind, find_kind
 from ..training_time import plays_game
 from .models import generators_of, personal_models_of
-
-_WITHOUT_CLASSES = {
-    "causal-lm",
-    "diffusion",
-    "empirical",
-    "flow",
-    "gaussian-mixture",
-    "kernel-density",
-    "ngram",
-    "ppca",
-    "synthesizer",
-}
-"""The built-in models that do not classify."""
-
-_EXPENSIVE = {*NETWORKS, *BLACK_BOXES} - {"conditional-gaussian", "naive-bayes", "ngram", "table", "trees"}
-"""The built-in models that are not `is_cheap`."""
-
-_WITHOUT_THEORY = set(BLACK_BOXES) - {"conditional-gaussian", "naive-bayes", "table"}
 
 
 @dataclass(frozen=True)
@@ -60,19 +44,20 @@ def obstacles_of(plan: Experiment) -> Obstacles:
     holds_out = data.holdout or data.train_rows or data.options.get("flamby_split") or data.players
     no_holdout = "" if holds_out or data.source == "synthetic" else "no rows are held out; set data.holdout=0.2"
 
+    expensive = _all_lack(_is_cheap, scored.difference(NETWORKS))
     no_classifier = no_baseline = no_theory = ""
-    if scored <= _WITHOUT_CLASSES:
+    if _all_lack(_classifies, scored):
         no_classifier = f"the model {min(scored)} does not classify; set model.personal.kind, for example to mlp"
     elif scored == {"family"} and (labelled := f"class-conditional-{plan.model.family}") in FAMILIES:
         no_classifier = f"the family {plan.model.family} does not classify; set model.family={labelled}"
     if data.pool or data.distil:
         no_baseline = "with data.pool or data.distil, no player trains alone; compare the accuracy instead"
-    elif play.baseline is False or (play.baseline == "auto" and scored <= _EXPENSIVE):
+    elif play.baseline is False or (play.baseline == "auto" and expensive):
         no_baseline = "the models are not also trained alone; set play.baseline=true"
-    if generators <= _WITHOUT_THEORY:
+    if _all_lack(_is_family, generators):
         no_theory = f"the equilibrium of the model {min(generators)} is unknown; use the accuracy or held_out instead"
     # Without test rows, the final accuracy comes from the comparison with training alone on the held-out rows.
-    no_pool = no_holdout or no_baseline or (not personal and scored <= _EXPENSIVE)
+    no_pool = no_holdout or no_baseline or (not personal and expensive)
     no_density = "a classifier has no log-likelihood; use accuracy_mean" if scored <= set(NETWORKS) else ""
     no_rows = "" if play.measure else "no rows are generated for evaluation; set play.measure=1000"
 
@@ -107,6 +92,28 @@ def obstacles_of(plan: Experiment) -> Obstacles:
         else {},
         measures_midway=not few,
     )
+
+
+def _all_lack(ability: Callable[[ModelKind], bool], names: set[str]) -> bool:
+    """Returns whether all of these kinds are built-in models that are known to lack an ability."""
+    if not names.issubset(BLACK_BOXES):
+        return False
+    try:
+        return not any(ability(find_kind(name)) for name in names)
+    except ExperimentError:  # A package is not installed, which `missing_extras` reports.
+        return False
+
+
+def _classifies(kind: ModelKind) -> bool:
+    return issubclass(kind.model, HasClasses)
+
+
+def _is_cheap(kind: ModelKind) -> bool:
+    return kind.tags.refits or _is_family(kind)
+
+
+def _is_family(kind: ModelKind) -> bool:
+    return issubclass(kind.model, ExponentialFamilyModel)
 
 
 def _both(one: str, other: str) -> str:

@@ -315,7 +315,7 @@ class Hidden:
         if name == "torch":
             raise ModuleNotFoundError("No module named 'torch'", name="torch")
 sys.meta_path.insert(0, Hidden())
-from nashgossip.runners.experiments.sections.model.black_boxes import neural
+from nashgossip.runners.experiments.sections.model.kinds import neural
 neural("HVAE")
 """
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=300)

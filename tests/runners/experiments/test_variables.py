@@ -11,7 +11,7 @@ from nashgossip.games import load_dataset
 from nashgossip.games.data.errors import DatasetCorrupt
 from nashgossip.runners._compat.stored_settings import with_stored_variables
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.experiments.sections.model.black_boxes import _KINDS
+from nashgossip.runners.experiments.sections.model.kinds import find_kind
 
 BRIDGE = """
 name: bridge
@@ -135,7 +135,7 @@ def test_a_missing_option_is_named_by_its_key(bridge):
         bridge("model.players.ear.kind=synthesizer")
     with pytest.raises(ValueError, match=r"needs model\.options\.generator\.options\.make"):
         bridge("model.options.generator={kind: synthesizer}")
-    assert _KINDS["low-rank-mixture"].required() == []
+    assert find_kind("low-rank-mixture").required == []
 
 
 def test_the_parts_of_mfeat_are_disjoint_and_its_views_are_paired(tmp_path):

@@ -10,9 +10,9 @@ from typer.testing import CliRunner
 
 from nashgossip.runners import load_experiment, study
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.experiments.sections.model.black_boxes import _KINDS
+from nashgossip.runners.experiments.sections.model.kinds import BLACK_BOXES
 from nashgossip.runners.studies import StudyError
-from nashgossip.runners.studies.checks.obstacles import _WITHOUT_CLASSES, obstacles_of
+from nashgossip.runners.studies.checks.obstacles import _all_lack, _classifies, obstacles_of
 from nashgossip.topology._support.extras import EXTRAS
 
 CURVE = {"figures": {"f": {"kind": "curves", "y": "accuracy"}}}
@@ -74,8 +74,8 @@ def test_the_obstacles_agree_with_a_played_trial(settings, rows, tmp_path):
 @pytest.mark.slow
 def test_the_list_of_models_that_do_not_classify_is_complete():
     pytest.importorskip("torch")
-    found = {name for name, kind in _KINDS.items() if not hasattr(kind.load(), "class_probabilities")}
-    assert found == _WITHOUT_CLASSES
+    found = " ".join(name for name in BLACK_BOXES if _all_lack(_classifies, {name}))
+    assert found == "causal-lm diffusion empirical flow gaussian-mixture kernel-density ngram ppca synthesizer"
 
 
 def test_an_unforeseen_empty_column_is_reported_after_one_trial(tmp_path, caplog):

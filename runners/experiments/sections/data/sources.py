@@ -24,6 +24,7 @@ from .....games.data.tables.table import TABLE_SUFFIXES, load_table
 from .....games.data.texts import load_texts
 from .....topology import UnknownNameError, require_name
 from ...experiment import Experiment, ExperimentError
+from ..model.lookup import tags_in
 from .blind import is_blind, without_placeholder
 from .encoders import encoders_of
 from .keys import DECLARABLE, OWN_FILES, PLAYER_KEYS
@@ -48,12 +49,6 @@ _WITH_MEDIA: Mapping[str, tuple[Callable[..., Dataset], str]] = {
     "table": (load_paired_table, f"{_TABLE} size binarize colour length"),
 }
 """The loaders that `read_source` uses in place of those in `LOADERS`. They also take `encoders`."""
-
-_OF_NUMBERS = ("conditional-gaussian", "flow", "gaussian-mixture", "kernel-density")
-"""The model kinds that reject categorical variables.
-
-For these kinds and for exponential families, a table column of numeric codes is read as numbers, not as categories.
-"""
 
 _LOADER_RULES = 3
 """The last `data.rules_version` that changed how a loader reads a single file."""
@@ -189,12 +184,12 @@ def file_options(
     if "file" not in arguments and "hub" not in arguments:
         key = "its player a `file` in data.players" if "source" in own else "data.file"
         raise ExperimentError(f"data.source is {source}: give {key}, the path of the file")
-    kinds = [experiment.model.kind, *(entry.get("kind") for entry in experiment.model.players.values())]
+    models = tags_in(experiment) if source == "table" else []
     if source == "table" and is_blind(experiment):
         arguments["blind"] = True
-    if source == "table" and "trees" in kinds:
+    if any(tags.gaps for tags in models):
         arguments["model_gaps"] = True
-    if source == "table" and (experiment.model.family is not None or any(kind in _OF_NUMBERS for kind in kinds)):
+    if source == "table" and (experiment.model.family is not None or any(tags.numeric for tags in models)):
         arguments["simple_kinds"] = "rules_version" not in arguments
     if source in ("table", "text", "npz"):
         arguments.setdefault("rules_version", min(section.rules_version, _LOADER_RULES))

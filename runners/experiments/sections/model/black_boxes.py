@@ -1,35 +1,24 @@
 """Builds the black-box models and evaluation classifiers that experiment files name."""
 
-import inspect
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from .....agents import (
-    ConditionalGaussianModel,
-    EmpiricalModel,
-    EstimatorModel,
-    GenerativeModel,
-    GeneratorWithClassifier,
-    JointTable,
-    LowRankMixtureModel,
-    NaiveBayesModel,
-    NgramModel,
-    PPCAModel,
-    SynthesizerModel,
-    TreeModel,
-)
+from .....agents import GenerativeModel, GeneratorWithClassifier
 from .....agents.models.text_judge import TextJudge
 from .....games import Dataset, Space, StepSize
-from .....games.model_traits import ModelFactory, ModelTraits, declared_sampling, is_accelerator
+from .....games.model_traits import ModelFactory, ModelTraits, is_accelerator
 from .....games.privacy import PrivacyError
-from .....games.space import describe_variables, is_text
-from .....topology import named, require_name
-from .....topology._support.extras import missing_extra
+from .....games.space import is_text
+from .....topology import require_name
+from .....topology._support.ignored import warn_ignored
 from ...experiment import ExperimentError
 from ..data.loading import unbounded
 from .bounds import public_bounds
+from .kinds import KindFinder, ModelKind, find_kind, neural
+
+_PRIVATE_KINDS = "dependency-network, flow, hvae, low-rank-mixture, naive-bayes, trees"
+"""The kinds that an error suggests for a privacy budget. Reading their tags would import torch."""
 
 
 def black_box(
@@ -41,144 +30,45 @@ def black_box(
     private: Mapping[str, Any] | None = None,
     key: str = "model.options",
     bounds_of: Callable[..., dict[str, Any]] = public_bounds,
+    find: KindFinder = find_kind,
 ) -> ModelFactory:
     """Returns the factory of a player's black-box model, for `PlayerSpec.model`.
 
     Arguments:
-        kind: one of `BLACK_BOXES`, or `my_module:Model` from a trusted module (see `topology.named`). `Model` is called
-            with the space and the options.
-        options: keyword arguments of the model. Besides the arguments of `HVAE`, `hvae` takes `latents` (the number of
-            bits by name), `architecture` (a name in `agents.models.neural.ARCHITECTURES`), `networks` (arguments of the
-            architecture) and `label` (whether to model the class). For `conditional-gaussian` and `table`, `step` is a
-            mapping with `size` and `horizon`. Every kind takes two further options. `variables` names the variables to
-            model; the default is all of them, without the label for kinds that do not model it. `generator` gives the
-            `kind` and `options` of a second model that generates the rows, so that the first model only classifies.
+        kind: one of `BLACK_BOXES`, or `my_module:Model` from a trusted module (see `topology.named`).
+        options: keyword arguments of the model's constructor, or of its `from_options`. Every kind takes two further
+            options. `variables` names the variables to model; the default follows from the model's tags. `generator`
+            gives the `kind` and `options` of a second model that generates the rows, so that the first only classifies.
         dataset: the data set whose variables are modelled.
         seed: the seed of the initial weights.
         private: the arguments `privacy` and `plan` for differentially private training, or None.
         key: the experiment key of the options, for error messages.
         bounds_of: the function that completes the option `bounds` under a privacy budget.
+        find: the function that looks up a kind.
 
     Raises:
         PrivacyError: this kind cannot be trained with a privacy budget.
         ValueError: a kind, option or variable is unknown or invalid.
     """
-    chosen = _LATENT_FLOW if kind == "flow" and "latent" in options else named("model kind", kind, _KINDS)
-    if not isinstance(chosen, _Kind):  # a user-defined class or function
-        model = chosen
-        own = inspect.signature(model).parameters
-        switched = "label" in own and own["label"].kind is inspect.Parameter.KEYWORD_ONLY
-        chosen = _Kind(lambda: model, whole=True, seeded="seed" in own, switched=switched)
-    accepted, takes_all = chosen.options()
-    for option in options if not takes_all else ():
-        require_name(f"option of model {kind!r},", option, ["variables", "generator", *accepted])
-    arguments = dict(options)
-    its_own = takes_all or "generator" in accepted  # a user's model may have an option of that name
-    if not its_own and (beside := arguments.pop("generator", None)) is not None:
+    chosen = find(kind, options)
+    _require_known_options(chosen, options)
+    options = dict(options)
+    second = None if chosen.takes("generator") else options.pop("generator", None)
+    if second is not None:
         if private is not None:
             raise PrivacyError(f"model kind {kind!r} cannot learn with a privacy budget if it has a `generator`")
-        if not isinstance(beside, Mapping) or "kind" not in beside or beside.keys() - {"kind", "options"}:
-            raise ExperimentError(
-                f"`generator` of model {kind!r} is {beside!r}, expected a kind and options, such as "
-                "{kind: conditional-gaussian, options: {smoothing: 1.0}}"
-            )
-        generator = black_box(
-            beside["kind"], beside.get("options") or {}, dataset, seed, key=f"{key}.generator.options"
-        )
-        classifier = black_box(kind, arguments, dataset, seed, key=key)
-        devices = [device for device in (classifier.device, generator.device) if device is not None]
-        device = max(devices, key=lambda one: (is_accelerator(one), one != "cpu"), default=None)
-        make = partial(_with_classifier, generator, classifier)
-        return ModelFactory(make, declared=generator.declared, device=device)
-    if "step" in arguments and not chosen.whole:
-        arguments["step"] = _step_size(arguments["step"], kind)
-    if chosen.seeded:
-        arguments.setdefault("seed", seed)
-    wants_label = chosen.switched and bool(options.get("label"))
-    names = arguments.pop("variables", None)
-    if names is not None:
-        _require_variables(dataset, names, kind, wants_label)
-    elif wants_label and dataset.label is None:
-        raise ExperimentError(f"the model has a label, but data set {dataset.name!r} has none; give data.label")
-    else:
-        names = [name for name in dataset.batch.space.names if name != dataset.label or wants_label or chosen.labelled]
-    modelled = [v for v in unbounded(dataset.batch.space) if (v.gap_of or v.name) in names]
-    space = Space(tuple(v for v in modelled if v.gap_of is None or chosen.gaps))
-    if chosen.switched:
-        arguments["label"] = dataset.label in space
-    elif chosen.labelled and "label" in accepted:
-        arguments.setdefault("label", dataset.label if dataset.label in space else None)
+        _require_generator(second, kind)
+        build = partial(black_box, dataset=dataset, seed=seed, find=find)
+        generator = build(second["kind"], second.get("options") or {}, key=f"{key}.generator.options")
+        return _pair_factory(generator, build(kind, options, key=key))
+
+    arguments = _arguments(chosen, options, seed)
+    space = _space(chosen, options, dataset)
+    arguments |= _label_argument(chosen, options, dataset.label if dataset.label in space else None)
     if private is not None:
-        if not chosen.private:
-            able = ", ".join(name for name, other in _KINDS.items() if other.private)
-            raise PrivacyError(
-                f"model kind {kind!r} cannot learn with a privacy budget, expected an exponential family, {able}; use "
-                "one of them, or set privacy.epsilon of the player to .inf"
-            )
-        arguments.update(private)
-        if "bounds" in accepted and isinstance(given := arguments.get("bounds") or {}, Mapping):
-            arguments["bounds"] = bounds_of(dataset, space, given, clipped=private["privacy"].clip is not None)
-    if lacking := [name for name in chosen.required() if name not in arguments]:
-        raise ExperimentError(
-            f"model {kind!r} needs {' and '.join(f'{key}.{name}' for name in lacking)}, which "
-            f"{'are' if lacking[1:] else 'is'} not set; see docs/models.md for the options of each kind"
-        )
-    declared, traits, device = declared_sampling(chosen.load()), None, device_of(kind, options)
-    if chosen.name:
-        stratifies = declared is not None and declared[1]
-        traits = ModelTraits(chosen.name, space, completes=False, table=None, budget=None, stratifies=stratifies)
-    return ModelFactory(partial(chosen.make or chosen.load(), space, **arguments), traits, declared, device)
-
-
-def device_of(kind: str, options: Mapping[str, Any]) -> str | None:
-    """Returns the device that a model of this kind would use: its option `device`, or the default of that option.
-
-    The result is None if the kind of model has no such option.
-    """
-    chosen = named("model kind", kind, _KINDS)
-    parameter = _parameters(chosen.load() if isinstance(chosen, _Kind) else chosen).get("device")
-    device = options.get("device", None if parameter is None else parameter.default)
-    return device if isinstance(device, str) else None
-
-
-def _step_size(step: Any, kind: str) -> StepSize:
-    for name in step if isinstance(step, Mapping) else ():
-        require_name(f"key of option 'step' of model {kind!r},", name, ("size", "horizon"))
-    try:
-        return StepSize(**step)
-    except TypeError:
-        raise ExperimentError(
-            f"option 'step' of model {kind!r} is {step!r}, expected numbers such as {{size: 0.5, horizon: 10}}"
-        ) from None
-
-
-def _with_classifier(generator: ModelFactory, classifier: ModelFactory) -> GenerativeModel:
-    return GeneratorWithClassifier(generator(), classifier())
-
-
-def _require_variables(dataset: Dataset, names: Any, kind: str, labelled: bool) -> None:
-    """Raises an error unless the model option `variables` is a list of variables that the data set has.
-
-    If `labelled` is true, the list must include the class label.
-    """
-    if not isinstance(names, list | tuple) or not names or not all(isinstance(name, str) for name in names):
-        raise ExperimentError(f"`variables` of model {kind!r} is {names!r}, expected a list of names of variables")
-    for name in names:
-        require_name(f"variable of data set {dataset.name!r},", name, dataset.batch.space.names)
-    if labelled and dataset.label not in names:
-        raise ExperimentError(
-            f"model {kind!r} has `label: true`, but its `variables` are {', '.join(names)}; add {dataset.label} to them"
-        )
-
-
-def neural(name: str) -> Any:
-    """Returns an attribute of `agents.models.neural`. The import is deferred, so that other games need no torch."""
-    from .....agents.models import neural as networks
-
-    try:
-        return getattr(networks, name)
-    except ModuleNotFoundError as error:
-        raise ExperimentError(missing_extra("this", "neural", error.name)) from None
+        arguments |= _privacy_arguments(chosen, options, private, partial(bounds_of, dataset, space))
+    _require_complete(chosen, arguments, key)
+    return _factory(chosen, space, arguments)
 
 
 def judge_of(dataset: Dataset) -> tuple[Any, str]:
@@ -199,164 +89,148 @@ def judge_of(dataset: Dataset) -> tuple[Any, str]:
     return train(dataset.batch[name], labels, classes=dataset.classes or 0, seed=0), name
 
 
-@dataclass(frozen=True)
-class _Kind:
-    """A kind of black-box model that an experiment can name.
+def _space(kind: ModelKind, options: Mapping[str, Any], dataset: Dataset) -> Space:
+    """Returns the variables of a model. An indicator of gaps follows its column, if the model takes indicators."""
+    names = _variable_names(kind, options, dataset)
+    modelled = [v for v in unbounded(dataset.batch.space) if (v.gap_of or v.name) in names]
+    return Space(tuple(v for v in modelled if v.gap_of is None or kind.tags.gaps))
 
-    Arguments:
-        load: a function that returns the model class. The parameters of that class are the options. The function is
-            called only if a game uses this kind.
-        make: a function that builds the model from its space and options, or None to call the class itself. The
-            keyword-only parameters of this function are options too.
-        whole: whether all parameters of the class are options, and not only the keyword-only ones.
-        seeded: whether the model takes a `seed`.
-        labelled: whether the model includes the class label by default.
-        switched: whether the option `label` determines if the model includes the class label.
-        private: whether the model can be trained with a privacy budget.
-        gaps: whether the model includes the variables that indicate missing values.
-        name: the class name of the model. The name is given only for a large model that cannot fill in missing values.
-            If the name is set, the model's traits are known without building the model.
+
+def _variable_names(kind: ModelKind, options: Mapping[str, Any], dataset: Dataset) -> list[str]:
+    """Returns the option `variables`, or its default."""
+    asks_for_label = kind.has_label_switch and bool(options.get("label"))
+    listed = options.get("variables")
+    if listed is not None:
+        _require_variables(dataset, listed, kind.name, asks_for_label)
+        return list(listed)
+    names = list(dataset.batch.space.names)
+    if dataset.label is None:
+        if asks_for_label:
+            raise ExperimentError(f"the model has a label, but data set {dataset.name!r} has none; give data.label")
+    elif not _models_label(kind, options):
+        names.remove(dataset.label)
+    return names
+
+
+def _models_label(kind: ModelKind, options: Mapping[str, Any]) -> bool:
+    """Returns whether a model gets the label by default, and warns if only its base class would."""
+    if kind.has_label_switch:
+        return bool(options.get("label", kind.declared and kind.tags.label))
+    if kind.lacks_inherited_label:
+        warn_ignored(
+            f"model {kind.name!r} does not get the label, because it replaces __init__, learn or generate without "
+            "declaring its tags; add `model_tags = Parent.model_tags` to the class, or list its `variables`"
+        )
+    return kind.tags.label
+
+
+def _arguments(kind: ModelKind, options: Mapping[str, Any], seed: int) -> dict[str, Any]:
+    """Returns the arguments of a model that do not depend on the data."""
+    arguments = {name: value for name, value in options.items() if name != "variables"}
+    if "step" in arguments and kind.takes_step_size:
+        arguments["step"] = _step_size(arguments["step"], kind.name)
+    if kind.takes_seed:
+        arguments.setdefault("seed", seed)
+    return arguments
+
+
+def _label_argument(kind: ModelKind, options: Mapping[str, Any], label: str | None) -> dict[str, Any]:
+    """Returns the argument `label`, if the model takes it. `label` names the class variable of the model's space."""
+    if kind.has_label_switch:
+        return {"label": label is not None}
+    if kind.declared and "label" in kind.options:
+        return {"label": options.get("label", label)}
+    return {}
+
+
+def _privacy_arguments(
+    kind: ModelKind, options: Mapping[str, Any], private: Mapping[str, Any], bounds_of: Callable[..., dict[str, Any]]
+) -> dict[str, Any]:
+    """Returns the argument `privacy`, and `plan` and `bounds` if the model takes them."""
+    if kind.tags.privacy is None:
+        hint = "" if kind.declared else ". If your model has an `accountant`, declare `privacy` in its `model_tags`"
+        raise PrivacyError(
+            f"model kind {kind.name!r} cannot learn with a privacy budget, expected an exponential family, "
+            f"{_PRIVATE_KINDS}; use one of them, or set privacy.epsilon of the player to .inf{hint}"
+        )
+    if not kind.takes("privacy"):
+        raise PrivacyError(
+            f"model kind {kind.name!r} cannot learn with a privacy budget, because its constructor has no argument "
+            "`privacy`; add it, or pass **options on to the base class"
+        )
+    arguments = {name: value for name, value in private.items() if kind.takes(name)}
+    given = options.get("bounds") or {}
+    if "bounds" in kind.options and isinstance(given, Mapping):
+        arguments["bounds"] = bounds_of(given, clipped=private["privacy"].clip is not None)
+    return arguments
+
+
+def _factory(kind: ModelKind, space: Space, arguments: Mapping[str, Any]) -> ModelFactory:
+    traits = None
+    has_budget = "privacy" in arguments  # Only a built model shows whether it has an accountant.
+    if kind.tags.large and isinstance(kind.model, type) and not has_budget:
+        traits = ModelTraits.of_class(kind.model, space)
+    make = partial(kind.build, space, **arguments)
+    return ModelFactory(make, traits, device=kind.device(arguments), source=kind.model)
+
+
+def _pair_factory(generator: ModelFactory, classifier: ModelFactory) -> ModelFactory:
+    """Returns the factory of a `GeneratorWithClassifier`, which needs the more demanding of the two devices."""
+    devices = [device for device in (classifier.device, generator.device) if device is not None]
+    device = max(devices, key=lambda one: (is_accelerator(one), one != "cpu"), default=None)
+    return ModelFactory(partial(_with_classifier, generator, classifier), device=device, source=generator.source)
+
+
+def _with_classifier(generator: ModelFactory, classifier: ModelFactory) -> GenerativeModel:
+    return GeneratorWithClassifier(generator(), classifier())
+
+
+def _step_size(step: Any, kind: str) -> StepSize:
+    for name in step if isinstance(step, Mapping) else ():
+        require_name(f"key of option 'step' of model {kind!r},", name, ("size", "horizon"))
+    try:
+        return StepSize(**step)
+    except TypeError:
+        raise ExperimentError(
+            f"option 'step' of model {kind!r} is {step!r}, expected numbers such as {{size: 0.5, horizon: 10}}"
+        ) from None
+
+
+def _require_known_options(kind: ModelKind, options: Mapping[str, Any]) -> None:
+    if kind.takes_any_option:
+        return
+    for option in options:
+        require_name(f"option of model {kind.name!r},", option, ["variables", "generator", *kind.options])
+
+
+def _require_generator(given: Any, kind: str) -> None:
+    if not isinstance(given, Mapping) or "kind" not in given or given.keys() - {"kind", "options"}:
+        raise ExperimentError(
+            f"`generator` of model {kind!r} is {given!r}, expected a kind and options, such as "
+            "{kind: conditional-gaussian, options: {smoothing: 1.0}}"
+        )
+
+
+def _require_complete(kind: ModelKind, arguments: Mapping[str, Any], key: str) -> None:
+    lacking = [f"{key}.{name}" for name in kind.required if name not in arguments]
+    if lacking:
+        verb = "is" if len(lacking) == 1 else "are"
+        raise ExperimentError(
+            f"model {kind.name!r} needs {' and '.join(lacking)}, which {verb} not set; see docs/models.md for the "
+            "options of each kind"
+        )
+
+
+def _require_variables(dataset: Dataset, names: Any, kind: str, labelled: bool) -> None:
+    """Raises an error unless the model option `variables` is a list of variables that the data set has.
+
+    If `labelled` is true, the list must include the class label.
     """
-
-    load: Callable[[], Any]
-    make: Callable[..., GenerativeModel] | None = None
-    whole: bool = False
-    seeded: bool = False
-    labelled: bool = False
-    switched: bool = False
-    private: bool = False
-    gaps: bool = False
-    name: str = ""
-
-    def options(self) -> tuple[list[str], bool]:
-        """Returns the names of the model's options, and whether other option names are accepted too.
-
-        Other names are accepted if the model is a function that takes arbitrary keyword arguments.
-        """
-        model = self.load()
-        parameters = _parameters(model)
-        # Built-in kinds get these arguments from the section `privacy` or from the model itself, not from options.
-        reserved = () if self.whole else ("privacy", "plan", "parts")
-        names = [n for n, p in parameters.items() if (p.kind is p.KEYWORD_ONLY or self.whole) and n not in reserved]
-        own = inspect.signature(self.make).parameters.values() if self.make is not None else ()
-        free = inspect.isfunction(model) and any(p.kind is p.VAR_KEYWORD for p in parameters.values())
-        return [*(p.name for p in own if p.kind is p.KEYWORD_ONLY), *names], free
-
-    def required(self) -> list[str]:
-        """Returns the names of the options that have no default."""
-        parameters = list(inspect.signature(self.make or self.load()).parameters.values())[1:]  # after the space
-        if self.make is not None and not self.whole:
-            parameters += [p for p in _parameters(self.load()).values() if p.kind is p.KEYWORD_ONLY]
-        named = (p for p in parameters if p.kind in (p.KEYWORD_ONLY, p.POSITIONAL_OR_KEYWORD))
-        return list(dict.fromkeys(p.name for p in named if p.default is p.empty))
-
-
-def _parameters(model: Any) -> dict[str, inspect.Parameter]:
-    """Returns the parameters of a class or function. A class with `**kwargs` also has those of its base class."""
-    own = dict(inspect.signature(model).parameters)
-    hands_on = isinstance(model, type) and any(p.kind is p.VAR_KEYWORD for p in own.values())
-    return own | (_parameters(model.__bases__[0]) if hands_on else {})
-
-
-def _mixture_class() -> Any:
-    from sklearn.mixture import GaussianMixture
-
-    return GaussianMixture
-
-
-def _kernel_class() -> Any:
-    from sklearn.neighbors import KernelDensity
-
-    return KernelDensity
-
-
-def _estimator(load: Callable[[], Any], space: Space, *, rows: int = 1000, **options: Any) -> GenerativeModel:
-    return EstimatorModel(load()(**options), space, rows=rows)
-
-
-def _hvae(
-    space: Space,
-    *,
-    latents: Mapping[str, int],
-    architecture: str = "fast",
-    networks: Mapping[str, Any] | None = None,
-    label: bool = False,
-    **options: Any,
-) -> Any:
-    layout = _architecture(neural("ARCHITECTURES"), architecture, networks)
-    images = [v for v in space if len(v.shape) == 2]
-    if len(images) != 1:
+    if not isinstance(names, list | tuple) or not names or not all(isinstance(name, str) for name in names):
+        raise ExperimentError(f"`variables` of model {kind!r} is {names!r}, expected a list of names of variables")
+    for name in names:
+        require_name(f"variable of data set {dataset.name!r},", name, dataset.batch.space.names)
+    if labelled and dataset.label not in names:
         raise ExperimentError(
-            f"model 'hvae' needs one image variable of shape (rows, columns), the data has "
-            f"{describe_variables(space)}; for colour images, use dependency-network"
+            f"model {kind!r} has `label: true`, but its `variables` are {', '.join(names)}; add {dataset.label} to them"
         )
-    label_variable = space[space.labels[0]] if label and space.labels else None
-    others = [v.name for v in space if v not in (images[0], label_variable)]
-    if others:
-        raise ExperimentError(
-            f"model 'hvae' takes one image and the label, and cannot model {', '.join(others)}; list the variables to "
-            "model in its option `variables`"
-        )
-    return neural("HVAE")(images[0], latents, label=label_variable, architecture=layout, **options)
-
-
-def _dependency_network(
-    space: Space,
-    *,
-    latents: Mapping[str, int] | None = None,
-    architecture: str = "fast",
-    networks: Mapping[str, Any] | None = None,
-    **options: Any,
-) -> Any:
-    layout = _architecture(neural("CONDITIONAL_ARCHITECTURES"), architecture, networks)
-    return neural("DependencyNetwork")(space, latents, architecture=layout, **options)
-
-
-def _architecture(architectures: Mapping[str, Any], name: str, networks: Mapping[str, Any] | None) -> Any:
-    """Builds the named network architecture with the arguments in `networks`."""
-    make = named("architecture", name, architectures)
-    arguments = dict(networks or {})
-    for option in arguments:
-        require_name(f"option of architecture {name!r},", option, inspect.signature(make).parameters)
-    return make(**arguments)
-
-
-def _language_model(space: Space, *, model: str | Mapping[str, Any], **options: Any) -> Any:
-    tiny = neural("tiny_language_model")(model) if isinstance(model, str) else None
-    return neural("LanguageModel")(space, model=tiny or model, **options)
-
-
-def _diffusion(space: Space, *, label: bool = False, **options: Any) -> Any:  # `space` already reflects `label`
-    return neural("DiffusionModel")(space, **options)
-
-
-def _synthesizer(space: Space, *, make: Any, **options: Any) -> GenerativeModel:
-    return SynthesizerModel(space, make=named("synthesizer", make, {}), **options)
-
-
-_KINDS: dict[str, Any] = {
-    "causal-lm": _Kind(partial(neural, "LanguageModel"), _language_model, seeded=True, name="LanguageModel"),
-    "conditional-gaussian": _Kind(lambda: ConditionalGaussianModel, labelled=True),
-    "dependency-network": _Kind(
-        partial(neural, "DependencyNetwork"), _dependency_network, seeded=True, labelled=True, private=True
-    ),
-    "diffusion": _Kind(partial(neural, "DiffusionModel"), _diffusion, seeded=True, switched=True),
-    "empirical": _Kind(lambda: EmpiricalModel, labelled=True),
-    "flow": _Kind(partial(neural, "FlowModel"), seeded=True, private=True),
-    "gaussian-mixture": _Kind(_mixture_class, partial(_estimator, _mixture_class), whole=True),
-    "hvae": _Kind(partial(neural, "HVAE"), _hvae, seeded=True, switched=True, private=True),
-    "kernel-density": _Kind(_kernel_class, partial(_estimator, _kernel_class), whole=True),
-    "low-rank-mixture": _Kind(lambda: LowRankMixtureModel, labelled=True, private=True),
-    "naive-bayes": _Kind(lambda: NaiveBayesModel, labelled=True, private=True),
-    "ngram": _Kind(lambda: NgramModel),
-    "ppca": _Kind(lambda: PPCAModel, labelled=True),
-    "synthesizer": _Kind(lambda: SynthesizerModel, _synthesizer, labelled=True),
-    "table": _Kind(lambda: JointTable, labelled=True),
-    "trees": _Kind(lambda: TreeModel, labelled=True, private=True, gaps=True),
-}
-
-_LATENT_FLOW = _Kind(partial(neural, "LatentFlowModel"), seeded=True, labelled=True, private=True)
-"""The kind `flow` with the option `latent`. It receives a privacy budget so that its error can name that option."""
-
-BLACK_BOXES = tuple(_KINDS)
-"""The names of the built-in model kinds, other than `family`."""

@@ -6,7 +6,7 @@ from typing import Any
 
 from .....games.model_traits import is_accelerator
 from ...experiment import Experiment, ExperimentError
-from .black_boxes import device_of
+from .kinds import find_kind
 
 
 def devices_of(experiment: Experiment) -> set[str]:
@@ -20,9 +20,9 @@ def devices_of(experiment: Experiment) -> set[str]:
         try:
             kind = own.get("kind", model.kind)
             options = {**(model.options if kind == model.kind else {}), **own.get("options", {})}
-            devices.add(device_of(kind, options))
+            devices.add(find_kind(kind).device(options))
             if isinstance(beside := options.get("generator"), Mapping):
-                devices.add(device_of(beside["kind"], beside.get("options") or {}))
+                devices.add(find_kind(beside["kind"]).device(beside.get("options") or {}))
         except (ValueError, TypeError, LookupError, AttributeError):
             continue  # Building the game reports the error.
     for personal in (dict(model.personal), *(own.get("personal") for own in model.players.values())):

@@ -14,8 +14,10 @@ from ...experiment import Experiment, ExperimentError
 from ..conduct import attacks_of
 from ..data.loading import Purpose, spawned_rng
 from ..player_names import by_player, players_named
-from .black_boxes import BLACK_BOXES, black_box, neural
+from .black_boxes import black_box
 from .keys import PersonalSection
+from .kinds import BLACK_BOXES, neural
+from .lookup import kind_finder
 
 
 def personal_sections(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashable, PersonalSection]:
@@ -67,7 +69,8 @@ def personal_of(
     elif name in BLACK_BOXES or (inspect.isclass(kind) and hasattr(kind, "generate") and hasattr(kind, "learn")):
         seed = int(spawned_rng(experiment, Purpose.PERSONAL, position).integers(2**31))
         dataset = Dataset(experiment.data.source, space.empty(), label if label in space else None)
-        kind, options = black_box(name, options, dataset, seed, key="model.personal.options"), {}
+        kind = black_box(name, options, dataset, seed, key="model.personal.options", find=kind_finder(experiment))
+        options = {}
     return Personal(
         kind,
         options,

@@ -15,6 +15,7 @@ from ...experiment import Experiment, ExperimentError
 from ..data.blind import is_blind
 from ..data.loading import Part, entries_of
 from ..player_names import by_player
+from .lookup import kind_tags, tags_in
 
 
 @dataclass(frozen=True, eq=False)
@@ -36,7 +37,7 @@ def offers_of(
     """Returns the `Offer` of each player in `parts`, by position. `private` holds the players with a privacy budget.
 
     By default a player models and publishes the variables that it has, and the label. With `data.pool` it models all
-    variables of its data set, since labels reach its own variables only through them. The default model of arrays then
+    variables of its data set, since labels reach its own variables only through them. A multimodal model then
     also takes those of other data sets. Players that average the parameters of their generators need one joint model.
 
     Raises:
@@ -57,8 +58,7 @@ def offers_of(
         space = part.dataset.batch.space
         _require_names(f"model.players.{players[k]}.publish", own.get("publish"), space.names)
         variables = list(space)
-        # Other kinds may take only one image or one text.
-        if experiment.data.pool and own.get("kind", model.kind) == "low-rank-mixture":
+        if experiment.data.pool and kind_tags(experiment, own.get("kind", model.kind)).multimodal:
             variables += [v for name, v in everyone.items() if name not in space]
         held = holdings[k]
         label = part.dataset.label
@@ -157,9 +157,10 @@ def _sends_listed_variables(
     if experiment.data.has_earlier_rules:
         return False
     model = experiment.model
-    for entry in ({"kind": model.kind, "publish": model.publish}, *model.players.values()):
-        if entry.get("publish") is not None or entry.get("kind") == "low-rank-mixture":
-            return False
+    if model.publish is not None or any(own.get("publish") is not None for own in model.players.values()):
+        return False
+    if any(tags.needs_informed_rows for tags in tags_in(experiment)):
+        return False
     known = _allowed_by_settings(experiment, players, parts)
     if experiment.data.where == "driver":  # Otherwise processes that load different players would disagree.
         known += holdings.values()

@@ -157,43 +157,73 @@ class PlayerSpec:
     def __post_init__(self) -> None:
         if isinstance(self.verifier, Privacy):  # privacy used to be the fifteenth argument
             warn_old("PlayerSpec() with privacy in fifteenth place", "give it by name")
-            object.__setattr__(self, "privacy", self.verifier)
-            object.__setattr__(self, "verifier", None)
+            self._set("privacy", self.verifier)
+            self._set("verifier", None)
         if isinstance(cast("object", self.gossip), str | Mapping):
             raise GameError(f"gossip is {self.gossip!r}, expected a games.Gossip, such as Gossip(fan_out=2)")
+        self._expand_shorthands()
+        self._check_exclusive_settings()
+        self._load_plugins()
+        if isinstance(self.rule, LearnedWeights):
+            self._prepare_learned_weights()
+        if self.commons:
+            self._prepare_commons()
+        if self.family is None and self.model is None:
+            raise GameError("a player needs a family or a model")
+        require_count("samples of a message are", self.samples, error=GameError)
+        self._convert_data()
+        self._check_training()
+        self._check_class_shares()
+        self._check_summary()
+        self._set("release", self._own_release())
+
+    def _set(self, name: str, value: Any) -> None:
+        """Sets a field of this frozen object during its construction."""
+        object.__setattr__(self, name, value)
+
+    @property
+    def _has_budget(self) -> bool:
+        return self.privacy is not None and self.privacy.finite
+
+    def _expand_shorthands(self) -> None:
         if self.model is not None and not isinstance(self.model, ModelFactory):
-            object.__setattr__(self, "model", ModelFactory(self.model))
+            self._set("model", ModelFactory(self.model))
         if self.personal is not None and not isinstance(self.personal, Personal):
-            object.__setattr__(self, "personal", Personal(self.personal))
+            self._set("personal", Personal(self.personal))
         if self.exchange is not None:
-            object.__setattr__(self, "exchange", Exchange.of(self.exchange))
+            self._set("exchange", Exchange.of(self.exchange))
+
+    def _check_exclusive_settings(self) -> None:
         if self.personal is not None and self.commons:
             raise GameError("a commons does not train a model, so it cannot have a personal one; leave one out")
         if self.rule is not None and self.defence is not None:
             raise GameError("a player has a weighting rule and a defence, which both set its weights; leave one out")
+
+    def _load_plugins(self) -> None:
         if self.rule is not None and not isinstance(self.rule, LearnedWeights | Screen | Trust):
-            object.__setattr__(self, "rule", load_plugin("weighting rule", self.rule, RULES))
+            self._set("rule", load_plugin("weighting rule", self.rule, RULES))
         if self.metrics or not isinstance(self.metrics, dict):
-            object.__setattr__(self, "metrics", _loaded_metrics(self.metrics))
-        has_budget = self.privacy is not None and self.privacy.finite
-        if isinstance(self.rule, LearnedWeights):
-            self._prepare_learned_weights()
-        if self.commons:  # its rows are public, it keeps everything by default, and its step size is 1
-            if has_budget:
-                raise GameError("a commons shares its rows, so it cannot have a privacy budget; leave one out")
-            if self.gossip.memory is None:
-                object.__setattr__(self, "gossip", replace(self.gossip, memory="accumulate"))
-            object.__setattr__(self, "step", StepSize())
-        if self.family is None and self.model is None:
-            raise GameError("a player needs a family or a model")
-        require_count("samples of a message are", self.samples, error=GameError)
+            self._set("metrics", _loaded_metrics(self.metrics))
+
+    def _prepare_commons(self) -> None:
+        """Applies the rules of a commons: its rows are public, it keeps all by default, and its step size is 1."""
+        if self._has_budget:
+            raise GameError("a commons shares its rows, so it cannot have a privacy budget; leave one out")
+        if self.gossip.memory is None:
+            self._set("gossip", replace(self.gossip, memory="accumulate"))
+        self._set("step", StepSize())
+
+    def _convert_data(self) -> None:
+        """Converts an array or a dictionary of arrays to a batch."""
         if isinstance(self.data, np.ndarray):
             if len(self.variables.names) != 1:
                 names = ", ".join(self.variables.names)
                 raise GameError(f"data is one array, but the model has several variables: give a dictionary of {names}")
-            object.__setattr__(self, "data", {self.variables.names[0]: self.data})
+            self._set("data", {self.variables.names[0]: self.data})
         if isinstance(self.data, Mapping):
-            object.__setattr__(self, "data", self.variables.batch(self.data))
+            self._set("data", self.variables.batch(self.data))
+
+    def _check_training(self) -> None:
         if self.start not in ("data", "reference"):
             raise GameError(f"start is {self.start!r}, expected 'data' or 'reference'")
         if self.family is not None and isinstance(self.data, tuple):
@@ -201,23 +231,30 @@ class PlayerSpec:
                 f"data of the {self.family.name} family is in {len(self.data)} batches, but an exponential family "
                 "learns from whole rows: give it one batch, or take a model with `complete`"
             )
-        if not self.smoothing >= 0 or not np.isfinite(self.smoothing):
+        if not 0 <= self.smoothing < np.inf:
             raise GameError(f"smoothing is {self.smoothing}, expected a pseudo-count of at least 0")
-        if self.stream is not None and (self.smoothing or has_budget):
+        if self.stream is not None and (self.smoothing or self._has_budget):
             raise GameError("a player with a stream of new rows has smoothing or a privacy budget; leave one out")
+
+    def _check_class_shares(self) -> None:
         shares = self.class_shares
-        if shares is not None and not (np.ndim(shares) == 1 and (shares >= 0).all() and abs(shares.sum() - 1) < 1e-6):
+        if shares is None:
+            return
+        is_distribution = np.ndim(shares) == 1 and (shares >= 0).all() and abs(shares.sum() - 1) < 1e-6
+        if not is_distribution:
             raise GameError(f"class shares are {shares}, expected numbers of at least 0 that sum to 1")
-        if self.summary is not None:
-            if self.data is not None or self.holdout is not None or self.holdout_with_gaps:
-                raise GameError("a player has rows and a summary of rows, expected one of them; leave the summary out")
-            shape = None if self.summary.statistics is None else self.summary.statistics.shape
-            if self.family is not None and shape != (self.family.size,):
-                raise GameError(
-                    f"the summary of a player of the {self.family.name} family has statistics of shape {shape}, "
-                    f"expected {(self.family.size,)}; make it by without_rows"
-                )
-        object.__setattr__(self, "release", self._own_release())
+
+    def _check_summary(self) -> None:
+        if self.summary is None:
+            return
+        if self.data is not None or self.holdout is not None or self.holdout_with_gaps:
+            raise GameError("a player has rows and a summary of rows, expected one of them; leave the summary out")
+        shape = None if self.summary.statistics is None else self.summary.statistics.shape
+        if self.family is not None and shape != (self.family.size,):
+            raise GameError(
+                f"the summary of a player of the {self.family.name} family has statistics of shape {shape}, "
+                f"expected {(self.family.size,)}; make it by without_rows"
+            )
 
     def _own_release(self) -> Release | None:
         """Returns the release for this player's rows, model and budget, or None unless its noise is secret."""
@@ -231,7 +268,7 @@ class PlayerSpec:
 
     def _prepare_learned_weights(self) -> None:
         """Checks the settings for the rule `learned`, and switches a player with a neighbour limit to pull gossip."""
-        if self.privacy is not None and self.privacy.finite and (self.data is not None or self.summary is not None):
+        if self._has_budget and (self.data is not None or self.summary is not None):
             raise GameError(NOT_PRIVATE)
         if self.gossip.echo:
             raise GameError(
@@ -251,7 +288,7 @@ class PlayerSpec:
                 "a player that chooses its neighbours decides whom to ask at each exchange; leave `neighbours` out, or "
                 "the gossip settings fan_out, order, style: push-pull and every: null"
             )
-        object.__setattr__(self, "gossip", replace(gossip, style="pull"))
+        self._set("gossip", replace(gossip, style="pull"))
 
     @property
     def neighbour_limit(self) -> int | None:
@@ -358,7 +395,7 @@ class PlayerSpec:
     @property
     def private(self) -> Privacy | None:
         """The privacy budget if it is finite and the player has rows, and otherwise None."""
-        return self.privacy if self.privacy is not None and self.privacy.finite and self.rows else None
+        return self.privacy if self._has_budget and self.rows else None
 
     def mean_statistics(self) -> NDArray[np.float64]:
         """Returns the mean statistics of the private rows before smoothing, `[size]`.

@@ -12,7 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...agents import GenerativeModel, HasClasses, Source
-from ...games import Batch, Dataset, Exchange, PlayerSpec
+from ...games import Batch, Dataset, Exchange, Gossip, PlayerSpec, Privacy
 from ...games.model_traits import ModelFactory
 from ...games.peer_sampling import SAMPLERS
 from ...games.player_spec import class_histogram
@@ -68,50 +68,16 @@ def specs_and_parts(
     position to its part of the data set, and is empty for synthetic data, because such data is sampled and not loaded.
     """
     budgets = budgets_of(experiment, players)
-    drawn = experiment.model.family is not None and experiment.data.source == "synthetic"
-    parts = {} if drawn else parts_of(experiment, players, wanted)
-    if experiment.model.family is None:
-        specs = _black_box_specs(experiment, players, parts, budgets.keys())
-    else:
-        shards = synthetic_shards(experiment, len(players), wanted) if drawn else family_shards(experiment, parts)
-        specs = _family_specs(experiment, players, shards)
-    attacks = attacks_of(experiment.conduct, players)
-    verifiers = verifiers_of(experiment, players)
-    defences = defences_of(experiment.defence, players)
-    commons = players_named(experiment.commons, players, "commons")
-    gossip = experiment.gossip
-    if not (isinstance(gossip.order, str) and gossip.order in SAMPLERS):  # loaded here, so that errors come before play
-        gossip = replace(gossip, order=load_plugin("gossip order", gossip.order, SAMPLERS))
-    exchange = Exchange.of(experiment.play.exchange)
-    for k, (player, spec) in zip(wanted, specs.items(), strict=True):
-        budget = None if player in commons else budgets.get(player)
-        specs[player] = replace(
-            spec,
-            start="reference" if experiment.model.start == "reference" else "data",
-            samples=experiment.play.samples,
-            gossip=gossip,
-            rule=experiment.alpha.rule,
-            metrics=experiment.play.metrics,
-            exchange=exchange,
-            stream=experiment.data.stream if spec.rows else None,
-            conduct=attacks.get(player),
-            defence=defences[player],
-            verifier=verifiers[player],
-            privacy=budget and replace(budget, exclusions=exclusions(experiment, spec, parts.get(k))),
-        )
-        if player in commons:
-            specs[player] = replace(
-                specs[player], commons=True, smoothing=0.0, holdout=None, holdout_with_gaps=(), verifier=None
-            )
+    specs, parts = _models_and_rows(experiment, players, wanted, budgets.keys())
+    specs = _with_behaviour(experiment, players, specs, {players[k]: part for k, part in parts.items()}, budgets)
     if experiment.data.stream is not None and experiment.data.stream.shared:
-        batches = [batch for spec in specs.values() for batch in spec.parts]
-        all_rows = Batch.concatenate(batches) if len({batch.space for batch in batches}) == 1 else tuple(batches)
-        specs = {player: replace(spec, data=all_rows) if spec.parts else spec for player, spec in specs.items()}
+        specs = _with_shared_rows(specs)
     personal = personal_sections(experiment, players)
     for k in wanted:
-        if (section := personal.get(players[k])) is not None:
+        player = players[k]
+        if player in personal:
             dataset = parts[k].dataset if k in parts else None
-            specs[players[k]] = with_personal(experiment, section, k, specs[players[k]], dataset)
+            specs[player] = with_personal(experiment, personal[player], k, specs[player], dataset)
     return plant_canaries(experiment, players, specs), parts
 
 
@@ -153,6 +119,76 @@ def model_factories(
             raise PrivacyError(f"player {players[k]}: {error}") from None
         factories.append(factory)
     return factories
+
+
+def _models_and_rows(
+    experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int], with_budget: Collection[Hashable]
+) -> tuple[dict[Hashable, PlayerSpec], dict[int, Part]]:
+    """Returns specifications that have only a model and rows, and the data that was loaded for them."""
+    has_family = experiment.model.family is not None
+    if has_family and experiment.data.source == "synthetic":
+        return _family_specs(experiment, players, synthetic_shards(experiment, len(players), wanted)), {}
+    parts = parts_of(experiment, players, wanted)
+    if has_family:
+        return _family_specs(experiment, players, family_shards(experiment, parts)), parts
+    return _black_box_specs(experiment, players, parts, with_budget), parts
+
+
+def _with_behaviour(
+    experiment: Experiment,
+    players: Sequence[Hashable],
+    specs: Mapping[Hashable, PlayerSpec],
+    parts: Mapping[Hashable, Part],
+    budgets: Mapping[Hashable, Privacy],
+) -> dict[Hashable, PlayerSpec]:
+    """Adds how each player trains, gossips, attacks and defends itself."""
+    attacks = attacks_of(experiment.conduct, players)
+    verifiers = verifiers_of(experiment, players)
+    defences = defences_of(experiment.defence, players)
+    commons = players_named(experiment.commons, players, "commons")
+    gossip = _with_loaded_order(experiment.gossip)
+    exchange = Exchange.of(experiment.play.exchange)
+    completed = {}
+    for player, spec in specs.items():
+        budget = None
+        if player in budgets and player not in commons:
+            budget = replace(budgets[player], exclusions=exclusions(experiment, spec, parts.get(player)))
+        completed[player] = replace(
+            spec,
+            start="reference" if experiment.model.start == "reference" else "data",
+            samples=experiment.play.samples,
+            gossip=gossip,
+            rule=experiment.alpha.rule,
+            metrics=experiment.play.metrics,
+            exchange=exchange,
+            stream=experiment.data.stream if spec.rows else None,
+            conduct=attacks.get(player),
+            defence=defences[player],
+            verifier=verifiers[player],
+            privacy=budget,
+        )
+        if player in commons:
+            completed[player] = _as_commons(completed[player])
+    return completed
+
+
+def _with_loaded_order(gossip: Gossip) -> Gossip:
+    """Loads a user's peer sampler, so that its errors come before play."""
+    if isinstance(gossip.order, str) and gossip.order in SAMPLERS:
+        return gossip
+    return replace(gossip, order=load_plugin("gossip order", gossip.order, SAMPLERS))
+
+
+def _as_commons(spec: PlayerSpec) -> PlayerSpec:
+    return replace(spec, commons=True, smoothing=0.0, holdout=None, holdout_with_gaps=(), verifier=None)
+
+
+def _with_shared_rows(specs: Mapping[Hashable, PlayerSpec]) -> dict[Hashable, PlayerSpec]:
+    """Gives the rows of all players to each player that has rows, so that all draw from one stream."""
+    batches = [batch for spec in specs.values() for batch in spec.parts]
+    same_variables = len({batch.space for batch in batches}) == 1
+    all_rows = Batch.concatenate(batches) if same_variables else tuple(batches)
+    return {player: replace(spec, data=all_rows) if spec.parts else spec for player, spec in specs.items()}
 
 
 def _family_specs(

@@ -26,7 +26,7 @@ from .engines.observation import Observation as Observation
 from .evaluation.diagnosis.outcomes import Diagnosis as Diagnosis
 from .evaluation.monitor import Monitor as Monitor
 from .evaluation.outcome import Outcome as Outcome
-from .evaluation.outcome import PlayerOutcome as PlayerOutcome
+from .evaluation.player_outcome import PlayerOutcome as PlayerOutcome
 from .evaluation.quality.examiner import Examiner as Examiner
 from .experiments.building import build_game as build_game
 from .experiments.experiment import Experiment as Experiment

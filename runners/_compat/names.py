@@ -113,7 +113,8 @@ MODULES: dict[str, str] = {
         "runners.evaluation.trace runners.evaluation.reference.base runners.evaluation.reference.choice"
     ),
     "runners.evaluation.outcome": (
-        "runners.evaluation.columns runners.evaluation.conclusion runners.evaluation.diagnosis.verdict"
+        "runners.evaluation.columns runners.evaluation.conclusion runners.evaluation.diagnosis.verdict "
+        "runners.evaluation.player_outcome"
     ),
     "runners.evaluation.pooled_gains": "runners.evaluation.quality.pooled_gains",
     "runners.evaluation.prediction": (
@@ -305,6 +306,8 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
     },
     "runners.evaluation.outcome": {
         "Outcome": [takes_old(looks="measurements"), old_members(looks="measurements")],
+    },
+    "runners.evaluation.player_outcome": {
         "PlayerOutcome": [old_field("held_out", "figures", "runners._compat.released.player_figures")],
     },
     "runners.experiments.remote_rows": {"build_lean_game": [takes_old(ask="read")]},

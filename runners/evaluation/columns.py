@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import KW_ONLY, asdict, dataclass, fields, replace
 from functools import partial
 from operator import attrgetter
-from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast, final
+from typing import Any, Generic, TypeVar, cast, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -25,15 +25,13 @@ from ...agents.metrics.recorded import COUNTERS, PRIVACY, STALENESS
 from ...agents.metrics.scores import Scores
 from ...games import FleetGame, Game
 from ..engines.observation import LazySequence, total_moves
+from .player_outcome import PlayerOutcome
 from .quality.examiner import Variety
 from .quality.gain_summary import ROWS, gains_as_json
 from .quality.honest_scores import honest
 from .quality.personal_summary import scored_personal
+from .results import RunResults
 from .trace import RECORD_METRICS
-
-if TYPE_CHECKING:
-    from .outcome import Outcome, PlayerOutcome
-
 
 Subject = TypeVar("Subject")
 
@@ -60,14 +58,14 @@ class Column(Declaration, Generic[Subject]):
         return Column(**{one.name: getattr(declared, one.name) for one in fields(Declaration)}, read=read)
 
 
-def player_columns(players: Sequence["PlayerOutcome"]) -> list["Column[PlayerOutcome]"]:
+def player_columns(players: Sequence[PlayerOutcome]) -> list[Column[PlayerOutcome]]:
     """Returns `PLAYER_COLUMNS`, followed by a column for each of the user's own metrics that these players have."""
     names = own_metrics(player.figures for player in players)
     own = [Column(name, name, partial(_figure, name), terminal=(name, "your own metric")) for name in names]
     return [*PLAYER_COLUMNS, *own]
 
 
-def outcome_rows(players: Sequence["PlayerOutcome"]) -> list[dict[str, Any]]:
+def outcome_rows(players: Sequence[PlayerOutcome]) -> list[dict[str, Any]]:
     """Returns the rows of `players.json`, one for each player.
 
     Some columns hold the names of owners, models, classes or variables. They are omitted if empty for every player.
@@ -82,7 +80,7 @@ def outcome_rows(players: Sequence["PlayerOutcome"]) -> list[dict[str, Any]]:
     return rows
 
 
-def examined_players(outcome: "Outcome") -> Sequence["PlayerOutcome"]:
+def examined_players(outcome: RunResults) -> Sequence[PlayerOutcome]:
     """Returns the results of the individual players of a run.
 
     The result is empty for a `FleetGame`, whose players are not evaluated individually.
@@ -90,7 +88,7 @@ def examined_players(outcome: "Outcome") -> Sequence["PlayerOutcome"]:
     return () if isinstance(outcome.players, LazySequence) else outcome.players
 
 
-def aggregated_players(name: str, players: Sequence["PlayerOutcome"]) -> Sequence["PlayerOutcome"]:
+def aggregated_players(name: str, players: Sequence[PlayerOutcome]) -> Sequence[PlayerOutcome]:
     """Returns the players over which a metric is aggregated: the honest ones for a score or a gain, and else all."""
     return honest(players) if name in _SCORES else players
 
@@ -118,20 +116,20 @@ def _listed(shares: NDArray[np.float64] | None) -> list[float] | None:
     return None if shares is None else shares.tolist()
 
 
-def _figure(name: str, player: "PlayerOutcome") -> Number:
+def _figure(name: str, player: PlayerOutcome) -> Number:
     return player.figures.get(name)
 
 
-def _count(name: str, player: "PlayerOutcome") -> Count:
+def _count(name: str, player: PlayerOutcome) -> Count:
     return player.counts.get(name)
 
 
-def _part(part: str, name: str, player: "PlayerOutcome") -> Any:
+def _part(part: str, name: str, player: PlayerOutcome) -> Any:
     """Returns a field of an attribute of `PlayerOutcome`, such as `scores`, or None if that attribute is None."""
     return None if (values := getattr(player, part)) is None else getattr(values, name)
 
 
-def _field(part: str, name: str, meaning: str, **options: Any) -> Column["PlayerOutcome"]:
+def _field(part: str, name: str, meaning: str, **options: Any) -> Column[PlayerOutcome]:
     """Returns the column of the field `name` of an attribute of `PlayerOutcome`; see `_part`."""
     return Column(name, meaning, partial(_part, part, name), **options)
 
@@ -141,7 +139,7 @@ def _attribute(name: str, meaning: str, **options: Any) -> Column[Any]:
     return Column(name, meaning, attrgetter(name), **options)
 
 
-def _frechet(classes: str, **options: Any) -> Column["PlayerOutcome"]:
+def _frechet(classes: str, **options: Any) -> Column[PlayerOutcome]:
     meaning = f"Fréchet distance to {classes} classes"
     return Column(
         f"frechet_{classes}",
@@ -156,7 +154,7 @@ def _frechet(classes: str, **options: Any) -> Column["PlayerOutcome"]:
 
 def _gain(
     name: str, meaning: str, metric: Metric, rows: Rows | None = None, **options: Any
-) -> list[Column["PlayerOutcome"]]:
+) -> list[Column[PlayerOutcome]]:
     """Returns two columns: a player's gain over training alone, and the standard error of that gain.
 
     `rows` selects the evaluation rows: `held_out`, `test` or `pooled`. The columns are written to `players.json` only
@@ -164,7 +162,7 @@ def _gain(
     over seeds. `options` apply to the first column.
     """
 
-    def read(field: str, player: "PlayerOutcome") -> Number:
+    def read(field: str, player: PlayerOutcome) -> Number:
         gain = None if player.gains is None else player.gains.get(metric, rows)
         return None if gain is None else cast("Number", getattr(gain, field))
 
@@ -174,7 +172,7 @@ def _gain(
     ]
 
 
-def _shown(declared: Declaration, read: Callable[[str, "PlayerOutcome"], Any]) -> Column["PlayerOutcome"]:
+def _shown(declared: Declaration, read: Callable[[str, PlayerOutcome], Any]) -> Column[PlayerOutcome]:
     """Returns the column of a measure or a counter. The terminal shows it by name, unless it declares a heading."""
     terminal = declared.terminal or (declared.name.replace("_", " "), declared.title)
     return Column.of(replace(declared, terminal=terminal), partial(read, declared.name))
@@ -182,7 +180,7 @@ def _shown(declared: Declaration, read: Callable[[str, "PlayerOutcome"], Any]) -
 
 _ROW_NATS = "nats per row"
 
-PLAYER_COLUMNS: tuple[Column["PlayerOutcome"], ...] = (
+PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
     Column("player", "player", lambda p: str(p.player), kind=str),
     _attribute("owner", "data owner", kind=str | None),
     _attribute("conduct", "attack", kind=str | None, terminal=("conduct", "the attack of a Byzantine player")),
@@ -340,16 +338,16 @@ _SCORES = {
 """The names of the metrics that score a model on test rows or on held-out rows."""
 
 
-def _key(name: str, meaning: str, **options: Any) -> Column["Outcome"]:
+def _key(name: str, meaning: str, **options: Any) -> Column[RunResults]:
     """Returns the column `a.b`, which reads the key `b` of the dictionary in the attribute `a` of an `Outcome`."""
     section, _, key = name.partition(".")
     return Column(name, meaning, lambda outcome: (getattr(outcome, section) or {}).get(key), **options)
 
 
-def _over_players(column: Column["PlayerOutcome"], key: str) -> Column["Outcome"]:
+def _over_players(column: Column[PlayerOutcome], key: str) -> Column[RunResults]:
     """Returns the run column that aggregates a player metric. A player is left out if its value is None."""
 
-    def read(outcome: "Outcome") -> Number:
+    def read(outcome: RunResults) -> Number:
         players = aggregated_players(column.name, examined_players(outcome))
         values = [value for player in players if (value := column.read(player)) is not None]
         return float(AGGREGATES[key].combine(values)) if values else None
@@ -357,7 +355,7 @@ def _over_players(column: Column["PlayerOutcome"], key: str) -> Column["Outcome"
     return Column.of(column.aggregated(key), read)
 
 
-def _metric_means(outcome: "Outcome") -> dict[str, Number] | None:
+def _metric_means(outcome: RunResults) -> dict[str, Number] | None:
     """Returns the mean over players of each user-defined metric, or None if there are no such metrics.
 
     If a player has no value for a metric, the player is left out of that metric's mean.
@@ -367,7 +365,7 @@ def _metric_means(outcome: "Outcome") -> dict[str, Number] | None:
     return {name: sum(values) / len(values) if values else None for name, values in known.items()} or None
 
 
-def _gap_estimate(outcome: "Outcome") -> tuple[Number, Number, Number]:
+def _gap_estimate(outcome: RunResults) -> tuple[Number, Number, Number]:
     """Returns the largest estimated regret of any player, its standard error, and the mean of all estimates."""
     estimates = [p.regret_estimate for p in examined_players(outcome) if p.regret_estimate is not None]
     if not estimates:
@@ -376,7 +374,7 @@ def _gap_estimate(outcome: "Outcome") -> tuple[Number, Number, Number]:
     return largest.gain, largest.error, float(np.mean([estimate.gain for estimate in estimates]))
 
 
-RUN_COLUMNS: tuple[Column["Outcome"], ...] = (
+RUN_COLUMNS: tuple[Column[RunResults], ...] = (
     _attribute("runner", "engine", kind=str),
     Column("players", "number of players", lambda o: len(o.players), kind=int, limits=NON_NEGATIVE, heading="players"),
     Column("moves", "moves of all players", lambda o: total_moves(o.last.players), kind=int, limits=NON_NEGATIVE),

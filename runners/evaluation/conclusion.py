@@ -1,20 +1,24 @@
 """The computation of the outcome of a run from its records."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from typing import Any
 
+import networkx as nx
 import numpy as np
 
 from ...agents.metrics.gains import Gains
-from ...games import FleetGame, Game
+from ...games import FleetGame, Game, Prediction
 from ...games.game import privacy_caveats
 from ...games.phases import Change, Phases
 from ..engines.observation import LazySequence, Observation
 from .diagnosis.comparison import Array, is_certain
+from .diagnosis.outcomes import Diagnosis
 from .diagnosis.verdict import diagnose_run
 from .label_flow import own_variables
 from .monitor import WINDOW, Monitor
-from .outcome import Outcome, PlayerOutcome, class_names_of
+from .outcome import Outcome, class_names_of
+from .player_outcome import PlayerOutcome
 from .quality.copying import copying_of
 from .quality.examiner import Examiner
 from .reference.base import examine_present
@@ -43,43 +47,36 @@ def conclude(
     phases = monitor.reference.phases
     if monitor.last is None:
         raise ValueError("the monitor has received no observation, expected at least one")
-    graph = None if isinstance(game, FleetGame) else (game if phases is None else phases.games[-1]).graph
-    if isinstance(game, Game) and (learned := final_graph(game, monitor)) is not None:
-        graph, monitor = learned, with_final_weights(game, monitor, learned) or monitor
-    assert monitor.last is not None  # The monitor from `with_final_weights` has the same records.
-    compared = monitor.reference.game
-    errors, regrets, prediction = monitor.errors(), monitor.regrets(), replayed(monitor)
-    measured_rows = max((len(rows) for rows in last.samples.values() if rows is not None), default=0)
-    diagnosis = diagnose_run(monitor, prediction, measured_rows)
-    honest = None if isinstance(compared, FleetGame) else honest_error(compared, monitor, prediction)
-    if isinstance(game, Game) and honest is not None:
-        honest["hostile_weight"] = hostile_weight(game, monitor)
-    copying = copying_of(game, last.samples, first.samples if first.time == 0 else {})
+    graph, monitor = _at_final_weights(game, monitor)
+    assert monitor.last is not None  # The new monitor has the same records.
+    errors = monitor.errors()
+    regrets = monitor.regrets()
+    prediction = replayed(monitor)
+    diagnosis = diagnose_run(monitor, prediction, _measured_rows(last))
+    honest = _honest_figures(game, monitor, prediction)
+    before = first.samples if first.time == 0 else {}
+    copying = copying_of(game, last.samples, before)
     if copying is not None:
         diagnosis = replace(diagnosis, signatures=(*copying.signatures, *diagnosis.signatures))
-    # The summary and the diagnosis report the same two fitted slopes. In rounds without delay the formula is exact.
-    speed = next((comparison for comparison in diagnosis.comparisons if comparison.figure == "rate"), None)
-    if speed is not None and not is_certain(prediction.schedule):
-        prediction = replace(prediction, rate=speed.predicted)
-    players = _players(monitor, last, regrets, errors, prediction.floors if isinstance(game, Game) else None)
+    prediction, rate = _fitted_rates(prediction, diagnosis)
     if isinstance(game, Game):
         examiner = examiner or Examiner(game)
+        players = _players(monitor, last, regrets, errors, prediction.floors)
         players = list(_with_measurements(players, game, monitor, last, examiner, seed))
-    if phases is not None:
-        errors, regrets = (None if values is None else values[phases.present[-1]] for values in (errors, regrets))
-    rms = None if errors is None else float(np.sqrt((errors**2).mean()))
+    else:
+        players = _players(monitor, last, regrets, errors, None)
     return Outcome(
         runner=runner,
         seed=seed,
         outcome=diagnosis.outcome,
-        nash_gap={"max": monitor.nash_gap(), "mean": None if regrets is None else float(regrets.mean())},
-        equilibrium_error={"max": None if errors is None else float(errors.max()), "rms": rms},
+        nash_gap={"max": monitor.nash_gap(), "mean": _mean_regret(regrets, phases)},
+        equilibrium_error=_equilibrium_error(errors, phases),
         prediction=prediction,
-        rate=None if speed is None else speed.measured,
+        rate=rate,
         players=players,
         trace=monitor.trace,
         last=monitor.last,
-        before=first.samples if first.time == 0 else {},
+        before=before,
         after=last.samples,
         states=last.states,
         diagnosis=diagnosis,
@@ -95,6 +92,61 @@ def conclude(
         _shares=monitor.shares,
         personal_states=last.personal_states,
     )
+
+
+def _at_final_weights(game: Game | FleetGame, monitor: Monitor) -> tuple["nx.DiGraph[Any] | None", Monitor]:
+    """Returns the graph at the end of the run, and the monitor that compares the run with its equilibrium."""
+    if isinstance(game, FleetGame):
+        return None, monitor
+    learned = final_graph(game, monitor)
+    if learned is not None:
+        return learned, with_final_weights(game, monitor, learned) or monitor
+    phases = monitor.reference.phases
+    last_game = game if phases is None else phases.games[-1]
+    return last_game.graph, monitor
+
+
+def _measured_rows(last: Observation) -> int:
+    return max((len(rows) for rows in last.samples.values() if rows is not None), default=0)
+
+
+def _honest_figures(
+    game: Game | FleetGame, monitor: Monitor, prediction: Prediction
+) -> Mapping[str, float | int | None] | None:
+    """Returns the section `honest_error` of the summary, or None if all players are honest."""
+    compared = monitor.reference.game
+    if isinstance(compared, FleetGame):
+        return None
+    figures = honest_error(compared, monitor, prediction)
+    if figures is not None and isinstance(game, Game):
+        figures["hostile_weight"] = hostile_weight(game, monitor)
+    return figures
+
+
+def _fitted_rates(prediction: Prediction, diagnosis: Diagnosis) -> tuple[Prediction, float | None]:
+    """Returns the prediction and the measured rate, so that the summary has the same two slopes as the diagnosis."""
+    speed = next((comparison for comparison in diagnosis.comparisons if comparison.figure == "rate"), None)
+    if speed is None:
+        return prediction, None
+    if not is_certain(prediction.schedule):  # In rounds without delay the formula is exact.
+        prediction = replace(prediction, rate=speed.predicted)
+    return prediction, speed.measured
+
+
+def _mean_regret(regrets: Array | None, phases: Phases | None) -> float | None:
+    return None if regrets is None else float(_of_present(regrets, phases).mean())
+
+
+def _equilibrium_error(errors: Array | None, phases: Phases | None) -> dict[str, float | None]:
+    if errors is None:
+        return {"max": None, "rms": None}
+    errors = _of_present(errors, phases)
+    return {"max": float(errors.max()), "rms": float(np.sqrt((errors**2).mean()))}
+
+
+def _of_present(values: Array, phases: Phases | None) -> Array:
+    """Returns the values of the players that are present at the end."""
+    return values if phases is None else values[phases.present[-1]]
 
 
 def _players(

@@ -22,7 +22,8 @@ from ...games.data.texts import decode_texts
 from ...games.space import is_text
 from ...topology._support.json_text import parse_json
 from ..engines.observation import Observation
-from ..evaluation.outcome import CAN_GENERATE, Outcome
+from ..evaluation.outcome import Outcome
+from ..evaluation.player_outcome import CAN_GENERATE
 from ..evaluation.quality.examiner import Examiner
 from ..storage.atomic import write_whole
 from ..storage.paths import RunPath, listing

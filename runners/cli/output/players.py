@@ -10,7 +10,8 @@ from rich.table import Table
 from ....agents.metrics.gains import Gain
 from ....agents.metrics.measures import own_metrics
 from ...evaluation.columns import player_columns
-from ...evaluation.outcome import Outcome, PlayerOutcome
+from ...evaluation.outcome import Outcome
+from ...evaluation.player_outcome import PlayerOutcome
 from ...evaluation.reference.long_run import reference_name
 from ...runs.records import MOST_PLAYERS
 from .cells import MOST_LISTED, number, one_line

@@ -3,7 +3,7 @@
 import math
 from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass, replace
-from functools import cache, cached_property
+from functools import cache, cached_property, partial
 from typing import Any
 
 import numpy as np
@@ -152,69 +152,123 @@ def gather(
         known: the closed form of the game, if the caller already has it.
         compared: whether the equilibrium of the game applies to the run. If not, errors and regrets are left out.
     """
-    slowest = prediction.asymptotic_rate
     if isinstance(game, FleetGame):
-        together = [record.without_players() for record in trace]
-        pooled = [np.array([r.error_rms], np.float64) for r in together]  # NaN for None
-        times, floors = np.array([r.time for r in together]), _floors(prediction, 1)
-        return Evidence(game, times, pooled, floors, exact=True, slowest=slowest, floor_error=prediction.floor_error)
+        return _of_fleet(game, trace, prediction)
     by_player = len(game.players) <= _MOST_PLAYERS
-    first = _arrays(trace[0]).mean if by_player else None
-    values = len(trace) * len(game.players) * (1 if first is None else max(first.shape[1], 1))
-    stride = max(1, math.ceil(values / _MOST_VALUES))
-    kept = LazySequence(len(trace), trace.__getitem__)[(len(trace) - 1) % stride :: stride]  # ends with the last record
-    together = [record.without_players() for record in kept]
+    records = _subsampled(trace, len(game.players), by_player=by_player)
+    totals = [record.without_players() for record in records]
+    evidence = Evidence(
+        game=game,
+        times=np.array([record.time for record in totals]),
+        errors=None,
+        floors=None,
+        exact=False,
+        slowest=prediction.asymptotic_rate,
+        lost=unreached_by_real_data(game),
+        long_run=prediction.long_run is not None,
+    )
+    if by_player:
+        evidence = _with_player_series(evidence, records)
+    if compared:
+        evidence = _with_theory(evidence, prediction, known)
+        evidence = _with_distances(evidence, records, totals)
+    return _with_floors(evidence, prediction)
 
-    def series(read: Callable[[Record], Any]) -> Sequence[Array]:
-        return LazySequence(len(kept), lambda k: np.asarray(read(kept[k]), np.float64))
 
-    means = series(lambda r: _arrays(r).mean) if by_player and _have_means(kept) else None
-    declared, closed_form = _declared_theory(game, prediction, means, known) if compared else (None, None)
-
-    @cache
-    def ideal() -> Prediction | None:
-        lossless = Schedule(prediction.schedule.clock)
-        if declared is None:
-            return None
-        if prediction.schedule == lossless and _floors(prediction, 1) is not None:
-            return prediction
-        return predict(declared, lossless, closed_form=closed_form)
-
-    of_floors = prediction if _floors(prediction, 1) is not None else ideal()
-    floor_error = 0.0 if of_floors is None else of_floors.floor_error
-    if slowest is None and declared is not None and closed_form is not None:
-        slowest = prompt_rate(declared, closed_form, prediction.schedule)
-    errors = series(lambda r: r.errors) if compared and all(r.error_rms is not None for r in together) else None
-    if errors is None and closed_form is not None and means is not None:
-        errors = LazySequence(len(means), lambda k: np.sqrt(((means[k] - closed_form.equilibrium) ** 2).mean(axis=-1)))
-    regrets = series(lambda r: r.regrets) if compared and all(r.nash_gap is not None for r in together) else None
-    if regrets is None and closed_form is not None and means is not None:
-        regrets = LazySequence(len(means), lambda k: closed_form.regrets(means[k]))
-    heard = series(_messages_heard) if by_player else None
-    if heard is not None and together[-1].messages and not heard[-1].any():
-        heard = None  # an engine that does not count messages
+def _of_fleet(game: FleetGame, trace: Sequence[Record], prediction: Prediction) -> Evidence:
+    totals = [record.without_players() for record in trace]
     return Evidence(
         game=game,
-        times=np.array([r.time for r in together]),
-        errors=errors,
-        floors=None if of_floors is None else _floors(of_floors, len(game.players)),
-        exact=of_floors is not None and of_floors.schedule == prediction.schedule,
-        slowest=slowest,
-        moves=series(lambda r: _arrays(r).moves) if by_player else None,
-        heard=heard,
-        sent=messages_per_move(game) if by_player else None,
-        staleness=series(lambda r: _arrays(r).staleness) if by_player else None,
-        means=means,
-        closed_form=closed_form,
-        ideal=ideal,
-        lost=unreached_by_real_data(game),
-        regrets=regrets,
-        counts=LazySequence(len(kept), lambda k: _arrays(kept[k])) if by_player else None,
-        declared=declared,
-        long_run=prediction.long_run is not None,
-        floor_error=floor_error,
-        drawn=prediction.replay.drawn if floor_error and prediction.replay is not None else np.inf,
+        times=np.array([record.time for record in totals]),
+        errors=[np.array([record.error_rms], np.float64) for record in totals],  # NaN for None
+        floors=_floors(prediction, 1),
+        exact=True,
+        slowest=prediction.asymptotic_rate,
+        floor_error=prediction.floor_error,
     )
+
+
+def _subsampled(trace: Sequence[Record], players: int, *, by_player: bool) -> Sequence[Record]:
+    """Returns evenly spaced records that end with the last one, and hold at most about `_MOST_VALUES` values."""
+    means = _arrays(trace[0]).mean if by_player else None
+    statistics = 1 if means is None else max(means.shape[1], 1)
+    stride = max(1, math.ceil(len(trace) * players * statistics / _MOST_VALUES))
+    return LazySequence(len(trace), trace.__getitem__)[(len(trace) - 1) % stride :: stride]
+
+
+def _with_player_series(evidence: Evidence, records: Sequence[Record]) -> Evidence:
+    """Adds each player's counts and mean parameters."""
+    heard = _series(records, _messages_heard)
+    engine_counts_messages = not records[-1].messages or heard[-1].any()
+    return replace(
+        evidence,
+        moves=_series(records, lambda record: _arrays(record).moves),
+        heard=heard if engine_counts_messages else None,
+        sent=messages_per_move(evidence.game),
+        staleness=_series(records, lambda record: _arrays(record).staleness),
+        means=_series(records, lambda record: _arrays(record).mean) if _have_means(records) else None,
+        counts=LazySequence(len(records), lambda k: _arrays(records[k])),
+    )
+
+
+def _with_theory(evidence: Evidence, prediction: Prediction, known: ClosedForm | None) -> Evidence:
+    """Adds the closed form of the game and what follows from it, if there is one."""
+    declared, closed_form = _declared_theory(evidence.game, prediction, evidence.means, known)
+    if declared is None or closed_form is None:
+        return evidence
+    slowest = evidence.slowest
+    if slowest is None:
+        slowest = prompt_rate(declared, closed_form, prediction.schedule)
+    ideal = cache(partial(_lossless_prediction, declared, closed_form, prediction))
+    return replace(evidence, declared=declared, closed_form=closed_form, slowest=slowest, ideal=ideal)
+
+
+def _lossless_prediction(game: Game, closed_form: ClosedForm, prediction: Prediction) -> Prediction:
+    lossless = Schedule(prediction.schedule.clock)
+    if prediction.schedule == lossless and _has_floors(prediction):
+        return prediction
+    return predict(game, lossless, closed_form=closed_form)
+
+
+def _with_distances(evidence: Evidence, records: Sequence[Record], totals: Sequence[Record]) -> Evidence:
+    """Adds the errors and regrets. Recorded values take precedence over those computed from the mean parameters."""
+    errors: Sequence[Array] | None = None
+    regrets: Sequence[Array] | None = None
+    closed_form = evidence.closed_form
+    means = evidence.means
+    if closed_form is not None and means is not None:
+        errors = LazySequence(len(means), lambda k: np.sqrt(((means[k] - closed_form.equilibrium) ** 2).mean(axis=-1)))
+        regrets = LazySequence(len(means), lambda k: closed_form.regrets(means[k]))
+    if all(record.error_rms is not None for record in totals):
+        errors = _series(records, lambda record: record.errors)
+    if all(record.nash_gap is not None for record in totals):
+        regrets = _series(records, lambda record: record.regrets)
+    return replace(evidence, errors=errors, regrets=regrets)
+
+
+def _with_floors(evidence: Evidence, prediction: Prediction) -> Evidence:
+    """Adds the noise floors for the actual schedule, or else those for a schedule without loss and delay."""
+    source = prediction if _has_floors(prediction) else evidence.ideal()
+    if source is None:
+        return evidence
+    drawn = np.inf
+    if source.floor_error and prediction.replay is not None:
+        drawn = prediction.replay.drawn
+    return replace(
+        evidence,
+        floors=_floors(source, len(evidence.game.players)),
+        exact=source.schedule == prediction.schedule,
+        floor_error=source.floor_error,
+        drawn=drawn,
+    )
+
+
+def _series(records: Sequence[Record], read: Callable[[Record], Any]) -> Sequence[Array]:
+    return LazySequence(len(records), lambda k: np.asarray(read(records[k]), np.float64))
+
+
+def _has_floors(prediction: Prediction) -> bool:
+    return prediction.floors is not None or prediction.noise_floor_rms is not None
 
 
 def _floors(prediction: Prediction, players: int) -> Array | None:

@@ -2,27 +2,25 @@
 
 from collections.abc import Container, Hashable, Iterable
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from ....agents.metrics.measures import MEASURES
+from ..player_outcome import PlayerOutcome
+from ..results import RunResults
+from ..trace import Record
 from .examiner import Measurement
 
-if TYPE_CHECKING:
-    from ..outcome import Outcome, PlayerOutcome
-    from ..trace import Record
 
-
-def honest(players: Iterable["PlayerOutcome"]) -> list["PlayerOutcome"]:
+def honest(players: Iterable[PlayerOutcome]) -> list[PlayerOutcome]:
     """Returns the players without an attack."""
     return [player for player in players if player.conduct is None]
 
 
-def honest_measurements(outcome: "Outcome") -> list[Measurement]:
+def honest_measurements(outcome: RunResults) -> list[Measurement]:
     """Returns the measurements of a run without the scores of attackers."""
     return [honest_measurement(measurement, outcome.last) for measurement in outcome.measurements]
 
 
-def honest_measurement(measurement: Measurement, record: "Record") -> Measurement:
+def honest_measurement(measurement: Measurement, record: Record) -> Measurement:
     """Returns a measurement without the scores of the players that a record of the same run marks as attackers."""
     if record.honest is None:
         return measurement

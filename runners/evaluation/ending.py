@@ -1,0 +1,128 @@
+"""The sentence that states how a run ended."""
+
+import numpy as np
+
+from .columns import examined_players
+from .diagnosis.outcomes import NOT_TESTED
+from .player_outcome import CAN_GENERATE, PlayerOutcome
+from .reference.costs import honesty_sentence
+from .results import RunResults
+
+_ENDS = {
+    "converged": "the players reached the equilibrium",
+    "budget reached": "the run ended before the players had settled",
+    "stalled": "some players stopped",
+    "diverging": "the models diverge",
+    "oscillating": "the models oscillate",
+    "collapsing": "the models lose diversity (model collapse)",
+}
+"""The phrase that the headline uses for each outcome."""
+
+_UNTESTED = "the run ended, and convergence was not tested"
+
+
+def ending_sentence(run: RunResults) -> str:
+    """Returns the sentence with which the headline of a run begins."""
+    phrase = _ending(run)
+    return f"{phrase[0].upper()}{phrase[1:]}."
+
+
+def _ending(run: RunResults) -> str:
+    diagnosis = run.diagnosis
+    if diagnosis.by_quality:
+        return diagnosis.reasons[0]
+    if under_attack := _under_attack(run):
+        return under_attack
+    if run.outcome == "budget reached" and diagnosis.objections:
+        return f"convergence is not confirmed: {diagnosis.objections[0]}"
+    if diagnosis.changing_weights:
+        return _with_changing_weights(run)
+    return _final_state(run) + _agreement_with_theory(run)
+
+
+def _under_attack(run: RunResults) -> str | None:
+    if run.honest_error is None:
+        return None
+    phrase = honesty_sentence({p.player: p.conduct for p in run.players}, run.honest_error)
+    if phrase is not None and run.diagnosis.final_weights:
+        return f"{phrase}; that equilibrium has the learned weights"
+    return phrase
+
+
+def _with_changing_weights(run: RunResults) -> str:
+    if _is_untested(run):
+        return f"{_UNTESTED}. The weights changed during play"
+    settled = run.diagnosis.stationary and run.outcome in ("converged", "budget reached")
+    state = "the models stopped changing" if settled else _ENDS[run.outcome]
+    return f"{state}. The weights changed during play, so no fixed equilibrium applies"
+
+
+def _final_state(run: RunResults) -> str:
+    if run.outcome == "converged":
+        return _converged(run)
+    if run.outcome == "budget reached" and run.diagnosis.stationary:
+        return _stationary(run)
+    if _is_untested(run):
+        return _UNTESTED
+    return _ENDS.get(run.outcome, run.outcome)
+
+
+def _converged(run: RunResults) -> str:
+    if run.prediction.long_run is not None:
+        return "the players settled around their long-run mean on the changing graphs"
+    if learned := _learned_classes(run):
+        phrase = learned
+    elif run.diagnosis.by_class_shares:
+        phrase = "the class shares of the players settled near those of the equilibrium"
+    else:
+        phrase = _ENDS["converged"]
+    if run.diagnosis.final_weights:
+        phrase += " of the weights that they learned"
+    return phrase
+
+
+def _stationary(run: RunResults) -> str:
+    if np.isclose(run.prediction.spectral_radius, 1.0, rtol=1e-9):  # There is no unique equilibrium.
+        return "the players stopped changing without real data, at values that depend on chance"
+    if run.prediction.noise_floor_rms is None:
+        return "the players stopped changing, but it is unknown whether they reached the equilibrium"
+    return "the players stopped changing above the noise floor"
+
+
+def _agreement_with_theory(run: RunResults) -> str:
+    verdicts = {comparison.verdict for comparison in run.diagnosis.comparisons}
+    if "disagrees" in verdicts:
+        return "; theory and measurement differ"
+    if verdicts != {"agrees"} or run.diagnosis.objections:
+        return ""
+    if run.outcome == "converged":
+        return ", as theory predicts"
+    return "; up to that point the run agrees with theory"
+
+
+def _is_untested(run: RunResults) -> bool:
+    return run.outcome == "budget reached" and run.diagnosis.reasons[:1] == (NOT_TESTED,)
+
+
+def _learned_classes(run: RunResults) -> str | None:
+    """Returns a phrase on how many players learned all classes, or None if no player had a class to learn."""
+    players = [p for p in examined_players(run) if p.present]
+    goal = _common_classes(players)
+    if all(goal.issubset(p.own_classes) for p in players):
+        return None
+    count = sum(goal.issubset(p.generates) for p in players)
+    if count == len(players):
+        return f"all {count} players learned all {len(goal)} classes"
+    if any(p.classes_present is not None for p in players):
+        return None  # The test can miss a class, so it does not show that a player failed to learn one.
+    return f"{count} of {len(players)} players learned all {len(goal)} classes"
+
+
+def _common_classes(players: list[PlayerOutcome]) -> frozenset[int]:
+    """Returns the classes that each player is predicted to generate. It is empty if they differ or are unknown."""
+    goals = set()
+    for player in players:
+        if player.mixture is None or player.predicted_mixture is None:
+            return frozenset()
+        goals.add(frozenset(np.flatnonzero(player.predicted_mixture >= CAN_GENERATE).tolist()))
+    return goals.pop() if len(goals) == 1 else frozenset()

@@ -1,0 +1,62 @@
+"""The read-only view of an `Outcome` from which its metrics and sentences are derived."""
+
+from collections.abc import Hashable, Mapping, Sequence
+from typing import Protocol
+
+from ...games import Prediction
+from ...games.phases import Change
+from ..engines.clocks import Clock
+from .diagnosis.outcomes import Diagnosis
+from .player_outcome import PlayerOutcome
+from .quality.copying import Copying
+from .quality.examiner import Measurement
+from .trace import Record
+
+
+class RunResults(Protocol):
+    """The attributes of an `Outcome`, which documents them. The modules that `Outcome` calls depend only on this."""
+
+    @property
+    def outcome(self) -> str: ...
+
+    @property
+    def diagnosis(self) -> Diagnosis: ...
+
+    @property
+    def prediction(self) -> Prediction: ...
+
+    @property
+    def rate(self) -> float | None: ...
+
+    @property
+    def players(self) -> Sequence[PlayerOutcome]: ...
+
+    @property
+    def last(self) -> Record: ...
+
+    @property
+    def clock(self) -> Clock: ...
+
+    @property
+    def measurements(self) -> Sequence[Measurement]: ...
+
+    @property
+    def changes(self) -> Sequence[Change]: ...
+
+    @property
+    def aside(self) -> Mapping[Hashable, str]: ...
+
+    @property
+    def honest_error(self) -> Mapping[str, float | int | None] | None: ...
+
+    @property
+    def privacy(self) -> Mapping[str, float | int | None]: ...
+
+    @property
+    def privacy_caveats(self) -> tuple[str, ...]: ...
+
+    @property
+    def copying(self) -> Copying | None: ...
+
+    @property
+    def class_names(self) -> tuple[str, ...]: ...

@@ -415,6 +415,13 @@ def steps_taken() -> list[LearningProgress]:
 # --- errors that models share -----------------------------------------------------------------------------------------
 
 
+class UnsuitableDataError(SpaceError):
+    """`from_options` cannot build a model over the variables of an experiment's data.
+
+    Unlike other `SpaceError`s, it concerns the settings, so an experiment reports it as an `ExperimentError`.
+    """
+
+
 def require_at_least(least: int, **options: float) -> None:
     """Raises a `ValueError` if the value of a keyword argument is less than `least`. The error names the argument."""
     for name, value in options.items():

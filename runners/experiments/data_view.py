@@ -25,7 +25,8 @@ from .files.loading import experiment_of
 from .sections.data.keys import OWN_FILES
 from .sections.data.loading import Part, groups_of, load_data, parts_of
 from .sections.data.private_rows import synthetic_shards
-from .sections.data.sources import reads_own_census
+from .sections.data.sources import is_table, reads_own_census
+from .sections.model.lookup import unavailable_kinds
 from .sections.topology.graph import topology_graph
 
 _MOST_NAMED = 12
@@ -109,6 +110,9 @@ def _view_data(plan: Experiment) -> DataView:
         unplayed.pop(part.shard.owner, None)
     spare = sum(map(len, datasets)) - sum(rows.values()) - sum(unplayed.values())
     notes = _remarks(datasets, data_notes(plan, players, parts))
+    if any(is_table(plan, part.entry) for part in parts.values()):
+        for kind in unavailable_kinds(plan):
+            notes += (f"The model {kind} is not trusted or not installed, and may read codes and gaps differently.",)
     return DataView(datasets, notes, rows, dict(unplayed), max(0, spare), plan.data.source)
 
 

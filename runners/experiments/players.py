@@ -12,6 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...agents import GenerativeModel, HasClasses, Source
+from ...agents.models.protocol import UnsuitableDataError
 from ...games import Batch, Dataset, Exchange, Gossip, PlayerSpec, Privacy
 from ...games.model_traits import ModelFactory
 from ...games.peer_sampling import SAMPLERS
@@ -225,6 +226,8 @@ def _black_box_specs(
     factories = model_factories(experiment, players, datasets)
     try:
         spaces = [factory.traits.space for factory in factories]
+    except UnsuitableDataError as error:
+        raise ExperimentError(str(error)) from None
     except (TypeError, AttributeError, KeyError, RuntimeError) as error:
         raise ExperimentError(f"an option of the model has an invalid value: {error}") from None
     rows = private_rows(experiment, players, parts, spaces)

@@ -16,7 +16,7 @@ from torch.nn import functional
 from ....games import Batch, Space, SpaceError, Variable
 from ....games.model_traits import ModelTags
 from ....games.space import describe_variables
-from ..protocol import require_at_least, require_choice
+from ..protocol import UnsuitableDataError, require_at_least, require_choice
 from .modes import inference
 from .steps import RowLosses, has_secret_gaps, use_threads
 from .tensors import (
@@ -182,14 +182,14 @@ class HVAE(TorchModel["Hierarchy"]):
         layout = named_architecture(ARCHITECTURES, architecture, networks)
         images = [v for v in space if len(v.shape) == 2]
         if len(images) != 1:
-            raise SpaceError(
+            raise UnsuitableDataError(
                 f"model 'hvae' needs one image variable of shape (rows, columns), the data has "
                 f"{describe_variables(space)}; for colour images, use dependency-network"
             )
         label_variable = space[space.labels[0]] if label and space.labels else None
         others = [v.name for v in space if v not in (images[0], label_variable)]
         if others:
-            raise SpaceError(
+            raise UnsuitableDataError(
                 f"model 'hvae' takes one image and the label, and cannot model {', '.join(others)}; list the variables "
                 "to model in its option `variables`"
             )

@@ -133,8 +133,8 @@ class ModelSection(Section):
     options: dict[str, Any] = key(
         {},
         "Options of the model, such as a network's learning rate `rate` and batch size `batch`. Every kind accepts "
-        "`variables` (by default the player's own and the label) and `generator` (a second model that generates the "
-        "rows instead).",
+        "`variables` (by default the player's own and, for most kinds, the label) and `generator` (a second model that "
+        "generates the rows instead).",
         parts={
             "rate": Key(label="learning rate"),
             "batch": Key(label="batch size (rows)"),

@@ -1,8 +1,11 @@
 """Looks up the model kinds of an experiment, without building a model."""
 
+from contextlib import suppress
+
 from .....games.model_traits import ModelTags
+from .....topology import UnknownNameError
 from ...._compat.model_kinds import find_released_kind
-from ...experiment import Experiment
+from ...experiment import Experiment, ExperimentError
 from .kinds import KindFinder, find_kind
 
 
@@ -17,9 +20,25 @@ def kind_tags(experiment: Experiment, name: str) -> ModelTags:
 
 
 def tags_in(experiment: Experiment) -> list[ModelTags]:
-    """Returns the tags of the common model and of each kind in `model.players`. An exponential family has none."""
+    """Returns the tags of the common model and of each kind in `model.players`. An exponential family has none.
+
+    Kinds that cannot be loaded are left out, so that data can be viewed without them. Building one raises its error.
+    """
+    return [tags for tags in _tags_by_kind(experiment).values() if tags is not None]
+
+
+def unavailable_kinds(experiment: Experiment) -> list[str]:
+    """Returns the kinds that are unknown, not trusted, or need a package that is not installed."""
+    return [name for name, tags in _tags_by_kind(experiment).items() if tags is None]
+
+
+def _tags_by_kind(experiment: Experiment) -> dict[str, ModelTags | None]:
     model = experiment.model
     if model.family is not None:
-        return []
-    names = [model.kind, *(own["kind"] for own in model.players.values() if "kind" in own)]
-    return [kind_tags(experiment, name) for name in dict.fromkeys(map(str, names))]
+        return {}
+    names = [model.kind, *(str(own["kind"]) for own in model.players.values() if "kind" in own)]
+    found: dict[str, ModelTags | None] = dict.fromkeys(names)
+    for name in found:
+        with suppress(UnknownNameError, ExperimentError):
+            found[name] = kind_tags(experiment, name)
+    return found

@@ -1,11 +1,13 @@
 """The test accuracy of each player from its own variables, for games in which these differ."""
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from ....topology.graph import first_names
-from ..player_outcome import PlayerOutcome
 from .honest_scores import honest
+
+if TYPE_CHECKING:
+    from ..player_outcome import PlayerOutcome
 
 ACCURACY_TITLE: Final = "Accuracy on the test rows, from each player's own variables"
 
@@ -23,7 +25,7 @@ def accuracy_cells(players: Sequence[Mapping[str, Any]]) -> list[list[str]]:
     return [_line(p) for p in players if p.get("own_variables") is not None] if tested else []
 
 
-def accuracy_sentence(players: Sequence[PlayerOutcome]) -> str | None:
+def accuracy_sentence(players: Sequence["PlayerOutcome"]) -> str | None:
     """Returns a sentence on the test accuracy of honest players without labelled rows, or None if there is none."""
     phrases = []
     for p in honest(players):

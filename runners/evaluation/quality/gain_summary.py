@@ -2,11 +2,13 @@
 
 import math
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, Final, Literal
+from typing import TYPE_CHECKING, Any, Final, Literal
 
 from ....agents.metrics.gains import Gain, Gains, Metric, Rows
 from ....topology.graph import first_names, names_of
-from ..player_outcome import PlayerOutcome
+
+if TYPE_CHECKING:
+    from ..player_outcome import PlayerOutcome
 
 ROWS: Final[Mapping[Rows, str]] = {
     "held_out": "their own held-out rows",
@@ -39,7 +41,7 @@ _NOT_MEASURED = "the run has no baseline; only the runners rounds, virtual and r
 _MOST_NAMED = 5
 
 
-def summarise_gains(players: Sequence[PlayerOutcome], cares_about: CaresAbout | None = None) -> dict[str, Any]:
+def summarise_gains(players: Sequence["PlayerOutcome"], cares_about: CaresAbout | None = None) -> dict[str, Any]:
     """Returns the section `gain` of a summary. The section covers the honest players that are present at the end.
 
     docs/runs.md lists its keys.

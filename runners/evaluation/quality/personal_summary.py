@@ -1,20 +1,23 @@
 """The statement of which personal models the scores and gains of a run describe."""
 
 from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from ....topology.graph import first_names
-from ..player_outcome import PlayerOutcome
 from .honest_scores import honest
+
+if TYPE_CHECKING:
+    from ..player_outcome import PlayerOutcome
 
 _MOST_NAMED = 5
 
 
-def scored_personal(players: Sequence[PlayerOutcome]) -> int | None:
+def scored_personal(players: Sequence["PlayerOutcome"]) -> int | None:
     """Returns the number of honest players with a scored personal model, or None if no player has such a model."""
     return len(_scored(honest(players))) if any(player.personal is not None for player in players) else None
 
 
-def personal_sentence(players: Sequence[PlayerOutcome], *, generators: bool = True) -> str:
+def personal_sentence(players: Sequence["PlayerOutcome"], *, generators: bool = True) -> str:
     """Returns a sentence on the scored personal models, or an empty string if no player has a personal model.
 
     `generators` is whether the players have trained generators too.
@@ -33,7 +36,7 @@ def personal_sentence(players: Sequence[PlayerOutcome], *, generators: bool = Tr
     return f"Scores and gains describe the personal {models} of {_owners(scored, players)}{mean}{others}."
 
 
-def _owners(scored: Sequence[PlayerOutcome], players: Sequence[PlayerOutcome]) -> str:
+def _owners(scored: Sequence["PlayerOutcome"], players: Sequence["PlayerOutcome"]) -> str:
     """Returns a phrase that names the scored players, such as `all 3 honest players`."""
     count = len(honest(players))
     noun = "player" if count == len(players) else "honest player"
@@ -45,5 +48,5 @@ def _owners(scored: Sequence[PlayerOutcome], players: Sequence[PlayerOutcome]) -
     return f"all {count:,} {noun}s"
 
 
-def _scored(players: Sequence[PlayerOutcome]) -> list[PlayerOutcome]:
+def _scored(players: Sequence["PlayerOutcome"]) -> list["PlayerOutcome"]:
     return [p for p in players if p.personal is not None and (p.scores is not None or (p.gains and p.gains.measured))]

@@ -122,9 +122,9 @@ def experiment(tmp_path):
     np.savez(tmp_path / "images.npz", x=rng.random((120, 4, 4)), label=label)
     np.savez(tmp_path / "bits.npz", x=rng.random((120, 8, 8)) < 0.5, label=label)
     (tmp_path / "texts.txt").write_text("\n".join(f"word {k}" for k in range(40)))
-    rows = [f"{a:.2f},{rng.integers(100, 130)},{c}" for a, c in zip(x[:, 0], label, strict=True)]
+    rows = [f"{a:.2f},{137 * rng.integers(1, 30)},{c}" for a, c in zip(x[:, 0], label, strict=True)]
     (tmp_path / "codes.csv").write_text("\n".join(["size,region_code,label", *rows]))
-    (tmp_path / "gaps.csv").write_text("\n".join(["size,region_code,label", *rows, *[",101,0", ",102,1"] * 15]))
+    (tmp_path / "gaps.csv").write_text("\n".join(["size,region_code,label", *rows, *[",137,0", ",274,1"] * 15]))
     trust(__name__)
 
     def load(model, file="vectors.npz", options=None, *, privacy=None, **data):

@@ -64,6 +64,8 @@ class DataRule(StrEnum):
     """Private models get the bounds of a schema and of images, and their option `bounds` is in the file's units."""
     LISTED_VARIABLES = auto()
     """Players may send all variables in their model's option `variables`, even those that their rows lack."""
+    MODEL_TAGS = auto()
+    """The user's own models get the variables that their classes declare or inherit."""
 
 
 DataRules: TypeAlias = frozenset[DataRule]

@@ -7,7 +7,7 @@ from ....topology.graph import first_names
 from .honest_scores import honest
 
 if TYPE_CHECKING:
-    from ..outcome import PlayerOutcome
+    from ..player_outcome import PlayerOutcome
 
 ACCURACY_TITLE: Final = "Accuracy on the test rows, from each player's own variables"
 

@@ -8,7 +8,7 @@ from ....agents.metrics.gains import Gain, Gains, Metric, Rows
 from ....topology.graph import first_names, names_of
 
 if TYPE_CHECKING:
-    from ..outcome import PlayerOutcome
+    from ..player_outcome import PlayerOutcome
 
 ROWS: Final[Mapping[Rows, str]] = {
     "held_out": "their own held-out rows",

@@ -4,32 +4,16 @@ Only certain obstacles are reported. What depends on the data or on the user's c
 Each function `_no_…` returns the reason why something is lacking, or an empty string.
 """
 
+from collections.abc import Callable
 from dataclasses import dataclass
 
+from ....agents import ExponentialFamilyModel, HasClasses
 from ....games.families.registry import FAMILIES
 from ....games.personal import NETWORKS, SAME
-from ...experiments.experiment import Experiment
-from ...experiments.sections.model.black_boxes import BLACK_BOXES
+from ...experiments.experiment import Experiment, ExperimentError
+from ...experiments.sections.model.kinds import BLACK_BOXES, ModelKind, find_kind
 from ..columns.training_time import plays_game
 from .models import generators_of, personal_models_of
-
-_WITHOUT_CLASSES = {
-    "causal-lm",
-    "diffusion",
-    "empirical",
-    "flow",
-    "gaussian-mixture",
-    "kernel-density",
-    "ngram",
-    "ppca",
-    "synthesizer",
-}
-"""The built-in models that do not classify."""
-
-_EXPENSIVE = {*NETWORKS, *BLACK_BOXES} - {"conditional-gaussian", "naive-bayes", "ngram", "table", "trees"}
-"""The built-in models that are not `is_cheap`."""
-
-_WITHOUT_THEORY = set(BLACK_BOXES) - {"conditional-gaussian", "naive-bayes", "table"}
 
 
 @dataclass(frozen=True)
@@ -92,7 +76,7 @@ def _until_end(plan: Experiment) -> dict[str, str]:
 
 def _no_final_accuracy(plan: Experiment) -> str:
     # Without test rows, the final accuracy comes from the comparison with training alone on the held-out rows.
-    scores_expensive_generators = not personal_models_of(plan) and _scored_kinds(plan) <= _EXPENSIVE
+    scores_expensive_generators = not personal_models_of(plan) and _scores_expensive_models(plan)
     if _no_holdout(plan) or _no_baseline(plan) or scores_expensive_generators:
         return _both(_no_classifier(plan), _no_test_rows(plan))
     return _no_classifier(plan)
@@ -135,7 +119,7 @@ def _no_generated_rows(plan: Experiment) -> str:
 
 def _no_classifier(plan: Experiment) -> str:
     scored = _scored_kinds(plan)
-    if scored <= _WITHOUT_CLASSES:
+    if _all_lack(_classifies, scored):
         return f"the model {min(scored)} does not classify; set model.personal.kind, for example to mlp"
     labelled = f"class-conditional-{plan.model.family}"
     if scored == {"family"} and labelled in FAMILIES:
@@ -152,7 +136,7 @@ def _no_density(plan: Experiment) -> str:
 def _no_baseline(plan: Experiment) -> str:
     if plan.data.pool or plan.data.distil:
         return "with data.pool or data.distil, no player trains alone; compare the accuracy instead"
-    too_expensive = plan.play.baseline == "auto" and _scored_kinds(plan) <= _EXPENSIVE
+    too_expensive = plan.play.baseline == "auto" and _scores_expensive_models(plan)
     if plan.play.baseline is False or too_expensive:
         return "the models are not also trained alone; set play.baseline=true"
     return ""
@@ -160,7 +144,7 @@ def _no_baseline(plan: Experiment) -> str:
 
 def _no_theory(plan: Experiment) -> str:
     generators = _generator_kinds(plan)
-    if generators <= _WITHOUT_THEORY:
+    if _all_lack(_is_family, generators):
         return f"the equilibrium of the model {min(generators)} is unknown; use the accuracy or held_out instead"
     return ""
 
@@ -194,6 +178,32 @@ def _scored_kinds(plan: Experiment) -> set[str]:
     if not kinds or SAME in kinds:
         return (kinds - {SAME}) | _generator_kinds(plan)
     return kinds
+
+
+def _scores_expensive_models(plan: Experiment) -> bool:
+    return _all_lack(_is_cheap, _scored_kinds(plan).difference(NETWORKS))
+
+
+def _all_lack(ability: Callable[[ModelKind], bool], names: set[str]) -> bool:
+    """Returns whether all of these kinds are built-in models that are known to lack an ability."""
+    if not names.issubset(BLACK_BOXES):
+        return False
+    try:
+        return not any(ability(find_kind(name)) for name in names)
+    except ExperimentError:  # A package is not installed, which `missing_extras` reports.
+        return False
+
+
+def _classifies(kind: ModelKind) -> bool:
+    return issubclass(kind.model, HasClasses)
+
+
+def _is_cheap(kind: ModelKind) -> bool:
+    return kind.tags.refits or _is_family(kind)
+
+
+def _is_family(kind: ModelKind) -> bool:
+    return issubclass(kind.model, ExponentialFamilyModel)
 
 
 def _both(one: str, other: str) -> str:

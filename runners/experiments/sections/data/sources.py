@@ -27,6 +27,7 @@ from .....games.data.tables.table import load_table
 from .....games.data.texts import load_texts
 from .....topology import UnknownNameError, require_name
 from ...experiment import Experiment, ExperimentError
+from ..model.lookup import tags_in
 from .blind import is_blind, without_placeholder
 from .encoders import encoders_of
 from .keys import DECLARABLE, OWN_FILES, PLAYER_KEYS
@@ -51,12 +52,6 @@ _WITH_MEDIA: Mapping[str, tuple[Callable[..., Dataset], str]] = {
     "table": (load_paired_table, f"{_TABLE} size binarize colour length"),
 }
 """The loaders that `read_source` uses in place of those in `LOADERS`. They also take `encoders`."""
-
-_OF_NUMBERS = ("conditional-gaussian", "flow", "gaussian-mixture", "kernel-density")
-"""The model kinds that reject categorical variables.
-
-For these kinds and for exponential families, a table column of numeric codes is read as numbers, not as categories.
-"""
 
 
 _NO_CLASS = "\x01"
@@ -220,13 +215,13 @@ def _with_implied_options(experiment: Experiment, source: str, given: Mapping[st
 
 def _table_options(experiment: Experiment) -> dict[str, Any]:
     """Returns the options with which a table is read for the experiment's models and privacy settings."""
-    kinds = [experiment.model.kind, *(entry.get("kind") for entry in experiment.model.players.values())]
+    models = tags_in(experiment)
     options: dict[str, Any] = {"rules": experiment.data.rules}
     if is_blind(experiment):
         options["blind"] = True
-    if "trees" in kinds:
+    if any(tags.gaps for tags in models):
         options["model_gaps"] = True
-    if experiment.model.family is not None or any(kind in _OF_NUMBERS for kind in kinds):
+    if experiment.model.family is not None or any(tags.numeric for tags in models):
         options["rules"] -= DETAILED_KINDS
     return options
 

@@ -22,10 +22,10 @@ from ..compatibility import Setup, require_support
 from ..observation import Measurements, Observation, require_whole
 from .capacity import estimate_start, require_room
 from .deployment import Deployment, as_saved, packed
-from .driver.actors import ActorPool, Rollback
+from .driver.actors import ActorPool
 from .driver.layout import Layout
+from .driver.rounds import SynchronousPlay
 from .driver.supervisor import Supervisor
-from .errors import PlayerLostError
 from .gpu_use import gpu_notes, require_requested_gpus
 from .nodes import Node, StartEstimate
 from .placement import find_shortage
@@ -37,9 +37,6 @@ _INTERVAL_S, _INTERVAL_PER_PLAYER_S = 0.1, 5e-4
 
 In asynchronous play, the interval is the per-player value times the number of players, but at least the minimum.
 """
-
-_LEAST_SPACING = 20.0
-"""The minimum interval between synchronous checkpoints, as a multiple of the time that the last save took."""
 
 
 def cluster(
@@ -120,7 +117,7 @@ def cluster(
             with warnings_of_ray(supervisor.warned):
                 supervisor.start()
                 if synchronous:
-                    yield from _in_rounds(supervisor, deployment, moves, int(every or 1))
+                    yield from SynchronousPlay(supervisor, deployment, moves, int(every or 1))
                 else:
                     pause = every or max(_INTERVAL_S, _INTERVAL_PER_PLAYER_S * len(game.players))
                     yield from _asynchronously(supervisor, deployment, moves, pause)
@@ -177,62 +174,3 @@ def _asynchronously(supervisor: Supervisor, deployment: Deployment, moves: int, 
     supervisor.save(last=True)  # the run may be resumed
     supervisor.poll()
     yield supervisor.observe(last=True)
-
-
-def _in_rounds(supervisor: Supervisor, deployment: Deployment, moves: int, every: int) -> Iterator[Observation]:
-    """Plays rounds and periodically saves a common checkpoint. When a process dies, all actors roll back to it.
-
-    The variable `done` is the number of rounds played. `saved` is the round of the last checkpoint, and `shown` is the
-    round of the last observation that was yielded. Rounds that are replayed after a rollback give identical results, so
-    their observations are not yielded again.
-    """
-    persistence = deployment.persistence
-    resumed = persistence.resume is not None
-    done = 0 if persistence.resume is None else int(persistence.resume["checkpoint"])
-    # A run resumed at its end yields its last observation again.
-    shown = done if resumed and done < moves else done - 1
-    saved, due = done, time.monotonic() + deployment.checkpoint_seconds
-    taken_back = resumed
-
-    def save() -> None:
-        nonlocal saved, due
-        began = time.monotonic()
-        if supervisor.save(done, last=done >= moves):
-            now = time.monotonic()
-            saved, due = done, now + max(deployment.checkpoint_seconds, _LEAST_SPACING * (now - began))
-            if persistence.on_checkpoint is not None:
-                persistence.on_checkpoint(done, supervisor.progress)
-
-    def leave() -> None:
-        save()
-        supervisor.collect()
-
-    while done < moves or shown < done:
-        try:
-            if taken_back:
-                done, taken_back = saved, False
-                supervisor.take_back(saved)
-            elif shown >= 0:  # the first observation comes before any round
-                supervisor.play_round(done)
-                done += 1
-            if done % every and done < moves:
-                if done > shown and persistence.on_observation is not None and persistence.stop_requested():
-                    supervisor.poll(rounds=done)
-                    persistence.on_observation(leave)
-                if done > shown and deployment.storage is not None and time.monotonic() > due:
-                    supervisor.poll(rounds=done)
-                    save()
-                continue
-            supervisor.poll(rounds=done)
-            observed = supervisor.observe(first=shown < 0, last=done == moves)
-            if done > shown:
-                shown = done
-                yield observed
-                if persistence.on_observation is not None and done < moves:  # A finished run has nothing to resume.
-                    persistence.on_observation(leave)
-            if done in (0, moves) or time.monotonic() > due:
-                save()
-        except Rollback as error:
-            if deployment.on_failure != "restart":
-                raise PlayerLostError("the process of a player died, so the rounds were aborted") from error
-            taken_back = True

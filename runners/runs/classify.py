@@ -8,12 +8,13 @@ from typing import Any
 import numpy as np
 
 from ...agents import HasClasses
-from ...games import Space
+from ...games import Space, Variable
 from ...games.data.classes import class_names
 from ...games.data.coding import Scale
 from ...games.data.dataset import batch_with_gaps
 from ...games.data.errors import warn_misread
 from ...games.data.media.encoders import Encoder, EncoderError, load_encoder
+from ...games.data.tables.columns import Column
 from ...topology import require_name
 from ...topology.graph import first_names
 from ..experiments.experiment import Experiment
@@ -61,43 +62,64 @@ def classify(
         ExperimentError: an encoder has changed since the run was played.
         ValueError: the run holds no model of this player that classifies.
     """
-    import pandas as pd
-
-    paths = [Path(file) for file in ([files] if isinstance(files, str | PathLike) else files)]
-    if not paths:
-        raise ValueError("files is empty, expected at least one file or folder")
+    paths = _paths_of(files)
     needs = ("model.", "data.encoders.", "data.players.*.encoders.")
     plan, players, columns, _ = stored_players(Run.existing(run), needs)
     names = [one.name for one in players]
-    titles = {one.title: one for one in players} | {one.name: one for one in players}
-    chosen = titles[require_name("player", str(player), titles)]
-    if personal := chosen.name in personal_sections(plan, names):
-        model = load_personal(run, chosen.name)
-    elif chosen.state is None:
+    chosen = _find_player(players, str(player))
+    personal = chosen.name in personal_sections(plan, names)
+    if not personal and chosen.state is None:
         raise ValueError(f"player {player} has learned nothing; choose another one, or play more moves")
-    else:
-        model = chosen.model()
-    label, space = chosen.label, model.space
+    model = load_personal(run, chosen.name) if personal else chosen.model()
+    label = _predicted_variable(model, chosen.label, player)
+
+    inputs = _input_space(chosen, model.space)
+    entries = [own or {} for _, own in entries_of("data.players", plan.data.players, names)]
+    own = entries[chosen.position]
+    encoders = _encoders(plan, [own, *entries], _encoder_identities(players, inputs))
+    reader = NewRows(inputs, columns, encoders, options_of(plan, own), variable, own.get("variable"))
+    groups = reader.read(paths)
+    _warn_of_scales(chosen, groups, encoders)
+
+    frame = _probability_frame(model, groups, label, columns)
+    frame.attrs["model"] = "personal model" if personal else "generator"
+    return frame
+
+
+def _paths_of(files: str | PathLike[str] | Sequence[str | PathLike[str]]) -> list[Path]:
+    if isinstance(files, str | PathLike):
+        return [Path(files)]
+    paths = [Path(file) for file in files]
+    if not paths:
+        raise ValueError("files is empty, expected at least one file or folder")
+    return paths
+
+
+def _find_player(players: Sequence[StoredPlayer], name: str) -> StoredPlayer:
+    """Returns the player with this name in the graph, or else in the table."""
+    by_name = {one.title: one for one in players} | {one.name: one for one in players}
+    return by_name[require_name("player", name, by_name)]
+
+
+def _predicted_variable(model: Any, label: str | None, player: Hashable) -> Variable:
+    """Returns the variable of the class label, or raises ValueError if the model does not predict it."""
+    space: Space = model.space
     if label is None or label not in space or not isinstance(model, HasClasses):
         raise ValueError(
             f"the model of player {player} does not classify; play with labels and the default model, or set "
             "model.personal"
         )
-    inputs = Space(tuple(v for v in chosen.space if v.name in space and v.name != label and v.gap_of is None))
-    entries = [own or {} for _, own in entries_of("data.players", plan.data.players, names)]
-    own = entries[chosen.position]
-    identities = {name: text for one in players for name, text in one.encoders.items() if name in inputs}
-    encoders = _encoders(plan, [own, *entries], identities)
-    reader = NewRows(inputs, columns, encoders, options_of(plan, own), variable, own.get("variable"))
-    groups = reader.read(paths)
-    _warn_of_scales(chosen, groups, encoders)
-    count = space[label].categories or 0
-    words = class_names(columns, space[label])
-    classes = list(map(str, range(count)) if isinstance(words, int) else words)
-    probabilities = np.concatenate([_probabilities(model, rows, count) for rows in groups])[:, : len(classes)]
-    frame = pd.DataFrame(probabilities, [name for rows in groups for name in rows[0]], classes)
-    frame.attrs["model"] = "personal model" if personal else "generator"
-    return frame
+    return space[label]
+
+
+def _input_space(player: StoredPlayer, modelled: Space) -> Space:
+    """Returns the variables that are read from files: those of the model, without the label and indicators of gaps."""
+    features = (v for v in player.space if v.name != player.label and v.gap_of is None)
+    return Space(tuple(v for v in features if v.name in modelled))
+
+
+def _encoder_identities(players: Sequence[StoredPlayer], inputs: Space) -> dict[str, str]:
+    return {name: identity for one in players for name, identity in one.encoders.items() if name in inputs}
 
 
 def _encoders(
@@ -132,6 +154,18 @@ def _warn_of_scales(player: StoredPlayer, groups: Sequence[Rows], encoders: Mapp
                 f"{variable.name} has {new} in the new files, but player {player.title} generates {learned}; if their "
                 "scales differ, rescale the new files (images of bytes are divided by 255, and floats are not)"
             )
+
+
+def _probability_frame(model: Any, groups: Sequence[Rows], label: Variable, columns: Sequence[Column]) -> Any:
+    """Returns the class probabilities as a pandas frame, with the names of the rows and of the classes."""
+    import pandas as pd
+
+    count = label.categories or 0
+    words = class_names(columns, label)
+    classes = list(map(str, range(count)) if isinstance(words, int) else words)
+    probabilities = np.concatenate([_probabilities(model, rows, count) for rows in groups])
+    index = [name for names, _ in groups for name in names]
+    return pd.DataFrame(probabilities[:, : len(classes)], index, classes)
 
 
 def _probabilities(model: HasClasses, rows: Rows, classes: int) -> Any:

@@ -2,13 +2,14 @@
 
 import copy
 from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
 import numpy as np
 
 from ...games import Batch, Space
+from ...games.data.sets.words import Alphabet
 from ...games.data.tables.columns import Column
 from ...topology import require_name
 from ...topology.graph import first_names
@@ -75,17 +76,9 @@ def generate(
     np.random.SeedSequence(seed)  # refuses a bad seed now, even if the rows are drawn later
     if rows < 1:
         raise ValueError(f"rows is {rows}, expected at least 1")
-    notes: list[str] = []
-    if isinstance(run, Outcome):
-        if not run.states or run.examiner is None:
-            raise GenerationError(
-                "this outcome holds no models; play with keep_states=True, on a runner other than fleet"
-            )
-        game, alphabets = run.examiner.game, run.examiner.alphabets
-        players, columns = players_of(game, map(run.states.get, game.players)), table_columns(game)
-    else:
-        plan, players, columns, notes = stored_players(Run.existing(run))
-        alphabets = lexicon_of(plan).alphabets if plan.data.source == "words" else {}
+    source = _source_of(run)
+    players = source.players
+    notes = list(source.notes)
 
     owners = personal_owners(run)
     if personal:
@@ -93,48 +86,52 @@ def generate(
         notes.append("the rows come from personal models, which no privacy budget covers; keep them private")
     elif owners:
         notes.append("the rows come from the generators that played, and not from the personal models")
-    if player is None:
-        chosen = [one for one in players if one.state is not None]
-        if not chosen:
-            raise GenerationError("no player has learned anything that it could generate from")
-        if silent := [one.title for one in players if one.state is None]:
-            notes.append(f"left out, as they have learned nothing: {', '.join(silent[:10])}")
-    else:
-        chosen = [one for one in players if one.name == str(player)]
-        if not chosen:
-            require_name("player", str(player), [one.title for one in players])
-            chosen = [one for one in players if one.title == str(player)]
+    players = _trained(players, notes) if player is None else _named(players, str(player))
     if given:
-        chosen = _conditioned(chosen, given, columns, notes)
+        players = _conditioned(players, given, source.columns, notes)
     if fill_gaps:
-        chosen = [replace(one, filled=tuple(columns)) for one in chosen]
-    by_title = {one.title: one for one in chosen}
-    spaces = {title: one.published() for title, one in by_title.items()}
-    all_rows, values = int(rows) * len(spaces), int(rows) * sum(v.size for space in spaces.values() for v in space)
-    for count, most, what in ((all_rows, _MOST_ROWS, "rows"), (values, _MOST_VALUES, "values")):
-        if count > most:
-            raise GenerationError(
-                f"{count:,} {what} are requested in all, expected at most {most:,}; ask for fewer rows or one player, "
-                "and use other seeds for more"
-            )
-    encoders = {name: text for one in chosen for name, text in one.encoders.items() if name in spaces[one.title]}
-    label = next((one.label for one in chosen if one.label is not None), None)
-    notes += [f"{name} holds features of the encoder {text}, not its input" for name, text in encoders.items()]
-    if private := dict.fromkeys(v.name for one in chosen for v in one.space if not v.publish):
-        notes.append(
-            f"left out where a player does not publish them: {', '.join(private)}; see the keys model.publish and "
-            "model.rules_version"
-        )
-    notes += rule_notes(one.new_model() for one in chosen if any(v.rules for v in one.space))
-    if values <= IN_MEMORY:
-        batches = {title: one.generate(rows, seed) for title, one in by_title.items()}
-        return Synthetic(batches, columns, alphabets, (*notes, *_clipping_notes(columns, batches)), label, encoders)
-    if any(column.least is not None for column in columns):
-        sampled = [chosen[k] for k in evenly_spaced(len(chosen), _SAMPLED_PLAYERS)]
-        sample = {one.title: one.generate(min(rows, _SAMPLED_ROWS), seed) for one in sampled}
-        notes += [f"{note} (estimated from a sample)" for note in _clipping_notes(columns, sample)]
-    deferred = DeferredBatches(spaces, rows, lambda title: by_title[title].chunks(rows, seed))
-    return Synthetic(deferred, columns, alphabets, tuple(notes), label, encoders)
+        players = [replace(one, filled=tuple(source.columns)) for one in players]
+    return _sample(replace(source, players=players, notes=notes), rows, seed)
+
+
+@dataclass(frozen=True)
+class _Source:
+    """The players that generate rows, the columns and alphabets that decode the rows, and notes for the user."""
+
+    players: Sequence[StoredPlayer]
+    columns: tuple[Column, ...]
+    alphabets: Mapping[str, Alphabet]
+    notes: Sequence[str] = ()
+
+
+def _source_of(run: Stored | Outcome) -> _Source:
+    if not isinstance(run, Outcome):
+        plan, players, columns, notes = stored_players(Run.existing(run))
+        alphabets = lexicon_of(plan).alphabets if plan.data.source == "words" else {}
+        return _Source(players, columns, alphabets, notes)
+    if not run.states or run.examiner is None:
+        raise GenerationError("this outcome holds no models; play with keep_states=True, on a runner other than fleet")
+    game = run.examiner.game
+    players = players_of(game, map(run.states.get, game.players))
+    return _Source(players, table_columns(game), run.examiner.alphabets)
+
+
+def _trained(players: Sequence[StoredPlayer], notes: list[str]) -> list[StoredPlayer]:
+    """Returns the players that have learned something, and appends a note on the others to `notes`."""
+    trained = [one for one in players if one.state is not None]
+    if not trained:
+        raise GenerationError("no player has learned anything that it could generate from")
+    if untrained := [one.title for one in players if one.state is None]:
+        notes.append(f"left out, as they have learned nothing: {', '.join(untrained[:10])}")
+    return trained
+
+
+def _named(players: Sequence[StoredPlayer], name: str) -> list[StoredPlayer]:
+    """Returns the players with this name in the graph, or else in the table."""
+    if in_graph := [one for one in players if one.name == name]:
+        return in_graph
+    require_name("player", name, [one.title for one in players])
+    return [one for one in players if one.title == name]
 
 
 def _with_personal_models(
@@ -166,7 +163,8 @@ def _conditioned(
     If some players are left out, the function appends a note to `notes`. The note names up to ten of them.
     """
     condition = condition_of(given, columns, [one.published() for one in players])
-    able, reasons = [], {}
+    able = []
+    reasons = {}
     for one in players:
         try:
             rows_given(one.model(), condition, 1, np.random.default_rng(0))
@@ -180,6 +178,60 @@ def _conditioned(
     if reasons:
         notes.append(f"left out, as they cannot generate rows with {asked}: {', '.join(list(reasons)[:10])}")
     return able
+
+
+def _sample(source: _Source, rows: int, seed: int) -> Synthetic:
+    """Samples the rows of each player: immediately if they are few, and otherwise when they are used."""
+    by_title = {one.title: one for one in source.players}
+    spaces = {title: one.published() for title, one in by_title.items()}
+    values = int(rows) * sum(variable.size for space in spaces.values() for variable in space)
+    _require_at_most(_MOST_ROWS, int(rows) * len(spaces), "rows")
+    _require_at_most(_MOST_VALUES, values, "values")
+
+    encoders = _published_encoders(source.players, spaces)
+    label = next((one.label for one in source.players if one.label is not None), None)
+    notes = [*source.notes, *_variable_notes(source.players, encoders)]
+    batches: Mapping[str, Batch]
+    if values <= IN_MEMORY:
+        batches = {title: one.generate(rows, seed) for title, one in by_title.items()}
+        notes += _clipping_notes(source.columns, batches)
+    else:
+        batches = DeferredBatches(spaces, rows, lambda title: by_title[title].chunks(rows, seed))
+        notes += _estimated_clipping_notes(source, rows, seed)
+    return Synthetic(batches, source.columns, source.alphabets, tuple(notes), label, encoders)
+
+
+def _require_at_most(most: int, count: int, what: str) -> None:
+    if count > most:
+        raise GenerationError(
+            f"{count:,} {what} are requested in all, expected at most {most:,}; ask for fewer rows or one player, "
+            "and use other seeds for more"
+        )
+
+
+def _published_encoders(players: Sequence[StoredPlayer], spaces: Mapping[str, Space]) -> dict[str, str]:
+    """Returns the identity of the encoder of each published variable that has one."""
+    return {name: identity for one in players for name, identity in one.encoders.items() if name in spaces[one.title]}
+
+
+def _variable_notes(players: Sequence[StoredPlayer], encoders: Mapping[str, str]) -> Iterator[str]:
+    """Yields notes on the variables that are encoded, unpublished, or restricted by rules."""
+    for name, identity in encoders.items():
+        yield f"{name} holds features of the encoder {identity}, not its input"
+    if private := dict.fromkeys(v.name for one in players for v in one.space if not v.publish):
+        yield (
+            f"left out where a player does not publish them: {', '.join(private)}; see the keys model.publish and "
+            "model.rules_version"
+        )
+    yield from rule_notes(one.new_model() for one in players if any(v.rules for v in one.space))
+
+
+def _estimated_clipping_notes(source: _Source, rows: int, seed: int) -> list[str]:
+    if all(column.least is None for column in source.columns):
+        return []
+    sampled = [source.players[k] for k in evenly_spaced(len(source.players), _SAMPLED_PLAYERS)]
+    sample = {one.title: one.generate(min(rows, _SAMPLED_ROWS), seed) for one in sampled}
+    return [f"{note} (estimated from a sample)" for note in _clipping_notes(source.columns, sample)]
 
 
 def _clipping_notes(columns: Sequence[Column], drawn: Mapping[str, Batch]) -> Iterator[str]:

@@ -2,8 +2,9 @@
 
 import itertools
 from collections import deque
-from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, fields, replace
+from operator import attrgetter, itemgetter
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -204,19 +205,15 @@ class RecordWriter:
             )
         directory = run_path(directory)
         directory.mkdir(parents=True, exist_ok=True)
-        self._players, self._timed = players, timed
+        self._players = players
+        self._timed = timed
         self._names: Any = None  # built on first use, because a fleet can have millions of players
         self._spent = PRIVACY if private else ()
         self.dropped = 0
         if resume:
             rows, self.dropped = _rows_to_keep(directory, len(players))
-        schemas = {name: schema for name, schema in _SCHEMAS.items() if means or name != "means"}
-        if hostile:
-            schemas["run"] = RUN_SCHEMA.append(pa.field("honest_error_rms", pa.float64()))
-        if private:
-            schemas["players"] = pa.schema([*PLAYER_SCHEMA, *_fields(PRIVACY)])
         self._figures = (*FIGURES, *metrics)
-        schemas["measurements"] = pa.schema([*MEASUREMENT_SCHEMA, *((name, pa.float64()) for name in metrics)])
+        schemas = _schemas(metrics, hostile=hostile, private=private, means=means)
         self._tables = {
             name: GrowingTable(directory, name, schema, (rows or {}).get(name, 0)) for name, schema in schemas.items()
         }
@@ -247,24 +244,10 @@ class RecordWriter:
     def write_measurement(self, measurement: Measurement) -> None:
         """Appends a measurement."""
         count = len(measurement.players)
-        varieties = measurement.varieties or [None] * count
-        gains = [measurement.gains.get(str(player)) for player in measurement.players]
-        self._tables["measurements"].add(
-            {
-                "time": [measurement.time] * count,
-                "seconds": [measurement.seconds if self._timed else None] * count,
-                "player": [str(p) for p in measurement.players],
-                "shares": [None if s is None else s.tolist() for s in measurement.shares],
-                "total_variation": list(measurement.total_variations),
-                "regret_estimate": [None if r is None else r.gain for r in measurement.regrets],
-                "regret_error": [None if r is None else r.error for r in measurement.regrets],
-                **{name: list(measurement.figure(name)) for name in self._figures},
-                **{name: [None if s is None else getattr(s, name) for s in measurement.scores] for name in SCORES},
-                **{name: [v and getattr(v, name) for v in varieties] for name in VARIETY},
-                "gains": [None if one is None else [asdict(gain) for gain in one.measured] for one in gains],
-                "gain_note": [None if one is None else one.note for one in gains],
-            }
-        )
+        seconds = measurement.seconds if self._timed else None
+        columns = {"time": [measurement.time] * count, "seconds": [seconds] * count}
+        figures = {name: list(measurement.figure(name)) for name in self._figures}
+        self._tables["measurements"].add({**columns, **figures, **_measurement_columns(measurement)})
 
     def flush(self) -> dict[str, int]:
         """Synchronises all rows to disk, and returns the number of rows in each table."""
@@ -301,6 +284,46 @@ class RecordWriter:
             self._tables["shares"].add(
                 {"time": [record.time] * len(rows), "listener": listeners, "sender": senders, "share": shares}
             )
+
+
+def _schemas(metrics: Sequence[str], *, hostile: bool, private: bool, means: bool) -> dict[str, pa.Schema]:
+    """Returns the schema of each table that a run writes. The arguments are those of `RecordWriter`."""
+    schemas = dict(_SCHEMAS)
+    if not means:
+        del schemas["means"]
+    if hostile:
+        schemas["run"] = RUN_SCHEMA.append(pa.field("honest_error_rms", pa.float64()))
+    if private:
+        schemas["players"] = pa.schema([*PLAYER_SCHEMA, *_fields(PRIVACY)])
+    schemas["measurements"] = pa.schema([*MEASUREMENT_SCHEMA, *((name, pa.float64()) for name in metrics)])
+    return schemas
+
+
+def _measurement_columns(measurement: Measurement) -> dict[str, list[Any]]:
+    """Returns the columns of the table `measurements`, apart from the times and the declared player metrics."""
+    names = [str(player) for player in measurement.players]
+    varieties = measurement.varieties or [None] * len(names)
+    gains = [measurement.gains.get(name) for name in names]
+    return {
+        "player": names,
+        "shares": _nullable(np.ndarray.tolist, measurement.shares),
+        "total_variation": list(measurement.total_variations),
+        "regret_estimate": _nullable(attrgetter("gain"), measurement.regrets),
+        "regret_error": _nullable(attrgetter("error"), measurement.regrets),
+        **{name: _nullable(attrgetter(name), measurement.scores) for name in SCORES},
+        **{name: _nullable(attrgetter(name), varieties) for name in VARIETY},
+        "gains": _nullable(_pack_gains, gains),
+        "gain_note": _nullable(attrgetter("note"), gains),
+    }
+
+
+def _nullable(convert: Callable[[Any], Any], values: Iterable[Any]) -> list[Any]:
+    """Converts each value that is not None."""
+    return [None if value is None else convert(value) for value in values]
+
+
+def _pack_gains(gains: Gains) -> list[dict[str, Any]]:
+    return [asdict(gain) for gain in gains.measured]
 
 
 def _pack_heard(logs: Ragged) -> NDArray[np.int32] | None:
@@ -538,25 +561,50 @@ def _with_shares(record: Record, rows: pa.Table, names: Sequence[str]) -> Record
 def read_measurements(directory: RunPath) -> Iterator[Measurement]:
     """Yields the stored measurements of a run in order."""
     table, _ = read_table(directory, "measurements", MEASUREMENT_SCHEMA)
-    own = [] if table is None else [name for name in table.column_names if name not in MEASUREMENT_SCHEMA.names]
-    for time, group in itertools.groupby([] if table is None else table.to_pylist(), key=lambda row: row["time"]):
-        rows = list(group)
-        scores = [{name: row[name] for name in SCORES} for row in rows]
-        yield Measurement(
-            time,
-            rows[0]["seconds"] or 0.0,
-            tuple(row["player"] for row in rows),
-            tuple(None if row["shares"] is None else np.array(row["shares"]) for row in rows),
-            tuple(row["total_variation"] for row in rows),
-            tuple(
-                None if row["regret_estimate"] is None else RegretEstimate(row["regret_estimate"], row["regret_error"])
-                for row in rows
-            ),
-            figures=tuple({name: row[name] for name in (*FIGURES, *own)} for row in rows),
-            scores=tuple(None if all(value is None for value in one.values()) else Scores(**one) for one in scores),
-            varieties=tuple(None if row["diversity"] is None else _stored_variety(row) for row in rows),
-            gains={row["player"]: _stored_gains(row) for row in rows if row["gains"] is not None},
-        )
+    if table is None:
+        return
+    user_metrics = [name for name in table.column_names if name not in MEASUREMENT_SCHEMA.names]
+    for _, rows in itertools.groupby(table.to_pylist(), key=itemgetter("time")):
+        yield _stored_measurement(list(rows), (*FIGURES, *user_metrics))
+
+
+def _stored_measurement(rows: Sequence[dict[str, Any]], figures: Sequence[str]) -> Measurement:
+    """Restores a measurement from its rows, one for each player. `figures` names the declared player metrics."""
+    return Measurement(
+        time=rows[0]["time"],
+        seconds=rows[0]["seconds"] or 0.0,
+        players=tuple(row["player"] for row in rows),
+        shares=tuple(_nullable(np.array, (row["shares"] for row in rows))),
+        total_variations=tuple(row["total_variation"] for row in rows),
+        regrets=tuple(map(_stored_regret, rows)),
+        figures=tuple({name: row[name] for name in figures} for row in rows),
+        scores=tuple(map(_stored_scores, rows)),
+        varieties=tuple(map(_stored_variety, rows)),
+        gains={row["player"]: _stored_gains(row) for row in rows if row["gains"] is not None},
+    )
+
+
+def _stored_regret(row: dict[str, Any]) -> RegretEstimate | None:
+    if row["regret_estimate"] is None:
+        return None
+    return RegretEstimate(row["regret_estimate"], row["regret_error"])
+
+
+def _stored_scores(row: dict[str, Any]) -> Scores | None:
+    if all(row[name] is None for name in SCORES):
+        return None
+    return Scores(**{name: row[name] for name in SCORES})
+
+
+def _stored_variety(row: dict[str, Any]) -> Variety | None:
+    if row["diversity"] is None:
+        return None
+    lost = None if row["lost"] is None else int(row["lost"])  # stored as a float, like all of its fields
+    return Variety(lost=lost, **{name: row[name] for name in VARIETY if name != "lost"})
+
+
+def _stored_gains(row: dict[str, Any]) -> Gains:
+    return Gains(tuple(Gain(**gain) for gain in row["gains"]), row["gain_note"])
 
 
 def _by_record(parts: Iterable[pa.Table], names: Sequence[str] | None) -> Iterator[pa.Table | None]:
@@ -603,15 +651,6 @@ def _unpack_heard(heard: pa.ListScalar | None, players: int) -> list[NDArray[np.
         rows.append(rest[2 : 2 + count * width].reshape(count, width))
         rest = rest[2 + count * width :]
     return rows
-
-
-def _stored_variety(row: dict[str, Any]) -> Variety:
-    lost = None if row["lost"] is None else int(row["lost"])  # stored as a float, like all of its fields
-    return Variety(lost=lost, **{name: row[name] for name in VARIETY if name != "lost"})
-
-
-def _stored_gains(row: dict[str, Any]) -> Gains:
-    return Gains(tuple(Gain(**gain) for gain in row["gains"]), row["gain_note"])
 
 
 def _from_column(rows: pa.Table, name: str) -> NDArray[np.float64] | None:

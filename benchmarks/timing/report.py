@@ -19,7 +19,7 @@ from nashgossip.runners import Run, build_game, load_experiment, write_report
 from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import Record
 from nashgossip.runners.experiments.files.loading import dump_experiment
-from nashgossip.runners.runs import RecordWriter
+from nashgossip.runners.runs import RecordWriter, RunWriter
 
 SIZES = ((10, 100_000), (1_000, 200), (1_500, 1_000))
 FLAGS = [
@@ -35,7 +35,7 @@ def recorded(folder: Path, players: int, records: int) -> Run:
     """Writes an unfinished run of players on a ring, with synthetic records of decreasing errors."""
     plan = load_experiment("ring", [f"topology.arguments.n={players}"])
     directory = Run(folder)
-    directory.describe(dump_experiment(plan), build_game(plan), plan.seed)
+    RunWriter(directory).describe(dump_experiment(plan), build_game(plan), plan.seed)
     views = [PlayerView(1, None, {}, {}, 1.0) for _ in range(players)]
     sizes = np.exp(np.random.default_rng(0).normal(size=(100, players)))
     with RecordWriter(directory.records, list(range(players))) as writer:

@@ -4,6 +4,7 @@ from ...agents._compat.parameter_vectors import loads_longer_vectors
 from ...topology._compat.adapters import Adapter, old_members, takes_old
 from ...topology._compat.fields import old_dataclass, old_field
 from .averaging import loads_averaged_models
+from .run_writing import with_writing_methods
 
 MOVED: dict[str, dict[str, str]] = {
     "runners.evaluation.table_metrics": {"runners.evaluation.quality.table_metrics": "tstr_auc=pooled_tstr_auc"},
@@ -212,6 +213,7 @@ MODULES: dict[str, str] = {
         "runners.engines.checkpointing runners.engines.cluster.checkpointing runners._compat.upgrade"
     ),
     "runners.runs.meanwhile": "runners.runs.progress",
+    "runners.runs.run": "runners.runs.directory runners.runs.provenance runners.runs.writer",
     "runners.runs.story": "runners.runs.samples",
     "runners.runs.upgrade": "runners._compat.upgrade",
     "runners.storage.formats": "runners.storage.directory",
@@ -321,7 +323,8 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
                 *("path", "experiment", "about", "graph", "run", "detailed", "player_rows", "names", "measurements"),
                 *("prediction", "players", "summary", "expected", "diagnosis", "events", "notes"),
             ),
-            old_members(foretell="write_expected_errors", looks="measurements"),
+            old_members(looks="measurements"),
+            with_writing_methods,
         ]
     },
     "runners.runs.trackers": {

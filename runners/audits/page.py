@@ -11,7 +11,8 @@ from ..evaluation.pictures import BESIDE, COLOURS, MARKS, Picture, new_picture, 
 from ..plain_values import finite
 from ..reports.frame import MOST_ROWS, PageTable, render_page, svg_markup
 from ..reports.numbers import number_text, with_interval
-from ..runs.run import RunDirectoryError, versions
+from ..runs.directory import RunDirectoryError
+from ..runs.provenance import versions
 from ..storage.atomic import write_whole
 from ..storage.directory import FORMAT
 from ..storage.paths import RunPath

@@ -13,7 +13,7 @@ from ...topology._support.ignored import IgnoredSettingWarning
 from ...topology._support.machine_limits import usable_cpus
 from ..engines.cluster.deployment import Deployment
 from ..engines.cluster.session import ray_session
-from ..runs.run import about
+from ..runs.provenance import about
 from ..storage.paths import new_folder
 from ..studies.run import study
 from .directory import STUDIES, open_directory

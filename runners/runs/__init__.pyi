@@ -1,5 +1,5 @@
+from .directory import RunDirectoryError as RunDirectoryError
 from .records import RecordWriter as RecordWriter
-from .run import RunDirectoryError as RunDirectoryError
 from .samples import Sheet as Sheet
 from .samples import read_sheets as read_sheets
 from .synthetic import GenerationError as GenerationError
@@ -12,3 +12,4 @@ from .trackers import PlayerMetrics as PlayerMetrics
 from .trackers import TensorBoardObserver as TensorBoardObserver
 from .trackers import WandbObserver as WandbObserver
 from .trackers import open_observers as open_observers
+from .writer import RunWriter as RunWriter

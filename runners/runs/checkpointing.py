@@ -12,6 +12,7 @@ from ..engines.checkpointing import Interrupted as Interrupted
 from ..experiments.experiment import Experiment
 from .records import read_trace
 from .run import Run
+from .writer import RunWriter
 
 
 def checkpointing_of(
@@ -27,7 +28,7 @@ def checkpointing_of(
         interval=plan.play.checkpoint_seconds,
         folder=run.folder,
         path=run.path,
-        upload=run.save,
+        upload=RunWriter(run).save,
         last_totals=partial(_last_totals, run),
         evaluation=evaluation,
     )

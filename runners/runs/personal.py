@@ -17,7 +17,8 @@ from ..experiments.sections.model.personal import personal_of, personal_sections
 from ..storage.checkpoints import CheckpointStore
 from ..storage.paths import RunPath
 from ..storage.stored import Stored
-from .run import PERSONAL_MODELS, Run, RunDirectoryError
+from .directory import PERSONAL_MODELS, RunDirectoryError
+from .run import Run
 from .stored_models import stored_players
 
 

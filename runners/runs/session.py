@@ -10,20 +10,17 @@ from ...agents.releases import releases_of
 from ...agents.saved_rows import sharing_rows
 from ...games import Game, Prediction
 from ...games.privacy import PrivacyError
-from ...topology import self_weights
 from .._compat.upgrade import upgrade_run
 from ..engines.base import BaseEngine
 from ..engines.clocks import Clock
 from ..engines.observation import Observation, PlayerArrays, mean_column, total_moves
 from ..engines.published import NoBatchesError, PublishedBatches, read_published
 from ..evaluation.columns import metric_names
-from ..evaluation.label_flow import label_flow
 from ..evaluation.outcome import Outcome
 from ..evaluation.reference.choice import judged_without_equilibrium
 from ..evaluation.reference.costs import has_hostile, has_private
 from ..evaluation.reference.prediction import simulate_run
 from ..evaluation.trace import Record
-from ..experiments.data_view import data_lines
 from ..experiments.experiment import Experiment, inputs_of, releases_folder
 from ..experiments.files.encoder_record import record_encoders
 from ..experiments.files.input_record import record_inputs
@@ -33,9 +30,7 @@ from ..experiments.files.loading import (
 )
 from ..experiments.files.python_values import Settings
 from ..experiments.prepare import Prepared, prepare, reading
-from ..experiments.sections.model.devices import device_notes, require_devices
-from ..experiments.sections.topology.graph import graph_notes
-from ..experiments.sections.topology.overlays import designed_graph
+from ..experiments.sections.model.devices import require_devices
 from ..playing import Playthrough
 from ..storage.atomic import write_whole
 from ..storage.credentials import without_credentials
@@ -44,13 +39,15 @@ from ..storage.growing_table import RecordsError
 from ..storage.paths import RunPath
 from .checkpointing import checkpointing_of
 from .interruption import interruptible
+from .introduction import introduce
 from .personal import keep_personal
 from .progress import Progress, optional_display, showing_play
 from .records import MOST_PLAYERS, RecordWriter, read_measurements, read_trace
-from .run import Run, unwritten
+from .run import Run
 from .samples import Story, draw_sheet, write_sheet
 from .stored_models import keep_columns, keep_models
 from .trackers import Observer, PlayerMetrics, open_observers
+from .writer import RunWriter, unwritten
 
 _FEW = 20
 """For a run on Ray, the live page shows the expected errors only if there are at most this many players.
@@ -107,9 +104,10 @@ def new_run(ready: Prepared, out: RunPath | str | None) -> Iterator[Run]:
     if isinstance(ready.game, Game):
         releases_of(ready.game)  # A model that cannot make its release fails before there is a directory.
     run = Run(out) if out is not None else Run.fresh(ready.plan.name)
-    with run.writing():
+    writer = RunWriter(run)
+    with writer.lock():
         text = without_credentials(dump_experiment(ready.plan))
-        run.describe(
+        writer.describe(
             text, ready.game, ready.plan.seed, ignored=list(ready.ignored.values()), clock=Clock.of(ready.engine)
         )
         try:
@@ -117,12 +115,12 @@ def new_run(ready: Prepared, out: RunPath | str | None) -> Iterator[Run]:
             _record_inputs(run, ready.plan)
             yield run
         except BaseException:
-            run.discard()
+            writer.discard()
             raise
 
 
 class Session:
-    """Plays an experiment in a run directory that this process has locked; see `Run.writing`.
+    """Plays an experiment in a run directory that this process has locked; see `RunWriter.lock`.
 
     Checkpoints are saved periodically and when the process is asked to stop; see `interruptible`. After `restore`,
     `play` continues from the newest checkpoint.
@@ -136,8 +134,14 @@ class Session:
     def __init__(
         self, ready: Prepared, run: Run, progress: Progress, abandon: Callable[[], None] | None = None
     ) -> None:
-        self._ready, self._run, self._progress, self._abandon = ready, run, progress, abandon
-        self._plan, self._game, self._traits = ready.plan, ready.game, ready.engine.traits
+        self._ready = ready
+        self._plan = ready.plan
+        self._game = ready.game
+        self._traits = ready.engine.traits
+        self._run = run
+        self._files = RunWriter(run)
+        self._progress = progress
+        self._abandon = abandon
         self._steps: Playthrough | None = None  # The run, while it is played.
         self._checkpointing = checkpointing_of(ready.plan, run, ready.engine, self._evaluation)
         self._resume: dict[str, Any] | None = None  # The result of `Checkpointing.restore`.
@@ -185,62 +189,37 @@ class Session:
             OSError: records cannot be written, for example on a full disk. The run can be resumed later.
             StorageError: the run is at a URL that is not writable.
         """
-        plan, game, run, say = self._plan, self._game, self._run, self._progress.say
         with contextlib.ExitStack() as stack:
-            stack.callback(run.save)
-            stack.enter_context(inputs_of(plan).naming_places())  # Pretrained models are loaded during play.
+            stack.callback(self._files.save)
+            stack.enter_context(inputs_of(self._plan).naming_places())  # Pretrained models are loaded during play.
             published = self._published()
-            run._mark_incomplete()
-            run.reopen(anew=self._resume is None)
-            self._introduce()
-            keep_columns(run.folder, game)
+            self._begin()
 
-            resume = dict(self._resume or {})
-            evaluation = resume.pop("evaluation", None)
-            writer = RecordWriter(
-                run.records,
-                game.players,
-                timed=self._traits.wall_clock,
-                hostile=has_hostile(game),
-                private=has_private(game),
-                metrics=metric_names(game),
-                means=isinstance(game, Game),
-                **resume,
-            )
-            stack.enter_context(writer)
+            writer = stack.enter_context(self._record_writer())
             saves = self._checkpointing is not None
-            stop_requested = stack.enter_context(interruptible(say, saves=saves, abandon=self._abandon))
+            stop_requested = stack.enter_context(interruptible(self._progress.say, saves=saves, abandon=self._abandon))
             if writer.dropped:
-                say(f"dropped {writer.dropped} rows of players whose record is incomplete")
+                self._progress.say(f"dropped {writer.dropped} rows of players whose record is incomplete")
 
             engine = self._engine(writer, published, stop_requested)
-            steps = self._steps = self._playthrough(engine, resumed=self._resume is not None)
-            stack.callback(setattr, self, "_steps", None)
-            if evaluation:
-                steps._load(evaluation)
+            steps = stack.enter_context(self._playing(engine))
             self._write_prediction(steps.prediction)
-            observers = stack.enter_context(open_observers(plan, run.path, game.players, self._metrics(engine, steps)))
-            show = stack.enter_context(
-                showing_play(self._progress, plan, len(game.players), in_process=self._traits.in_process)
-            )
+
+            players = self._game.players
+            metrics = self._metrics(engine, steps)
+            observers = stack.enter_context(open_observers(self._plan, self._run.path, players, metrics))
+            display = showing_play(self._progress, self._plan, len(players), in_process=self._traits.in_process)
+            show = stack.enter_context(display)
             try:
-                # The final states can share the arrays of messages instead of copying them, as only their models are
-                # stored.
-                with sharing_rows():
+                with sharing_rows():  # The final states need no copies of messages, as only their models are stored.
                     last = self._record(steps, writer, observers, show)
             finally:
-                if published is not None:
-                    with self._optional("the published batches are lost"):
-                        published.save(run.folder)
+                self._keep_published(published)
 
-            if last is not None and plan.data.where == "driver":  # Remote models may hold private rows.
-                with self._optional("no rows can be generated from the models of this run"):
-                    keep_models(run.folder, game, last)
-                with self._optional("the personal models of this run cannot be loaded"):
-                    keep_personal(run.folder, game, last)
+            self._keep_models(last)
             outcome = self._write_results(steps)
             if not self._write_failed:
-                run._mark_complete()
+                self._files.mark_complete()
             observers.close(outcome)
             return outcome
 
@@ -261,7 +240,7 @@ class Session:
                 f"the records in {where} end before the run does; continue with: nashgossip resume {where}"
             )
         outcome = self._write_results(steps)
-        self._run.save()
+        self._files.save()
         if self._run._incomplete:
             remedy = f"nashgossip resume {self._run.path}"
             self._progress.say(f"the records hold no models or generated rows; if any are missing, run: {remedy}")
@@ -274,24 +253,27 @@ class Session:
                 "prepare `Run.experiment` instead"
             )
 
-    def _introduce(self) -> None:
-        """Prints the name and description of the experiment, and notes on how its graph and data were interpreted."""
-        plan, game, say = self._plan, self._game, self._progress.say
-        say(f"{plan.name}: {plan.description or f'players: {len(game.players):,}'}")
-        # A generated graph has notes only on isolated players, and generating a large one again takes seconds.
-        if isinstance(game, Game) and (plan.topology.file is not None or self_weights(game.graph).max() == 1):
-            graph = designed_graph(plan, game.specs)
-            for note in graph_notes(graph, plan.alpha, own=plan.topology.file is not None):
-                say(note)
-        for note in self._ready.timing_notes:
-            say(note)
-        for note in device_notes(plan, in_process=self._traits.in_process):
-            say(note, warning=True)
-        for line in data_lines(game, self._ready.notes, f"nashgossip data {self._run.path}"):
-            say(line)
-        if isinstance(game, Game) and (flow := label_flow(game)) is not None:
-            for warning in flow.warnings():
-                say(warning, warning=True)
+    def _begin(self) -> None:
+        """Makes the directory ready for play, and introduces the experiment to the user."""
+        self._files.mark_incomplete()
+        self._files.reopen(anew=self._resume is None)
+        introduce(self._ready, self._run.path, self._progress)
+        keep_columns(self._run.folder, self._game)
+
+    def _record_writer(self) -> RecordWriter:
+        """Opens the record tables. For a resumed run, the checkpoint determines which rows they keep."""
+        position = dict(self._resume or {})
+        position.pop("evaluation", None)
+        return RecordWriter(
+            self._run.records,
+            self._game.players,
+            timed=self._traits.wall_clock,
+            hostile=has_hostile(self._game),
+            private=has_private(self._game),
+            metrics=metric_names(self._game),
+            means=isinstance(self._game, Game),
+            **position,
+        )
 
     def _engine(
         self, writer: RecordWriter, published: PublishedBatches | None, stop_requested: Callable[[], bool]
@@ -307,6 +289,17 @@ class Session:
         engine = self._ready.engine if checkpointing is None else checkpointing.engine(flush, stop_requested)
         return engine.with_outputs(published, self._progress.say)
 
+    @contextlib.contextmanager
+    def _playing(self, engine: BaseEngine) -> Iterator[Playthrough]:
+        """Yields the remaining steps. Checkpoints that are saved in the block include the state of their evaluation."""
+        self._steps = self._playthrough(engine, resumed=self._resume is not None)
+        try:
+            if evaluation := self._saved_evaluation():
+                self._steps._load(evaluation)
+            yield self._steps
+        finally:
+            self._steps = None
+
     def _playthrough(self, engine: BaseEngine, *, resumed: bool) -> Playthrough:
         """Returns the `Playthrough` that yields the remaining steps of the run.
 
@@ -317,7 +310,7 @@ class Session:
             with contextlib.suppress(FileNotFoundError):  # The run was killed before its first record.
                 yield from read_trace(self._run.records, [str(player) for player in self._game.players])
 
-        in_checkpoint = "trace" in ((self._resume or {}).get("evaluation") or ())
+        in_checkpoint = "trace" in self._saved_evaluation()
         return replace(self._ready, engine=engine).playthrough(
             keep_states=self._traits.has_states and self._plan.data.where == "driver",
             history=history() if resumed and not in_checkpoint else (),
@@ -325,8 +318,17 @@ class Session:
         )
 
     def _evaluation(self) -> dict[str, Any]:
-        unlisted = not self._traits.has_states and len(self._game.players) > MOST_PLAYERS  # It has no player records.
-        return {} if self._steps is None else self._steps._state(with_trace=unlisted)
+        """Returns the state of the evaluation for a checkpoint, with the trace if the records cannot restore it."""
+        if self._steps is None:
+            return {}
+        has_player_records = self._traits.has_states or len(self._game.players) <= MOST_PLAYERS
+        return self._steps._state(with_trace=not has_player_records)
+
+    def _saved_evaluation(self) -> dict[str, Any]:
+        """Returns the state of the evaluation in the restored checkpoint, or an empty dictionary."""
+        if self._resume is None:
+            return {}
+        return self._resume.get("evaluation") or {}
 
     def _stores_means(self, record: Record) -> bool:
         """Returns whether a record's mean parameters are stored in place of errors, to test convergence on resuming."""
@@ -337,15 +339,15 @@ class Session:
         return sum(means.size for _, means in mean_column(record.players).groups()) <= _MOST_MEANS
 
     def _write_prediction(self, prediction: Prediction) -> None:
-        game, play = self._game, self._plan.play
-        self._run.predict(prediction, game.players)
-        self._run.save()
+        game = self._game
+        self._files.write_prediction(prediction, game.players)
+        self._files.save()
         if isinstance(game, Game) and not self._traits.in_process and len(game.players) <= _FEW:
             # This must not run in a thread while Ray starts, because OpenBLAS hangs if its process forks meanwhile.
             with self._optional("the live page will show no band of expected errors"):
-                expected = simulate_run(self._ready.engine, game, moves=play.moves, known=prediction)
+                expected = simulate_run(self._ready.engine, game, moves=self._plan.play.moves, known=prediction)
                 if expected is not None and expected.replay is not None:
-                    self._run.write_expected_errors(expected.replay, game.players)
+                    self._files.write_expected_errors(expected.replay, game.players)
 
     def _record(
         self, steps: Playthrough, writer: RecordWriter, observers: Observer, show: Callable[[float, str], None]
@@ -354,7 +356,8 @@ class Session:
         if steps.ended and self._checkpointing is not None:
             return self._repeat_end(steps)
         story = Story(self._game, self._ready.examiner, self._plan.play.moves, self._run.folder)
-        observed, clock = None, Clock.of(self._ready.engine)
+        observed = None
+        clock = Clock.of(self._ready.engine)
         changing_weights = isinstance(self._game, Game) and judged_without_equilibrium(self._game)
         for step in steps._steps():
             observed = step.observed
@@ -381,19 +384,32 @@ class Session:
 
     def _keep_samples(self, observed: Observation) -> None:
         """Writes the images and texts that players generated for a measurement."""
-        run, examiner = self._run, self._ready.examiner
+        examiner = self._ready.examiner
         with self._optional(f"the sheet of samples at time {observed.time:g} is missing"):
             if (sheet := draw_sheet(observed.time, observed.samples, examiner)) is not None:
-                write_sheet(sheet, run.folder)
+                write_sheet(sheet, self._run.folder)
         with self._optional("the generated texts were not saved"):
-            run.keep_written(observed.time, observed.samples, examiner)
+            self._files.keep_written(observed.time, observed.samples, examiner)
         if observed.time == 0:
             with self._optional("the texts generated before the first move were not saved"):
-                run.keep_first_words(observed.samples, examiner)
+                self._files.keep_first_words(observed.samples, examiner)
+
+    def _keep_published(self, published: PublishedBatches | None) -> None:
+        if published is not None:
+            with self._optional("the published batches are lost"):
+                published.save(self._run.folder)
+
+    def _keep_models(self, last: Observation | None) -> None:
+        if last is None or self._plan.data.where != "driver":  # Remote models may hold private rows.
+            return
+        with self._optional("no rows can be generated from the models of this run"):
+            keep_models(self._run.folder, self._game, last)
+        with self._optional("the personal models of this run cannot be loaded"):
+            keep_personal(self._run.folder, self._game, last)
 
     def _write_results(self, steps: Playthrough) -> Outcome:
         outcome = steps.outcome()
-        for name, error in self._run._conclude(outcome).items():
+        for name, error in self._files.write_results(outcome).items():
             self._write_failed |= isinstance(error, OSError)
             self._progress.say(unwritten(name, error), warning=True)
         return outcome
@@ -446,7 +462,10 @@ def _record_inputs(run: Run, plan: Experiment) -> None:
 
 
 def _record_line(record: Record, clock: Clock) -> str:
-    seconds, moves = max(record.seconds, 1e-9), total_moves(record.players)
-    regret = "" if record.nash_gap is None else f", largest regret {record.nash_gap:.3g}"
-    simulated = "" if record.simulated_time is None else f", simulated {clock.duration(record.simulated_time)}"
-    return f"{moves / seconds:,.0f} moves/s{simulated}{regret}"
+    speed = total_moves(record.players) / max(record.seconds, 1e-9)
+    parts = [f"{speed:,.0f} moves/s"]
+    if record.simulated_time is not None:
+        parts.append(f"simulated {clock.duration(record.simulated_time)}")
+    if record.nash_gap is not None:
+        parts.append(f"largest regret {record.nash_gap:.3g}")
+    return ", ".join(parts)

@@ -12,7 +12,8 @@ from typing import Any
 from ...topology._support.json_text import load_json
 from .._compat.old_keys import renewed_column
 from ..experiments.experiment import DESCRIPTIVE_KEYS
-from ..runs.run import about, parquet_bytes
+from ..runs.provenance import about
+from ..runs.writer import parquet_bytes
 from ..storage.atomic import write_whole
 from ..storage.credentials import without_credentials
 from ..storage.directory import FORMAT, format_of, is_vacant, only_writer, write_format

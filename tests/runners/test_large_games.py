@@ -23,7 +23,7 @@ from nashgossip.runners.engines.cluster.capacity import estimate_start, start_li
 from nashgossip.runners.engines.cluster.driver.layout import Layout
 from nashgossip.runners.engines.observation import PlayerArrays
 from nashgossip.runners.reports.plots.samples import draw_samples
-from nashgossip.runners.runs import run as runs
+from nashgossip.runners.runs import results
 from nashgossip.topology import attach_alpha
 
 
@@ -45,9 +45,9 @@ def test_results_of_a_fleet_create_objects_only_for_the_listed_players(
 ) -> None:
     viewed, view = set(), PlayerArrays.__getitem__
     monkeypatch.setattr(PlayerArrays, "__getitem__", lambda self, at: viewed.add(at) or view(self, at))
-    monkeypatch.setattr(runs, "MOST_PLAYERS", 10)
+    monkeypatch.setattr(results, "MOST_PLAYERS", 10)
     for name in ("players.json", "expected.parquet"):
-        runs._RESULTS[name](fleet_outcome)
+        results.RESULTS[name](fleet_outcome)
     assert draw_samples(fleet_outcome) is None
     assert viewed == set(range(10))
 
@@ -117,7 +117,7 @@ def test_edges_between_equal_players_share_one_space() -> None:
 
 
 def test_checkpoints_in_rounds_take_at_most_a_twentieth_of_the_time(monkeypatch: pytest.MonkeyPatch) -> None:
-    module, now, saved = import_module("nashgossip.runners.engines.cluster.play"), [0.0], []
+    module, now, saved = import_module("nashgossip.runners.engines.cluster.driver.rounds"), [0.0], []
 
     def play_round(done: int) -> None:
         now[0] += 15.0
@@ -129,7 +129,7 @@ def test_checkpoints_in_rounds_take_at_most_a_twentieth_of_the_time(monkeypatch:
 
     monkeypatch.setattr(module, "time", SimpleNamespace(monotonic=lambda: now[0]))
     supervisor = SimpleNamespace(play_round=play_round, save=save, poll=lambda **_: None, observe=lambda **_: None)
-    list(module._in_rounds(supervisor, Deployment(checkpoint_seconds=10.0), 12, 1))
+    list(module.SynchronousPlay(supervisor, Deployment(checkpoint_seconds=10.0), 12, 1))
     assert saved == [0, 5, 10, 12]
 
 

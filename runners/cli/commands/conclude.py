@@ -22,11 +22,12 @@ def conclude(directory: Directory, address: Address = None, as_json: AsJson = Fa
     from ...runs.progress import ProgressDisplay
     from ...runs.run import Run
     from ...runs.session import Session
+    from ...runs.writer import RunWriter
 
     with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
         with term.request():
             stored = Run.existing(directory)
-            stack.enter_context(stored.writing())
+            stack.enter_context(RunWriter(stored).lock())
             changes = overrides(["observe={}"], {"cluster.address": address})  # no trackers
             ready = prepare_run(stack, load_stored(stored.folder, changes, to_play=True))
             with ProgressDisplay(term.console) as progress:

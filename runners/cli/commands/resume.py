@@ -40,6 +40,7 @@ def resume(
     from ...experiments.experiment import ExperimentError
     from ...experiments.files.loading import load_stored
     from ...runs.run import Run
+    from ...runs.writer import RunWriter
 
     with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
         with term.request():
@@ -49,7 +50,7 @@ def resume(
                         f"--set {setting}: a resumed run keeps its settings; expected a key of observe"
                     )
             stored = Run.existing(directory)
-            stack.enter_context(stored.writing())
+            stack.enter_context(RunWriter(stored).lock())
             played = stored.experiment.play.moves
             if stored.ended and not stored._incomplete and (moves or played) <= played:
                 term.say(

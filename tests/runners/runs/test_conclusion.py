@@ -16,7 +16,7 @@ from nashgossip.runners import read_run
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.reports import figures
 from nashgossip.runners.reports.run_page import render_report
-from nashgossip.runners.runs import run
+from nashgossip.runners.runs import writer
 
 from ..cli.pictures import no_layout as no_layout
 from ..cli.pictures import no_pictures as no_pictures
@@ -39,7 +39,7 @@ def call(*arguments: str) -> Result:
 def test_a_disk_that_fills_at_the_end_loses_nothing(
     full_from: str, desk: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    full, write = [False], run.write_whole
+    full, write = [False], writer.write_whole
 
     def refuse(path: Any, data: bytes) -> None:
         full[0] |= path.name == full_from
@@ -48,7 +48,7 @@ def test_a_disk_that_fills_at_the_end_loses_nothing(
         write(path, data)
 
     with monkeypatch.context() as change:
-        change.setattr(run, "write_whole", refuse)
+        change.setattr(writer, "write_whole", refuse)
         result = call(*RUN, "--json")
     assert result.exit_code == 1
     told = re.sub(r"\s+", " ", result.stderr)

@@ -1,0 +1,44 @@
+"""The lines that are printed before a run starts."""
+
+from collections.abc import Iterator
+
+from ...games import Game
+from ...topology import self_weights
+from ..evaluation.label_flow import label_flow
+from ..experiments.data_view import data_lines
+from ..experiments.prepare import Prepared
+from ..experiments.sections.model.devices import device_notes
+from ..experiments.sections.topology.graph import graph_notes
+from ..experiments.sections.topology.overlays import designed_graph
+from ..storage.paths import RunPath
+from .progress import Progress
+
+
+def introduce(ready: Prepared, path: RunPath, progress: Progress) -> None:
+    """Prints the name and description of an experiment, and notes on how its graph and data were interpreted."""
+    plan = ready.plan
+    description = plan.description or f"players: {len(ready.game.players):,}"
+    progress.say(f"{plan.name}: {description}")
+    for note in (*_graph_notes(ready), *ready.timing_notes):
+        progress.say(note)
+    for warning in device_notes(plan, in_process=ready.engine.traits.in_process):
+        progress.say(warning, warning=True)
+    for line in data_lines(ready.game, ready.notes, f"nashgossip data {path}"):
+        progress.say(line)
+    for warning in _label_warnings(ready):
+        progress.say(warning, warning=True)
+
+
+def _graph_notes(ready: Prepared) -> Iterator[str]:
+    if not isinstance(ready.game, Game):
+        return
+    from_file = ready.plan.topology.file is not None
+    # A generated graph has notes only on isolated players, and generating a large one again takes seconds.
+    if from_file or self_weights(ready.game.graph).max() == 1:
+        graph = designed_graph(ready.plan, ready.game.specs)
+        yield from graph_notes(graph, ready.plan.alpha, own=from_file)
+
+
+def _label_warnings(ready: Prepared) -> Iterator[str]:
+    if isinstance(ready.game, Game) and (flow := label_flow(ready.game)) is not None:
+        yield from flow.warnings()

@@ -1,0 +1,65 @@
+"""The content of the result files, which are written when a run ends."""
+
+from collections.abc import Callable
+from typing import Any
+
+import numpy as np
+import pyarrow as pa
+
+from ..evaluation.columns import outcome_rows
+from ..evaluation.outcome import Outcome
+from ..evaluation.quality.examiner import resemblance_of
+from .directory import QUALITY, RESEMBLANCE
+from .records import (
+    MOST_PLAYERS,
+    distances_to_expected,
+    expected_errors,
+)
+
+
+def _diagnosis_values(outcome: Outcome) -> dict[str, Any]:
+    diagnosis = outcome.diagnosis
+    return {
+        "outcome": diagnosis.outcome,
+        "headline": outcome.headline,
+        "reasons": list(diagnosis.reasons),
+        "signatures": [{**vars(sign), "players": [str(p) for p in sign.players]} for sign in diagnosis.signatures],
+        "sender_scores": None if diagnosis.senders is None else diagnosis.senders.scores.tolist(),
+    }
+
+
+def _player_values(outcome: Outcome) -> list[dict[str, Any]]:
+    listed = outcome.players[:MOST_PLAYERS]
+    hostile = any(p.conduct is not None for p in listed)
+    return [{name: v for name, v in row.items() if hostile or name != "conduct"} for row in outcome_rows(listed)]
+
+
+def _resemblance_values(outcome: Outcome) -> dict[str, Any] | None:
+    found = None if outcome.examiner is None else resemblance_of(outcome.examiner.game, outcome.after)
+    return None if found is None else found.as_json()
+
+
+def _quality_values(outcome: Outcome) -> dict[str, Any] | None:
+    return None if outcome.table_quality is None else outcome.table_quality.as_json()
+
+
+def _expected_table(outcome: Outcome) -> pa.Table | None:
+    if outcome.prediction.replay is None:  # as for a game of arrays, whose millions of players must not be listed
+        return None
+    times = np.array([record.time for record in outcome.trace], np.float64)
+    return expected_errors(outcome.prediction.replay, [str(player.player) for player in outcome.players], times)
+
+
+RESULTS: dict[str, Callable[[Outcome], Any]] = {
+    "summary.json": Outcome.summary,
+    "diagnosis.json": _diagnosis_values,
+    "players.json": _player_values,
+    "expected.parquet": _expected_table,
+    "surprises.parquet": distances_to_expected,
+    RESEMBLANCE: _resemblance_values,
+    QUALITY: _quality_values,
+}
+"""A mapping from the name of each result file to the function that computes its content from the outcome.
+
+The files are written in this order. If a function returns None, its file is not written.
+"""

@@ -1,0 +1,239 @@
+"""Writing the description, the prediction and the results of a run into its directory."""
+
+import io
+import json
+import os
+from collections.abc import Hashable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import asdict
+from typing import Any, final
+
+import networkx as nx
+import numpy as np
+import pyarrow as pa
+import pyarrow.parquet as pq
+
+from ...agents.releases import releases_of
+from ...games import Batch, FleetGame, Game, Prediction
+from ...games.theory.replay import Replay
+from ...topology import write_graph
+from ..engines.clocks import Clock
+from ..evaluation.outcome import Outcome
+from ..evaluation.quality.examiner import Examiner
+from ..plain_values import finite
+from ..storage.atomic import write_whole
+from ..storage.directory import write_consent
+from ..storage.journal import append_line
+from ..storage.paths import StorageError, remove_folder, set_aside
+from ..storage.releases import write_releases
+from .directory import INCOMPLETE, PERSONAL_MODELS, WRITTEN
+from .provenance import IGNORED, about
+from .records import (
+    MOST_PLAYERS,
+    expected_errors,
+)
+from .results import RESULTS
+from .run import Run
+from .samples import first_words, word_sheet, written
+
+_BEFORE = "before"
+_WORDS = "words.txt"
+_FIRST_WORDS = "first-words.json"
+
+
+@final
+class RunWriter:
+    """Writes the files of a run, apart from its records (see `RecordWriter`), checkpoints, models and images.
+
+    Files are written atomically. Each change clears the cache of `run`, which therefore never returns an outdated
+    file. A run at a URL is changed in its local copy, which `save` uploads.
+    """
+
+    def __init__(self, run: Run) -> None:
+        self._run = run
+        self._directory = run._directory
+
+    @contextmanager
+    def lock(self) -> Iterator[None]:
+        """Locks the run directory for writing, until the `with` block ends or this process exits.
+
+        Raises:
+            BusyError: another process holds the lock.
+        """
+        with self._directory.lock():
+            self._run._clear_cache()
+            yield
+
+    def save(self) -> None:
+        """Uploads the changes of a run at a URL, so that they outlive this process. It does nothing for a local run.
+
+        Raises:
+            StorageError: the storage cannot be written to. The local folder is then kept, and the error names it.
+        """
+        self._directory.upload()
+
+    def discard(self) -> None:
+        """Removes a run that ended before its first record, so that its path can be used again.
+
+        A run with secret releases is kept, because messages may have been sent, and a new run would release again.
+        """
+        if not self._run.resumable:
+            remove_folder(self._run.folder)
+            with suppress(StorageError):  # a storage failure may be what ended the run
+                self.save()
+
+    def describe(
+        self,
+        experiment: str,
+        game: Game | FleetGame,
+        seed: int,
+        *,
+        ignored: Sequence[str] = (),
+        clock: Clock | None = None,
+    ) -> None:
+        """Writes the files that describe a run before play starts: the experiment, versions, seed and graph.
+
+        `experiment` is YAML text. `ignored` holds the warnings about settings without effect, which `Run.notes` later
+        returns. `clock` holds the time units. For a `FleetGame` with more than 10,000 players, the graph is omitted,
+        since it can be regenerated from the experiment.
+
+        The releases of players with secret noise are stored first, so that every run that can be resumed has them.
+        """
+        if isinstance(game, Game) and (releases := releases_of(game)):
+            write_releases(self._run.folder, game.specs, releases)
+            self.save()
+        self._write("experiment.yaml", experiment)
+        self._directory.begun = True
+        facts = about(seed)
+        if clock is not None:
+            facts |= asdict(clock)
+        if ignored:
+            facts[IGNORED] = list(ignored)
+        self._write("about.json", facts)
+        write_consent(self._run.folder)
+        self._write_graph(game)
+
+    def write_prediction(self, prediction: Prediction, players: Sequence[Hashable]) -> None:
+        """Writes the prediction made before play, with the noise floors of the first 10,000 players."""
+        names = ["spectral_radius", "rate", "noise_floor_rms"]
+        if prediction.long_run:
+            names.append("long_run")
+        values = {name: getattr(prediction, name) for name in names}
+        floors = [] if prediction.floors is None else prediction.floors[:MOST_PLAYERS].tolist()
+        values["floors"] = {str(player): floor for player, floor in zip(players, floors, strict=False)}
+        self._write("prediction.json", values)
+
+    def write_expected_errors(self, replay: Replay, players: Sequence[Hashable]) -> None:
+        """Writes the error that is expected at each move, as computed before play. The live page displays it."""
+        times = np.arange(len(replay.squares), dtype=float)
+        self._write("foretold.parquet", expected_errors(replay, [str(player) for player in players], times))
+
+    def keep_first_words(self, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> None:
+        """Stores the words that players generate before the first move, so that a resumed run still has them."""
+        if paragraphs := first_words(samples, examiner):
+            self._write(_FIRST_WORDS, paragraphs)
+
+    def keep_written(self, time: float, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> None:
+        """Appends one line to `written.jsonl`, with the texts that players generate at this time."""
+        if texts := written(samples, examiner):
+            line = json.dumps({"time": time, "players": texts}, ensure_ascii=False)
+            append_line(self._run.folder / WRITTEN, f"{line}\n".encode())
+            self._run._clear_cache()
+
+    def write_results(self, outcome: Outcome) -> dict[str, Exception]:
+        """Writes the missing result files, starting with the summary.
+
+        The result files list at most 10,000 players. If players generate words, the words are written to `words.txt`.
+
+        Returns:
+            The error of each file that could not be written. A failure does not prevent the other files from being
+            written.
+        """
+        files = dict(RESULTS)
+        files[_WORDS] = lambda outcome: word_sheet(outcome, before=self._directory.read_json(_FIRST_WORDS))
+        failures = {}
+        for name, make in files.items():
+            try:
+                if not (self._run.folder / name).exists():
+                    self._write(name, make(outcome))
+            except Exception as error:
+                failures[name] = error
+        if not failures:
+            remove_folder(self._run.folder / _BEFORE)
+        return failures
+
+    def reopen(self, *, anew: bool = False) -> None:
+        """Moves the existing results of a resumed run to the subfolder `before/`, until the run has ended again.
+
+        Arguments:
+            anew: whether the run restarts from the beginning, in which case its records are moved too.
+        """
+        names = [*RESULTS, _WORDS, "models", PERSONAL_MODELS]
+        if anew:
+            names += ["records", WRITTEN]
+        before = self._run.folder / _BEFORE
+        for name in names:
+            if (self._run.folder / name).exists():
+                before.mkdir(exist_ok=True)
+                set_aside(self._run.folder / name, before / name)
+        self._run._clear_cache()
+
+    def mark_incomplete(self) -> None:
+        """Records that play has begun; see `INCOMPLETE`."""
+        self._write(INCOMPLETE, "")
+
+    def mark_complete(self) -> None:
+        """Records that all results and models are stored."""
+        (self._run.folder / INCOMPLETE).unlink(missing_ok=True)
+
+    def _write_graph(self, game: Game | FleetGame) -> None:
+        buffer = io.BytesIO()
+        if isinstance(game, Game):
+            write_graph(_without_folder(game.graph), buffer)
+            self._write("graph.graphml", buffer.getvalue())
+        elif game.size <= MOST_PLAYERS:
+            from scipy.sparse import save_npz
+
+            save_npz(buffer, game.listening)
+            self._write("listening.npz", buffer.getvalue())
+
+    def _write(self, name: str, content: Any) -> None:
+        """Writes a file of the run, unless `content` is None.
+
+        A `.json` file takes plain values, and a `.parquet` file takes a table. Any other file takes text or bytes.
+        """
+        if content is None:
+            return
+        if name.endswith(".json"):
+            content = json.dumps(finite(content), indent=2, allow_nan=False) + "\n"
+        elif name.endswith(".parquet"):
+            content = parquet_bytes(content)
+        write_whole(self._run.folder / name, content.encode() if isinstance(content, str) else content)
+        self._run._clear_cache()
+
+
+def unwritten(name: str, error: Exception) -> str:
+    """Returns a sentence on a result file that could not be written."""
+    return f"{name} cannot be written: {type(error).__name__}: {error}"
+
+
+def parquet_bytes(table: pa.Table | None) -> bytes | None:
+    """Returns a table as the content of a Parquet file, or None if the table is None."""
+    if table is None:
+        return None
+    sink = pa.BufferOutputStream()
+    pq.write_table(table, sink)
+    return sink.getvalue().to_pybytes()  # type: ignore[no-any-return]
+
+
+def _without_folder(graph: "nx.DiGraph[Any]") -> "nx.DiGraph[Any]":
+    """Returns a view of a graph. The view does not reveal the folder of the graph's source file.
+
+    The graph's note on its source has only the file name instead of the absolute path.
+    """
+    file, colon, note = str(graph.graph.get("read", "")).partition(": ")
+    if not os.path.isabs(file):
+        return graph
+    view: nx.DiGraph[Any] = graph.copy(as_view=True)
+    view.graph = graph.graph | {"read": f"{os.path.basename(file)}{colon}{note}"}
+    return view

@@ -14,7 +14,7 @@ import pytest
 ADDRESSES = {1: "10.77.0.1", 2: "10.77.0.2", 3: "10.77.0.3"}
 RAY_COMMAND = """
 from ray.scripts.scripts import main
-from nashgossip.runners.engines.cluster.telemetry import without_telemetry
+from nashgossip.runners.engines.cluster.ray_internals import without_telemetry
 with without_telemetry():
     main()
 """

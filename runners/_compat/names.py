@@ -69,6 +69,9 @@ MODULES: dict[str, str] = {
     "runners.engines.cluster.failures": "runners.engines.cluster.driver.failures runners.engines.cluster.driver.actors",
     "runners.engines.cluster.layout": "runners.engines.cluster.driver.layout runners.engines.cluster.deployment",
     "runners.engines.cluster.released": "runners._compat.cluster",
+    "runners.engines.cluster.launcher": "runners.engines.cluster.ray_internals",
+    "runners.engines.cluster.session": "runners.engines.cluster.ray_internals",
+    "runners.engines.cluster.telemetry": "runners.engines.cluster.ray_internals",
     "runners.engines.cluster.supervisor": (
         "runners.engines.cluster.driver.supervisor runners.engines.cluster.driver.counts runners.engines.cluster.play"
     ),

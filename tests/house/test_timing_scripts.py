@@ -144,6 +144,11 @@ def test_cluster():
 
 
 @pytest.mark.exhaustive
+def test_ray_start():
+    assert count("# s (# to #), # CPU s", output("ray_start", "--actors=1", "--repeats=1")) == 2
+
+
+@pytest.mark.exhaustive
 def test_processes():
     text = output("processes", "costs", "--players=40", "--rounds=2", "--processes=2", "--estimate=512")
     assert count("driver # ms, actors # ms per round", text) == 2

@@ -21,7 +21,8 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from ....topology._support.machine_limits import usable_cpus
 from .amd_gpus import hip_variables
 from .errors import StartError
-from .session import limited_memory, loopback, nodes, own_handlers, start_head, start_reaper, warnings_of_ray, why_not
+from .ray_internals import ADDRESS_OPTION, warnings_of_ray
+from .session import limited_memory, loopback, nodes, own_handlers, start_head, start_reaper, why_not
 
 JOIN_S = 300.0
 """The timeout in seconds for all nodes of the Slurm job to join the Ray cluster."""
@@ -106,7 +107,7 @@ def job_cluster(
         options = {"address": "local", "num_gpus": _gpus(), "log_to_driver": False, "logging_level": logging.WARNING}
         advertised: Callable[[], str] = ray.util.get_node_ip_address
         if count > 1 and ipaddress.ip_address(advertised()).is_loopback:
-            options["_node_ip_address"] = own_address()
+            options[ADDRESS_OPTION] = own_address()
         try:
             with job_signals_blocked(), own_handlers():
                 start_head(stack, None, options, joinable=count > 1)

@@ -13,6 +13,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from . import ray_internals
 from .nodes import Node
 
 _TIMEOUT_S = 60
@@ -78,8 +79,6 @@ class ClusterState:
 def survey() -> ClusterState:
     """Returns the state of the cluster of the open Ray session."""
     import ray
-    from ray._private import ray_constants, state, worker
-    from ray.core.generated import autoscaler_pb2
     from ray.util import client
 
     connection: Any = client.ray
@@ -87,12 +86,9 @@ def survey() -> ClusterState:
         found: ClusterState = ray.get(ray.remote(survey).options(num_cpus=0).remote())
         return found
     alive = [node for node in ray.nodes() if node["Alive"]]  # type: ignore[no-untyped-call]
-    available = state.available_resources_per_node()  # type: ignore[no-untyped-call]
-    driver: Any = worker.global_worker
-    store = driver.gcs_client
-    messages: Any = autoscaler_pb2
-    status = messages.GetClusterStatusReply.FromString(store.get_cluster_status(timeout_s=_TIMEOUT_S))
-    report = store.internal_kv_get(ray_constants.DEBUG_AUTOSCALING_STATUS.encode(), None, _TIMEOUT_S)
+    available = ray_internals.free_resources()
+    status = ray_internals.autoscaler_status(_TIMEOUT_S)
+    report = ray_internals.autoscaler_report(_TIMEOUT_S)
     return ClusterState(
         nodes=tuple(_node(node["Resources"], node["Labels"]) for node in alive),
         free=tuple(_node(available.get(node["NodeID"], {}), node["Labels"]) for node in alive),

@@ -5,23 +5,14 @@ That is about a third of the start of a small player. Here, each library is impo
 """
 
 import contextlib
-import gc
 import os
 import runpy
 import sys
 from collections.abc import Iterable, Iterator
 from importlib import import_module
+from importlib.util import module_from_spec, spec_from_file_location
 from types import ModuleType
 from typing import Any, final
-
-METRICS_AGENT = os.path.join("dashboard", "agent.py")
-
-SCRIPTS = (
-    os.path.join("_private", "workers", "default_worker.py"),
-    os.path.join("_private", "runtime_env", "agent", "main.py"),
-    METRICS_AGENT,
-)
-"""The scripts that a node of Ray runs, relative to Ray's folder."""
 
 DEFERRED = ("jsonschema", "requests", "yaml")
 """The libraries that `import ray` imports but does not use."""
@@ -35,17 +26,11 @@ def launch(script: str, *arguments: str) -> None:
     sys.argv = [script, *arguments]
     if not sys.flags.safe_path:
         sys.path[0] = os.path.dirname(script)
-    gc.disable()  # Imports create many objects and almost no garbage.
+    internals = _load_ray_internals()
     with deferred(DEFERRED):
-        from ray._private import utils
-
-        import_module("ray._common.usage.usage_lib")  # A worker imports this when it connects.
-    # The driver leaves this check to the agent, which needs the libraries that the check imports.
-    if script.endswith(METRICS_AGENT) and utils.get_dashboard_dependency_error() is not None:
-        sys.argv.append("--minimal")
-    _defer_serializers()
-    gc.freeze()
-    gc.enable()
+        internals.import_worker_modules()
+    sys.argv += internals.options_of_script(script)
+    internals.defer_serializers(_needs_serializers)
     runpy.run_path(script, run_name="__main__")
 
 
@@ -76,22 +61,16 @@ def _withdraw(proxy: _Proxy) -> None:
         del sys.modules[proxy.__name__]
 
 
-def _defer_serializers() -> None:
-    """Makes Ray register its serializers for other libraries only once one of these libraries has been imported."""
-    module: Any = import_module("ray._private.serialization")
-    addons, context_class = module.serialization_addons, module.SerializationContext
-    register, serialize = addons.apply, context_class.serialize
+def _needs_serializers() -> bool:
+    return any(name in sys.modules for name in SERIALIZED)
 
-    def register_if_needed(context: Any) -> None:
-        if any(name in sys.modules for name in SERIALIZED):
-            register(context)
-            addons.apply, context_class.serialize = register, serialize
 
-    def register_and_serialize(context: Any, *arguments: Any, **options: Any) -> Any:
-        register_if_needed(context)
-        return serialize(context, *arguments, **options)
-
-    addons.apply, context_class.serialize = register_if_needed, register_and_serialize
+def _load_ray_internals() -> ModuleType:
+    """Loads `ray_internals` by its path, because the package may not be importable in Ray's agents."""
+    spec: Any = spec_from_file_location("ray_internals", os.path.join(os.path.dirname(__file__), "ray_internals.py"))
+    module = module_from_spec(spec)
+    spec.loader.exec_module(module)
+    return module
 
 
 if __name__ == "__main__":

@@ -30,7 +30,8 @@ from .gpu_use import gpu_notes, require_requested_gpus
 from .nodes import Node, StartEstimate
 from .placement import find_shortage
 from .provisioning import provide, require_whole_devices
-from .session import RAY_START_S, nodes_to_start, ray_session, warnings_of_ray
+from .ray_internals import warnings_of_ray
+from .session import RAY_START_S, nodes_to_start, ray_session
 
 _INTERVAL_S, _INTERVAL_PER_PLAYER_S = 0.1, 5e-4
 """The minimum and the per-player value of the default interval between observations, in seconds.

@@ -14,6 +14,7 @@ from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any, final
 
+from . import ray_internals
 from .capacity import wait_limit
 from .cluster_state import ClusterState, survey
 from .deployment import Deployment
@@ -136,10 +137,8 @@ def _caller_holds_resources() -> bool:
     become free, because that wait would never end.
     """
     import ray
-    from ray._private import worker
 
-    caller: Any = worker.global_worker
-    if caller.mode != worker.WORKER_MODE:
+    if not ray_internals.is_worker():
         return False
     context: Any = ray.get_runtime_context()
     return bool(context.get_assigned_resources().get("CPU") or context.get_placement_group_id())
@@ -259,21 +258,22 @@ def _start_lock() -> Iterator[None]:
 
     If the holder of the lock has died, the lock is taken over after 30 s.
     """
-    from ray.experimental import internal_kv
-
-    store: Any = internal_kv
-    mine, holder, since = uuid.uuid4().bytes, None, time.monotonic()
-    while store._internal_kv_put(_LOCK, mine, overwrite=False):  # It returns whether the key existed.
-        if (current := store._internal_kv_get(_LOCK)) != holder:
-            holder, since = current, time.monotonic()
+    store = ray_internals.KeyValueStore()
+    mine = uuid.uuid4().bytes
+    holder = None
+    since = time.monotonic()
+    while store.put(_LOCK, mine, overwrite=False):  # It returns whether the key existed.
+        if (current := store.get(_LOCK)) != holder:
+            holder = current
+            since = time.monotonic()
         elif time.monotonic() - since > _STALE_S:
-            store._internal_kv_del(_LOCK)
+            store.delete(_LOCK)
         time.sleep(_POLL_S / 4)
     try:
         yield
     finally:
-        if store._internal_kv_get(_LOCK) == mine:
-            store._internal_kv_del(_LOCK)
+        if store.get(_LOCK) == mine:
+            store.delete(_LOCK)
 
 
 @contextlib.contextmanager

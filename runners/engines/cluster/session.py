@@ -8,7 +8,6 @@ import errno
 import logging
 import math
 import os
-import secrets
 import signal
 import socket
 import subprocess
@@ -23,7 +22,7 @@ from typing import Any, TypeVar
 
 from ....topology._support.machine_limits import memory_limit, usable_cpus
 from ....topology._support.names import trusted, trusting
-from . import launcher, reaper
+from . import launcher, ray_internals, reaper
 from .amd_gpus import hip_variables
 from .capacity import wait_limit
 from .cluster_state import survey
@@ -31,7 +30,6 @@ from .deployment import Deployment
 from .errors import LoopbackError, StartError, named
 from .nodes import Node, Request
 from .provisioning import provide
-from .telemetry import without_telemetry
 
 
 @contextlib.contextmanager
@@ -113,25 +111,6 @@ def named_while(what: str, say: Callable[[str], None]) -> Iterator[None]:
         timer.cancel()
 
 
-@contextlib.contextmanager
-def warnings_of_ray(note: Callable[[str], None]) -> Iterator[None]:
-    """Redirects Ray's warnings from standard output to the callback `note`, for the duration of the block.
-
-    An example is Ray's warning that too many processes were started.
-    """
-    from ray._private import worker
-
-    def hear(data: Mapping[str, Any], ignore_prefix: bool = False) -> None:
-        note("\n".join(data["lines"]))
-
-    before = worker.print_to_stdstream
-    worker.print_to_stdstream = hear
-    try:
-        yield
-    finally:
-        worker.print_to_stdstream = before
-
-
 def nodes() -> list[Node]:
     """Returns the live nodes of the cluster."""
     return list(survey().nodes)
@@ -165,53 +144,19 @@ def start_head(
     """
     import ray
 
-    # Suppress the message about token authentication that Ray logs at every start.
-    logging.getLogger("ray._private.authentication").setLevel(logging.ERROR)
-    _require_token()
-    variables = start_reaper(stack, driver=str(os.getpid()))
-    size: dict[str, Any] = {"num_cpus": cpus or usable_cpus()}
-    if (memory := limited_memory()) is not None:
-        size |= {"_memory": memory[0], "object_store_memory": memory[1]}
-    savings = contextlib.nullcontext() if joinable else _single_node()
-    with without_telemetry() if joinable else loopback(), savings, _environment(variables):
-        patiently(lambda: ray.init(include_dashboard=False, **size, **options))
-
-
-@contextlib.contextmanager
-def _single_node() -> Iterator[None]:
-    """Reduces the start-up work of a node that is started in the block, and that no other node will join.
-
-    The autoscaler and the log forwarder are omitted, because a single node does not scale, and its logs stay in their
-    files. Each takes most of a CPU second to start. The workers and agents are started through `launcher`.
-    """
-    from ray._private import node, services, utils
-
-    start = services.start_ray_process
-
-    def start_process(command: Sequence[str], *arguments: Any, **options: Any) -> Any:
-        return start([_with_launcher(option) for option in command], *arguments, **options)
-
-    replacements: list[tuple[object, str, Callable[..., Any]]] = [
-        (node.Node, "start_monitor", lambda self: None),
-        (node.Node, "start_log_monitor", lambda self: None),
-        (services, "start_ray_process", start_process),
-        (utils, "get_dashboard_dependency_error", lambda: None),  # The launcher makes this check.
-    ]
-    with contextlib.ExitStack() as stack:
-        for owner, name, replacement in replacements:
-            stack.callback(setattr, owner, name, getattr(owner, name))
-            setattr(owner, name, replacement)
-        yield
-
-
-def _with_launcher(option: str) -> str:
-    """Inserts the launcher into an option of the raylet, if the option holds the command of a worker or an agent."""
-    from ray._private import services
-
-    for script in launcher.SCRIPTS:
-        path = os.path.join(services.RAY_PATH, script)
-        option = option.replace(subprocess.list2cmdline([path]), subprocess.list2cmdline([launcher.__file__, path]))
-    return option
+    with contextlib.ExitStack() as patches:
+        if joinable:
+            patches.enter_context(ray_internals.without_telemetry())
+        else:
+            patches.enter_context(loopback())
+            patches.enter_context(ray_internals.without_monitors())
+            patches.enter_context(ray_internals.launched_by(launcher.__file__))
+        ray_internals.provide_token()
+        size: dict[str, Any] = {"num_cpus": cpus or usable_cpus()}
+        if (memory := limited_memory()) is not None:
+            size |= {ray_internals.MEMORY_OPTION: memory[0], "object_store_memory": memory[1]}
+        with _environment(start_reaper(stack, driver=str(os.getpid()))):
+            patiently(lambda: ray.init(include_dashboard=False, **size, **options))
 
 
 def start_reaper(stack: contextlib.ExitStack, *, driver: str = "", folder: str = "") -> dict[str, str]:
@@ -243,15 +188,11 @@ def limited_memory() -> tuple[int, int] | None:
     This function is needed because Ray detects the memory limit of a container, but not the limit of a batch job or of
     another nested cgroup.
     """
-    from ray._private import ray_constants, utils
-
     limit = memory_limit()
-    if limit is None or limit >= utils.estimate_available_memory():  # type: ignore[no-untyped-call]
+    if limit is None or limit >= ray_internals.available_memory():
         return None
-    store = min(max(int(_STORE_SHARE * limit), _SMALLEST_STORE), ray_constants.DEFAULT_OBJECT_STORE_MAX_MEMORY_BYTES)
-    if sys.platform == "linux":  # Ray refuses to start with a large store that does not fit into /dev/shm.
-        shared = int(0.95 * utils.get_shared_memory_bytes())  # type: ignore[no-untyped-call]
-        store = min(store, max(shared, ray_constants.REQUIRE_SHM_SIZE_THRESHOLD))
+    wanted = max(int(_STORE_SHARE * limit), _SMALLEST_STORE)
+    store = min(wanted, ray_internals.largest_object_store())
     return max(limit - store, 1), store
 
 
@@ -277,36 +218,19 @@ def patiently(start: Callable[[], _Started]) -> _Started:
     return start()
 
 
-def _require_token() -> None:
-    """Creates an authentication token for Ray in the environment, if no token exists yet.
-
-    Ray would otherwise write a token to the home folder, which may be read-only.
-    """
-    from ray import _raylet
-
-    loader: Any = getattr(_raylet, "AuthenticationTokenLoader", None)  # Ray 2.50 knows no tokens
-    if loader is not None and not loader.instance().has_token(ignore_auth_mode=True):
-        os.environ["RAY_AUTH_TOKEN"] = secrets.token_hex(32)
-        loader.instance().reset_cache()
-
-
 @contextlib.contextmanager
 def own_handlers() -> Iterator[None]:
     """Keeps Ray from replacing the signal handlers of this process within the block.
 
     Ray's handlers would exit at once on SIGTERM and print stack traces.
     """
-    from ray._private import ray_constants, utils
-
-    before, handler = utils.set_sigterm_handler, signal.getsignal(signal.SIGTERM)
-    utils.set_sigterm_handler = lambda handler: None
-    ray_constants.RAY_DISABLE_FAILURE_SIGNAL_HANDLER = True
+    handler = signal.getsignal(signal.SIGTERM)
     try:
-        yield
+        with ray_internals.without_signal_handlers():
+            yield
     finally:
-        utils.set_sigterm_handler = before
         if callable(handler) and threading.current_thread() is threading.main_thread():
-            signal.signal(signal.SIGTERM, handler)  # Ray 2.50 has no such switch
+            signal.signal(signal.SIGTERM, handler)  # Some versions of Ray, such as 2.50, replace it nevertheless.
 
 
 _ANSWER_S = 10.0
@@ -335,12 +259,7 @@ def _require_answer(address: str) -> None:
     if host and port.isdecimal():
         socket.create_connection((host.strip("[]"), int(port)), _ANSWER_S).close()
         if "://" not in address and hasattr(exceptions, _REFUSED):
-            from ray._private.authentication.authentication_token_setup import ensure_token_if_auth_enabled
-            from ray._raylet import GcsClient  # type: ignore[attr-defined]
-
-            # Without a token, the next line would end this process.
-            ensure_token_if_auth_enabled(create_token_if_missing=False)
-            GcsClient(address=address)
+            ray_internals.check_token(address)
 
 
 def why_not(address: str, error: BaseException, *, remedy: str | None = None) -> str:
@@ -349,6 +268,8 @@ def why_not(address: str, error: BaseException, *, remedy: str | None = None) ->
     `remedy` replaces the default advice for a failed start on this machine.
     """
     reason = " ".join(str(error).split()) or type(error).__name__
+    if isinstance(error, ray_internals.UnsupportedRayError):
+        return reason
     if type(error).__name__ == _REFUSED:
         return (
             f"the Ray cluster at {address} refuses this process, whose token is missing or different; set "
@@ -368,9 +289,6 @@ def why_not(address: str, error: BaseException, *, remedy: str | None = None) ->
     elif isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT):
         remedy = "free some space there, or set RAY_TMPDIR to a folder on another disk"
     return f"Ray did not start on this machine ({reason}); {remedy}"
-
-
-_SWITCH = "ENABLE_RAY_CLUSTER"
 
 
 @contextlib.contextmanager
@@ -393,24 +311,16 @@ def loopback() -> Iterator[None]:
     With `include_dashboard=False`, the session also sends no usage report and queries no cloud metadata service.
 
     Raises:
-        LoopbackError: this version of Ray does not have the switch.
+        LoopbackError: this version of Ray does not have the switch, or its telemetry cannot be turned off.
     """
-    import ray
-    from ray._private import ray_constants, services
-
-    name = getattr(ray_constants, f"{_SWITCH}S_ENV_VAR", None)
-    if name is None or not hasattr(ray_constants, _SWITCH) or not hasattr(services, "get_node_ip_address"):
-        raise LoopbackError(
-            f"Ray {ray.__version__} has no switch {_SWITCH} that keeps a session on loopback; install the version "
-            "of constraints.txt, or start it in a network namespace as docs/hardening.md shows"
-        )
-    before = getattr(ray_constants, _SWITCH)
-    setattr(ray_constants, _SWITCH, False)
-    try:
-        with _environment({name: "0"}), without_telemetry():
-            yield
-    finally:
-        setattr(ray_constants, _SWITCH, before)
+    with contextlib.ExitStack() as guards:
+        try:
+            guards.enter_context(ray_internals.loopback_switch())
+            guards.enter_context(_environment({ray_internals.loopback_variable(): "0"}))
+            guards.enter_context(ray_internals.without_telemetry())
+        except ray_internals.UnsupportedRayError as error:
+            raise LoopbackError(f"{error}, or start it in a network namespace as docs/hardening.md shows") from error
+        yield
 
 
 @contextlib.contextmanager

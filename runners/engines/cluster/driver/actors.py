@@ -39,6 +39,7 @@ from ..errors import StartError, StoreError, named
 from ..nodes import RESOLUTION
 from ..placement import describe
 from ..provisioning import turn_to_start
+from ..ray_internals import actor_entry, reference_as_bytes
 from ..session import FEW_S, answers
 from .layout import Layout
 
@@ -191,7 +192,7 @@ class ActorPool:
             plan: Any = Compact(self.layout.plan(index, find=finder, put=ray.put, restarted=was_restarted))
             if plan.nbytes > LARGE / 2:  # Ray discards large arguments, and could then not restart the actor.
                 self._plans[index] = ray.put(plan)
-                plan = _as_bytes(self._plans[index])
+                plan = reference_as_bytes(self._plans[index])
             self.handles[index] = self._class.options(**self._options(index)).remote(partial(fetch_plan, plan))
 
     def end(self, index: int) -> None:
@@ -213,9 +214,7 @@ class ActorPool:
         If a problem of the cluster is the cause, the result is a text that names the problem and a remedy. Otherwise
         the result is an empty string.
         """
-        from ray._private import state
-
-        actors = [state.actors(self.handles[index]._actor_id.hex()) for index in indices]
+        actors = [actor_entry(self.handles[index]) for index in indices]
         ports = {actor["Address"]["IPAddress"]: actor["Address"]["Port"] for actor in actors if actor}
         closed = [f"{node}, port {port}" for node, port in ports.items() if node and not answers(node, port)]
         if closed:
@@ -403,22 +402,6 @@ class ActorPool:
             if self.layout.synchronous:
                 raise Rollback from error
             raise Lost(index, error, lives=True) from error  # If the process is dead, the next call detects it.
-
-
-def _as_bytes(reference: Any) -> Any:
-    """Returns a reference to an object as bytes, which are valid while the caller keeps the reference.
-
-    If a restartable actor gets a reference as an argument, Ray prints an error about objects that go out of scope,
-    although the pool keeps them. The reference of a Ray Client has no such form, and is returned as it is.
-    """
-    from ray._private import worker
-
-    if type(reference) is not ray.ObjectRef:
-        return reference
-    modules: Any = ray.cloudpickle, worker.global_worker
-    pickled = modules[0].dumps(reference)
-    modules[1].core_worker.remove_object_ref_reference(reference)  # Pickling would keep the object for ever.
-    return pickled
 
 
 def ready_of(calls: Iterable[Any], count: int, seconds: float) -> list[Any]:

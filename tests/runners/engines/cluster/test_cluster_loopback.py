@@ -16,7 +16,7 @@ import json, logging, os, sys, tempfile
 os.environ["RAY_USAGE_STATS_ENABLED"] = "0"
 import ray
 from nashgossip.runners.engines.cluster.session import loopback, patiently
-from nashgossip.runners.engines.cluster.telemetry import without_telemetry
+from nashgossip.runners.engines.cluster.ray_internals import without_telemetry
 import psutil  # Ray's own copy
 
 class Somebody:

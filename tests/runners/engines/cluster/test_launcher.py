@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from nashgossip.runners.engines.cluster import launcher
+from nashgossip.runners.engines.cluster import launcher, ray_internals
 
 
 @pytest.mark.parametrize("used_in_block", [False, True])
@@ -25,7 +25,7 @@ def test_deferred_module_is_imported_at_its_first_use(used_in_block, monkeypatch
 @pytest.mark.slow
 @pytest.mark.parametrize("added", [[], ["--minimal"]])
 def test_agent_is_minimal_only_if_a_library_of_the_dashboard_is_missing(added, tmp_path):
-    script = tmp_path / launcher.METRICS_AGENT
+    script = tmp_path / ray_internals.METRICS_AGENT
     script.parent.mkdir()
     script.write_text("import sys; print(__name__, *sys.argv[1:])")
     if added:

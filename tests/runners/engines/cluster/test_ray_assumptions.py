@@ -53,7 +53,7 @@ from ray.util import list_named_actors
 from nashgossip.agents.actors.actor import fetch_plan, find_actor, was_restarted
 from nashgossip.agents.actors.compact import Compact
 from nashgossip.runners.engines.cluster import session as sessions
-from nashgossip.runners.engines.cluster.driver.actors import _as_bytes
+from nashgossip.runners.engines.cluster.ray_internals import reference_as_bytes
 
 from ....ray_runs import ray_session, wait_until
 
@@ -112,7 +112,7 @@ def test_labels_are_selected_as_nodes_are_counted() -> None:
 LOCAL_NODE = """
 import gc, os, sys, ray, psutil
 from nashgossip.runners import Deployment
-from nashgossip.runners.engines.cluster import launcher, session
+from nashgossip.runners.engines.cluster import launcher, ray_internals, session
 
 def state(names=launcher.DEFERRED + launcher.SERIALIZED):
     return [name for name in names if name in sys.modules], gc.isenabled()
@@ -124,7 +124,7 @@ def registers_serializers():
 
 with session.ray_session(Deployment(address="local", workers=1)):
     (raylet,) = (child for child in psutil.Process().children() if child.name() == "raylet")
-    assert " ".join(raylet.cmdline()).count(launcher.__file__) == len(launcher.SCRIPTS)
+    assert " ".join(raylet.cmdline()).count(launcher.__file__) == len(ray_internals.SCRIPTS)
     assert "ray.dashboard.optional_deps" not in sys.modules
     assert (found := ray.get(ray.remote(state).remote())) == ([], True), found
     assert ray.get(ray.remote(registers_serializers).remote())
@@ -172,7 +172,7 @@ def test_a_named_actor_is_listed_until_it_has_died_for_the_last_time() -> None:
     plan = SimpleNamespace(blueprints_by_graph=[[]])
     assert ray.get(handle.gpus.remote([ray.put(Compact(plan))]), timeout=120) == (plan, "")  # as it asked for none
     stored = ray.put(Compact(plan))
-    assert isinstance(pickled := _as_bytes(stored), bytes)
+    assert isinstance(pickled := reference_as_bytes(stored), bytes)
     assert ray.get(handle.gpus.remote([pickled]), timeout=120) == (plan, "")
     key, counts = stored.hex().encode(), ray._private.worker.global_worker.core_worker.get_all_reference_counts
     assert counts()[key]["local"] == 1  # so the plan is freed with its reference

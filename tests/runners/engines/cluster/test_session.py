@@ -15,7 +15,7 @@ from ray._private.utils import check_version_info
 from typer.testing import CliRunner
 
 from nashgossip.runners.cli import main as command
-from nashgossip.runners.engines.cluster import reaper
+from nashgossip.runners.engines.cluster import ray_internals, reaper
 from nashgossip.runners.engines.cluster import session as sessions
 
 from ....ray_runs import wait_until
@@ -177,7 +177,7 @@ def test_what_ray_warns_of_is_handed_on(capsys: pytest.CaptureFixture[str]) -> N
     assert "print_to_stdstream(" in inspect.getsource(worker.listen_error_messages)
     told: list[str] = []
     before = worker.print_to_stdstream
-    with sessions.warnings_of_ray(told.append):
+    with ray_internals.warnings_of_ray(told.append):
         worker.print_to_stdstream({"lines": ["100 workers"], "pid": "raylet", "is_err": False}, ignore_prefix=False)
     assert (told, capsys.readouterr().out) == (["100 workers"], "")
     assert worker.print_to_stdstream is before

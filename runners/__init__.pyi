@@ -50,13 +50,13 @@ from .reports.plots.graph import draw_graph as draw_graph
 from .reports.plots.matrices import draw_influence as draw_influence
 from .reports.plots.mixtures import draw_mixtures as draw_mixtures
 from .reports.plots.samples import draw_samples as draw_samples
-from .runs.classify import classify as classify
-from .runs.generate import generate as generate
-from .runs.personal import load_personal as load_personal
 from .runs.records import read_records as read_records
 from .runs.run import Run as Run
 from .runs.run import read_run as read_run
 from .runs.session import run_experiment as run_experiment
+from .runs.trained.classify import classify as classify
+from .runs.trained.generate import generate as generate
+from .runs.trained.personal import load_personal as load_personal
 from .storage.paths import RunPath as RunPath
 from .storage.paths import run_path as run_path
 from .studies.compare import compare as compare

@@ -2,8 +2,6 @@ from .directory import RunDirectoryError as RunDirectoryError
 from .records import RecordWriter as RecordWriter
 from .samples import Sheet as Sheet
 from .samples import read_sheets as read_sheets
-from .synthetic import GenerationError as GenerationError
-from .synthetic import Synthetic as Synthetic
 from .trackers import MissingExtraError as MissingExtraError
 from .trackers import MlflowObserver as MlflowObserver
 from .trackers import Observer as Observer
@@ -12,4 +10,6 @@ from .trackers import PlayerMetrics as PlayerMetrics
 from .trackers import TensorBoardObserver as TensorBoardObserver
 from .trackers import WandbObserver as WandbObserver
 from .trackers import open_observers as open_observers
+from .trained.synthetic import GenerationError as GenerationError
+from .trained.synthetic import Synthetic as Synthetic
 from .writer import RunWriter as RunWriter

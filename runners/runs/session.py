@@ -40,13 +40,13 @@ from ..storage.paths import RunPath
 from .checkpointing import checkpointing_of
 from .interruption import interruptible
 from .introduction import introduce
-from .personal import keep_personal
 from .progress import Progress, optional_display, showing_play
 from .records import MOST_PLAYERS, RecordWriter, read_measurements, read_trace
 from .run import Run
 from .samples import Story, draw_sheet, write_sheet
-from .stored_models import keep_columns, keep_models
 from .trackers import Observer, PlayerMetrics, open_observers
+from .trained.personal import keep_personal
+from .trained.stored_models import keep_columns, keep_models
 from .writer import RunWriter, unwritten
 
 _FEW = 20

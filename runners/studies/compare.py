@@ -16,8 +16,8 @@ from ..experiments.experiment import DESCRIPTIVE_KEYS
 from ..experiments.files.loading import dump_experiment
 from ..plain_values import finite
 from ..runs.axes import records_with_axes, timeline_of
-from ..runs.personal import load_personal
 from ..runs.run import Run, as_run
+from ..runs.trained.personal import load_personal
 from ..storage.credentials import without_credentials
 from ..storage.file_names import readable
 from ..storage.paths import RunPath

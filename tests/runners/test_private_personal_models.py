@@ -17,7 +17,7 @@ from nashgossip.runners import Measurements, generate, load_personal, rounds, vi
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.runs.synthetic import GenerationError
+from nashgossip.runners.runs.trained.synthetic import GenerationError
 from nashgossip.runners.studies.columns.smoothing import smoothed_log_likelihood
 
 FAMILY = Bernoulli((40,))

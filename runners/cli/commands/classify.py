@@ -24,7 +24,7 @@ def classify(
 
     Prints the three most probable classes of each file or row. A personal model is used if the player has one.
     """
-    from ...runs.classify import classify as probabilities_of
+    from ...runs.trained.classify import classify as probabilities_of
     from ...storage.export import write_table
 
     with terminal() as term:

@@ -36,7 +36,7 @@ def generate(
 
     Tables have the columns, categories and units of the original table. The private data is not needed.
     """
-    from ...runs.generate import generate as rows_of
+    from ...runs.trained.generate import generate as rows_of
 
     with terminal() as term:
         with term.request():

@@ -7,7 +7,7 @@ from typer.testing import CliRunner
 
 from nashgossip.runners import generate, read_run, run_experiment
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.runs.synthetic import GenerationError
+from nashgossip.runners.runs.trained.synthetic import GenerationError
 from nashgossip.runners.studies.study import StudyFile
 
 from ...agents.models.test_trees import patients

@@ -19,7 +19,7 @@ from nashgossip.runners.experiments.building import build_game  # noqa: E402
 from nashgossip.runners.experiments.files.loading import experiment_of  # noqa: E402
 from nashgossip.runners.experiments.prepare import prepare  # noqa: E402
 from nashgossip.runners.experiments.sections.model.devices import device_notes, devices_of, idle_gpu_notes  # noqa: E402
-from nashgossip.runners.runs.generate import generate  # noqa: E402
+from nashgossip.runners.runs.trained.generate import generate  # noqa: E402
 from nashgossip.runners.studies.idle_gpus import study_gpu_notes  # noqa: E402
 from nashgossip.runners.studies.run import study  # noqa: E402
 

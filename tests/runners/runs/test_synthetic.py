@@ -14,7 +14,7 @@ from nashgossip.games import Space, Variable
 from nashgossip.games.data.tables.columns import Column
 from nashgossip.runners import generate, run_experiment
 from nashgossip.runners.runs import GenerationError, Synthetic
-from nashgossip.runners.runs.synthetic import DeferredBatches
+from nashgossip.runners.runs.trained.synthetic import DeferredBatches
 
 TEXT = Variable("text", "categorical", (2,), categories=256)
 IMAGE = Variable("image", "real", (2, 2))

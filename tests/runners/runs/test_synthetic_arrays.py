@@ -12,7 +12,7 @@ from nashgossip.games.data.tables.columns import Column
 from nashgossip.games.data.texts import load_texts
 from nashgossip.runners import generate, run_experiment
 from nashgossip.runners.runs import GenerationError, Synthetic
-from nashgossip.runners.runs.synthetic import DeferredBatches
+from nashgossip.runners.runs.trained.synthetic import DeferredBatches
 
 VARIABLES = {
     "image": Variable("image", "real", (2, 2)),

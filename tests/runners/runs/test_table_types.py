@@ -11,7 +11,7 @@ import yaml
 from nashgossip.runners import generate, run_experiment
 from nashgossip.runners.experiments.files.loading import load_experiment
 from nashgossip.runners.experiments.sections.data.loading import load_data
-from nashgossip.runners.runs.synthetic import DeferredBatches
+from nashgossip.runners.runs.trained.synthetic import DeferredBatches
 
 
 @pytest.fixture(scope="module")

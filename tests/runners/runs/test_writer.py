@@ -4,7 +4,8 @@ import dataclasses
 
 import pytest
 
-from nashgossip.runners import Run, build_game, dump_experiment, load_experiment, play
+from nashgossip.runners import Run, build_game, load_experiment, play
+from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.runs import RunWriter
 from nashgossip.runners.storage.directory import BusyError
 

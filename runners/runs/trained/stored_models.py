@@ -8,29 +8,29 @@ from typing import Any
 
 import numpy as np
 
-from ...agents import Commons, ExponentialFamilyModel, GenerativeModel
-from ...agents.blueprint import model_of
-from ...agents.garbage import allocating_in_bulk
-from ...games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space, Variable, family_for
-from ...games.data.tables.columns import Column
-from ...games.data.tables.gap_variables import without_gaps
-from ...topology._support.json_text import load_json
-from .._compat.upgrade import upgraded_checkpoint
-from ..engines.observation import Observation
-from ..evaluation.quality.examiner import table_columns
-from ..experiments.building import build_game
-from ..experiments.experiment import Experiment
-from ..experiments.files.inputs import GAME_INPUTS
-from ..experiments.files.loading import load_stored
-from ..experiments.players import model_factories
-from ..experiments.sections.model.devices import on_present_devices
-from ..experiments.sections.player_names import by_player
-from ..storage.atomic import write_whole
-from ..storage.checkpoints import CheckpointStore, stores_in
-from ..storage.paths import RunPath
+from ....agents import Commons, ExponentialFamilyModel, GenerativeModel
+from ....agents.blueprint import model_of
+from ....agents.garbage import allocating_in_bulk
+from ....games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space, Variable, family_for
+from ....games.data.tables.columns import Column
+from ....games.data.tables.gap_variables import without_gaps
+from ....topology._support.json_text import load_json
+from ..._compat.upgrade import upgraded_checkpoint
+from ...engines.observation import Observation
+from ...evaluation.quality.examiner import table_columns
+from ...experiments.building import build_game
+from ...experiments.experiment import Experiment
+from ...experiments.files.inputs import GAME_INPUTS
+from ...experiments.files.loading import load_stored
+from ...experiments.players import model_factories
+from ...experiments.sections.model.devices import on_present_devices
+from ...experiments.sections.player_names import by_player
+from ...storage.atomic import write_whole
+from ...storage.checkpoints import CheckpointStore, stores_in
+from ...storage.paths import RunPath
+from ..records import MOST_PLAYERS
+from ..run import Run, RunDirectoryError
 from .conditions import rows_given
-from .records import MOST_PLAYERS
-from .run import Run, RunDirectoryError
 from .synthetic import GenerationError
 from .within_rules import rows_within_rules
 

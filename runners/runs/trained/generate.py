@@ -8,19 +8,19 @@ from typing import Any
 
 import numpy as np
 
-from ...games import Batch, Space
-from ...games.data.sets.words import Alphabet
-from ...games.data.tables.columns import Column
-from ...topology import require_name
-from ...topology.graph import first_names
-from ..evaluation.outcome import Outcome
-from ..evaluation.quality.examiner import table_columns
-from ..experiments.sections.data.loading import lexicon_of
-from ..storage.stored import Stored
+from ....games import Batch, Space
+from ....games.data.sets.words import Alphabet
+from ....games.data.tables.columns import Column
+from ....topology import require_name
+from ....topology.graph import first_names
+from ...evaluation.outcome import Outcome
+from ...evaluation.quality.examiner import table_columns
+from ...experiments.sections.data.loading import lexicon_of
+from ...storage.stored import Stored
+from ..records import evenly_spaced
+from ..run import Run
 from .conditions import condition_of, rows_given
 from .personal import load_personal, personal_owners
-from .records import evenly_spaced
-from .run import Run
 from .stored_models import StoredPlayer, players_of, stored_players
 from .synthetic import IN_MEMORY, DeferredBatches, GenerationError, Synthetic
 from .within_rules import rule_notes

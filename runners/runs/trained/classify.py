@@ -7,26 +7,26 @@ from typing import Any
 
 import numpy as np
 
-from ...agents import HasClasses
-from ...games import Space, Variable
-from ...games.data.classes import class_names
-from ...games.data.coding import Scale
-from ...games.data.dataset import batch_with_gaps
-from ...games.data.errors import warn_misread
-from ...games.data.media.encoders import Encoder, EncoderError, load_encoder
-from ...games.data.tables.columns import Column
-from ...topology import require_name
-from ...topology.graph import first_names
-from ..experiments.experiment import Experiment
-from ..experiments.files.encoder_record import without_recorded_options
-from ..experiments.sections.data.encoders import encoders_of
-from ..experiments.sections.data.loading import entries_of
-from ..experiments.sections.data.sources import options_of
-from ..experiments.sections.model.personal import personal_sections
-from ..storage.stored import Stored
+from ....agents import HasClasses
+from ....games import Space, Variable
+from ....games.data.classes import class_names
+from ....games.data.coding import Scale
+from ....games.data.dataset import batch_with_gaps
+from ....games.data.errors import warn_misread
+from ....games.data.media.encoders import Encoder, EncoderError, load_encoder
+from ....games.data.tables.columns import Column
+from ....topology import require_name
+from ....topology.graph import first_names
+from ...experiments.experiment import Experiment
+from ...experiments.files.encoder_record import without_recorded_options
+from ...experiments.sections.data.encoders import encoders_of
+from ...experiments.sections.data.loading import entries_of
+from ...experiments.sections.data.sources import options_of
+from ...experiments.sections.model.personal import personal_sections
+from ...storage.stored import Stored
+from ..run import Run
 from .new_rows import NewRows, Rows
 from .personal import load_personal
-from .run import Run
 from .stored_models import StoredPlayer, stored_players
 
 _COMPARED_ROWS = 16

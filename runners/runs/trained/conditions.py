@@ -8,12 +8,12 @@ from typing import Any, cast
 
 import numpy as np
 
-from ...agents import GenerativeModel
-from ...games import Batch, Space, Variable
-from ...games.data.errors import abridged
-from ...games.data.tables.columns import EPOCH, Column, key_of, number_in
-from ...games.data.tables.grid import EMPTY
-from ...topology import require_name
+from ....agents import GenerativeModel
+from ....games import Batch, Space, Variable
+from ....games.data.errors import abridged
+from ....games.data.tables.columns import EPOCH, Column, key_of, number_in
+from ....games.data.tables.grid import EMPTY
+from ....topology import require_name
 from .synthetic import GenerationError
 
 _AT_ONCE, _RAREST = 10_000, 1e-4

@@ -13,13 +13,13 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ...games import Batch, Variable
-from ...games.data.sets.words import Alphabet
-from ...games.data.tables.columns import Column
-from ...games.data.tables.grid import PRESENT
-from ...games.data.texts import decode_texts
-from ...games.space import is_text
-from ..storage.atomic import whole_file
+from ....games import Batch, Variable
+from ....games.data.sets.words import Alphabet
+from ....games.data.tables.columns import Column
+from ....games.data.tables.grid import PRESENT
+from ....games.data.texts import decode_texts
+from ....games.space import is_text
+from ...storage.atomic import whole_file
 
 _LOG = logging.getLogger(__name__)
 

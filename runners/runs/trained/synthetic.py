@@ -11,16 +11,16 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ...games import Batch, Space, Variable
-from ...games.data.sets.words import Alphabet
-from ...games.data.tables.columns import Column, table_of
-from ...games.data.tables.stored_types import typed_frame
-from ...games.data.texts import decode_texts
-from ...games.space import is_text
-from ..storage.atomic import whole_folder
-from ..storage.export import TABLE_SUFFIXES, TableLimitError, require_fit, write_table
-from ..storage.file_names import readable
-from .samples import is_image
+from ....games import Batch, Space, Variable
+from ....games.data.sets.words import Alphabet
+from ....games.data.tables.columns import Column, table_of
+from ....games.data.tables.stored_types import typed_frame
+from ....games.data.texts import decode_texts
+from ....games.space import is_text
+from ...storage.atomic import whole_folder
+from ...storage.export import TABLE_SUFFIXES, TableLimitError, require_fit, write_table
+from ...storage.file_names import readable
+from ..samples import is_image
 from .synthetic_arrays import NamedArray, arrays_of, write_arrays
 
 IN_MEMORY = 1_000_000

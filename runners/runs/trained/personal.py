@@ -5,20 +5,20 @@ from dataclasses import asdict
 from functools import partial
 from typing import Any
 
-from ...agents.models.protocol import lift_budget
-from ...agents.personal.building import build_personal, personal_model_of, personal_variables
-from ...games import FleetGame, Game, Space, Variable
-from ...games.model_traits import building_on_cpu
-from ...topology.graph import first_names
-from ..engines.observation import Observation
-from ..evaluation.outcome import Outcome
-from ..experiments.files.loading import load_stored
-from ..experiments.sections.model.personal import personal_of, personal_sections
-from ..storage.checkpoints import CheckpointStore
-from ..storage.paths import RunPath
-from ..storage.stored import Stored
-from .directory import PERSONAL_MODELS, RunDirectoryError
-from .run import Run
+from ....agents.models.protocol import lift_budget
+from ....agents.personal.building import build_personal, personal_model_of, personal_variables
+from ....games import FleetGame, Game, Space, Variable
+from ....games.model_traits import building_on_cpu
+from ....topology.graph import first_names
+from ...engines.observation import Observation
+from ...evaluation.outcome import Outcome
+from ...experiments.files.loading import load_stored
+from ...experiments.sections.model.personal import personal_of, personal_sections
+from ...storage.checkpoints import CheckpointStore
+from ...storage.paths import RunPath
+from ...storage.stored import Stored
+from ..directory import PERSONAL_MODELS, RunDirectoryError
+from ..run import Run
 from .stored_models import stored_players
 
 

@@ -7,22 +7,22 @@ from typing import Any
 
 import numpy as np
 
-from ...games import BatchError, Space, Variable
-from ...games.data.arrays import dataset_of_arrays
-from ...games.data.dataset import Values, values_of
-from ...games.data.errors import DatasetCorrupt, DatasetNotFound, abridged
-from ...games.data.images import media_type
-from ...games.data.media.encoders import Encoder
-from ...games.data.media.folders import files_in
-from ...games.data.media.paired import column_values, media_columns
-from ...games.data.media.values import Medium, RawValues
-from ...games.data.media.variables import converted, with_encoders
-from ...games.data.npz import read_archive
-from ...games.data.tables.columns import Column, NumberReader, Table, conventions_of, key_of, words_of
-from ...games.data.tables.table import TABLE_SUFFIXES, read_cells
-from ...games.data.texts import read_text
-from ...games.space import is_text
-from ...topology import require_name
+from ....games import BatchError, Space, Variable
+from ....games.data.arrays import dataset_of_arrays
+from ....games.data.dataset import Values, values_of
+from ....games.data.errors import DatasetCorrupt, DatasetNotFound, abridged
+from ....games.data.images import media_type
+from ....games.data.media.encoders import Encoder
+from ....games.data.media.folders import files_in
+from ....games.data.media.paired import column_values, media_columns
+from ....games.data.media.values import Medium, RawValues
+from ....games.data.media.variables import converted, with_encoders
+from ....games.data.npz import read_archive
+from ....games.data.tables.columns import Column, NumberReader, Table, conventions_of, key_of, words_of
+from ....games.data.tables.table import TABLE_SUFFIXES, read_cells
+from ....games.data.texts import read_text
+from ....games.space import is_text
+from ....topology import require_name
 
 Rows = tuple[list[str], list[Values]]
 """The names of some rows, and the values of each variable that they have."""

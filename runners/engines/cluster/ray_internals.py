@@ -3,7 +3,7 @@
 What happens if a name is missing depends on its purpose:
 
 - A guard for loopback or against telemetry raises `UnsupportedRayError` before Ray starts.
-- A patch for a faster start or for a better message is skipped. Ray then behaves as it does by default.
+- A patch for a faster start, or for tokens, signals and messages, is skipped. Ray then behaves as it does by default.
 - A query that a run cannot do without raises `UnsupportedRayError`, which gives the name and a remedy.
 
 `launcher` loads this file outside the package, so it imports only the standard library and Ray.
@@ -196,17 +196,22 @@ def provide_token() -> None:
     """
     # Suppress the message about token authentication that Ray logs at every start.
     logging.getLogger("ray._private.authentication").setLevel(logging.ERROR)
-    loader = _find("ray._raylet", "AuthenticationTokenLoader")  # Ray 2.50 has no tokens.
-    if loader is not None and not loader.instance().has_token(ignore_auth_mode=True):
+    try:
+        loader = _find("ray._raylet", "AuthenticationTokenLoader").instance()
+        reset_cache = loader.reset_cache
+        has_token = loader.has_token(ignore_auth_mode=True)
+    except (AttributeError, TypeError):  # Ray 2.50 has no tokens, and a Ray with another loader creates its own.
+        return
+    if not has_token:
         os.environ["RAY_AUTH_TOKEN"] = secrets.token_hex(32)
-        loader.instance().reset_cache()
+        reset_cache()
 
 
 def check_token(address: str) -> None:
     """Raises Ray's AuthenticationError if the cluster at `host:port` refuses the token of this process."""
     ensure_token = _find("ray._private.authentication.authentication_token_setup", "ensure_token_if_auth_enabled")
     connect = _find("ray._raylet", "GcsClient")
-    if ensure_token is not None and connect is not None:
+    if "create_token_if_missing" in _parameters(ensure_token) and connect is not None:
         ensure_token(create_token_if_missing=False)  # Without a token, the next line would end this process.
         connect(address=address)
 

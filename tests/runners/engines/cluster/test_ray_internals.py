@@ -199,6 +199,15 @@ def test_names_that_only_improve_messages_may_be_missing(monkeypatch):
     assert ray_internals.reference_as_bytes(reference) is reference
 
 
+@pytest.mark.parametrize("methods", [{"has_token": lambda **_: False}, {"has_token": bool, "reset_cache": print}])
+def test_the_token_is_left_to_ray_if_its_loader_has_changed(methods, monkeypatch):
+    loader = SimpleNamespace(instance=lambda: SimpleNamespace(**methods))
+    monkeypatch.setattr("ray._raylet.AuthenticationTokenLoader", loader, raising=False)
+    monkeypatch.delenv("RAY_AUTH_TOKEN", raising=False)
+    ray_internals.provide_token()
+    assert "RAY_AUTH_TOKEN" not in os.environ
+
+
 def test_the_token_check_is_left_to_ray_if_a_name_is_missing(monkeypatch):
     remove(monkeypatch, "_raylet.GcsClient")
     ray_internals.check_token("unused")

@@ -4,6 +4,7 @@ from ...agents._compat.parameter_vectors import loads_longer_vectors
 from ...topology._compat.adapters import Adapter, old_members, takes_old
 from ...topology._compat.fields import old_dataclass, old_field
 from .averaging import loads_averaged_models
+from .run_writing import with_writing_methods
 from .simulation_state import loads_earlier_states
 
 MOVED: dict[str, dict[str, str]] = {
@@ -69,6 +70,9 @@ MODULES: dict[str, str] = {
     "runners.engines.cluster.failures": "runners.engines.cluster.driver.failures runners.engines.cluster.driver.actors",
     "runners.engines.cluster.layout": "runners.engines.cluster.driver.layout runners.engines.cluster.deployment",
     "runners.engines.cluster.released": "runners._compat.cluster",
+    "runners.engines.cluster.launcher": "runners.engines.cluster.ray_internals",
+    "runners.engines.cluster.session": "runners.engines.cluster.ray_internals",
+    "runners.engines.cluster.telemetry": "runners.engines.cluster.ray_internals",
     "runners.engines.cluster.supervisor": (
         "runners.engines.cluster.driver.supervisor runners.engines.cluster.driver.counts runners.engines.cluster.play"
     ),
@@ -219,9 +223,19 @@ MODULES: dict[str, str] = {
     "runners.runs.checkpointing": (
         "runners.engines.checkpointing runners.engines.cluster.checkpointing runners._compat.upgrade"
     ),
+    "runners.runs.classify": "runners.runs.trained.classify",
+    "runners.runs.conditions": "runners.runs.trained.conditions",
+    "runners.runs.generate": "runners.runs.trained.generate",
     "runners.runs.meanwhile": "runners.runs.progress",
+    "runners.runs.new_rows": "runners.runs.trained.new_rows",
+    "runners.runs.personal": "runners.runs.trained.personal",
+    "runners.runs.run": "runners.runs.directory runners.runs.provenance runners.runs.writer",
+    "runners.runs.stored_models": "runners.runs.trained.stored_models",
     "runners.runs.story": "runners.runs.samples",
+    "runners.runs.synthetic": "runners.runs.trained.synthetic",
+    "runners.runs.synthetic_arrays": "runners.runs.trained.synthetic_arrays",
     "runners.runs.upgrade": "runners._compat.upgrade",
+    "runners.runs.within_rules": "runners.runs.trained.within_rules",
     "runners.storage.formats": "runners.storage.directory",
     "runners.storage.lock": "runners.storage.directory",
     "runners.storage.mirror": "runners.storage.directory",
@@ -364,7 +378,8 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
                 *("path", "experiment", "about", "graph", "run", "detailed", "player_rows", "names", "measurements"),
                 *("prediction", "players", "summary", "expected", "diagnosis", "events", "notes"),
             ),
-            old_members(foretell="write_expected_errors", looks="measurements"),
+            old_members(looks="measurements"),
+            with_writing_methods,
         ]
     },
     "runners.runs.trackers": {

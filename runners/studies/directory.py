@@ -13,7 +13,8 @@ from ...topology._support.json_text import load_json
 from .._compat.mislabelled_trials import is_mislabelled, mislabelled_note
 from .._compat.old_study_keys import renewed_result
 from ..experiments.experiment import DESCRIPTIVE_KEYS
-from ..runs.run import about, parquet_bytes
+from ..runs.provenance import about
+from ..runs.writer import parquet_bytes
 from ..storage.atomic import write_whole
 from ..storage.credentials import without_credentials
 from ..storage.directory import FORMAT, format_of, is_vacant, only_writer, write_format

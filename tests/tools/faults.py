@@ -27,7 +27,7 @@ FAULTS = {
         ("reached = edges.self_weights > 0", "reached = edges.self_weights >= 0"),
         ("scale = (1 - kept) /", "scale = kept /"),
     ],
-    ("games/theory/equilibrium.py", "games/theory/test_equilibrium.py games/test_listening.py"): [
+    ("games/theory/equilibrium.py", "games/theory/test_equilibrium.py agents/exchange/rows/test_listening.py"): [
         ("np.eye(len(anchored)) - self.listening", "np.eye(len(anchored)) - self.listening.T"),
         ("response += self.listening @ mu", "response -= self.listening @ mu"),
         ("kl(self.best_response(mu), mu)", "kl(mu, self.best_response(mu))"),
@@ -56,7 +56,10 @@ FAULTS = {
     ("agents/exchange/rows/best_response.py", "agents/test_player.py"): [
         ('rng = player.streams["generate"]', 'rng = player.streams["measure"]'),
     ],
-    ("agents/exchange/rows/mixture.py", "agents/test_player.py agents/test_memory.py games/test_listening.py"): [
+    (
+        "agents/exchange/rows/mixture.py",
+        "agents/test_player.py agents/test_memory.py agents/exchange/rows/test_listening.py",
+    ): [
         ("(batch, weight / total, is_own)", "(batch, weight, is_own)"),
         ("alpha_ij * (len(message.batch) / rows)", "alpha_ij"),
         ("0 if drawn.shared else index + 1", "0"),
@@ -68,21 +71,27 @@ FAULTS = {
     ("agents/sender.py", "agents/test_player.py agents/test_memory.py"): [
         ("for listener in listeners:", "for listener in listeners[:-1] or listeners:"),
     ],
-    ("runners/engines/local/world.py", "runners/engines/test_virtual.py runners/engines/test_asynchrony.py"): [
+    (
+        "runners/engines/local/world.py",
+        "runners/engines/local/test_virtual.py runners/engines/local/test_asynchrony.py",
+    ): [
         ("takes / self._network.speed", "takes * self._network.speed"),
     ],
-    ("runners/engines/local/transport.py", "runners/engines/test_virtual.py runners/engines/test_asynchrony.py"): [
+    (
+        "runners/engines/local/transport.py",
+        "runners/engines/local/test_virtual.py runners/engines/local/test_asynchrony.py",
+    ): [
         ("rng.random() < link.loss", "rng.random() > link.loss"),
         ("+ path.fixed + remaining) / unit", "+ path.fixed + remaining)"),
     ],
-    ("runners/engines/local/waiting.py", "runners/engines/test_waiting.py"): [
+    ("runners/engines/local/waiting.py", "runners/engines/local/test_waiting.py"): [
         ("all(round_ > last for", "all(round_ >= last for"),
         ("self._pending += round_ == self.awaited", "self._pending += 0"),
     ],
-    ("runners/engines/local/shared_links.py", "runners/engines/test_shared_links.py"): [
+    ("runners/engines/local/shared_links.py", "runners/engines/local/test_shared_links.py"): [
         ("0.0) * len(active) / self.rate", "0.0) / self.rate"),
     ],
-    ("runners/engines/local/loop.py", "runners/engines/test_rounds.py"): [
+    ("runners/engines/local/loop.py", "runners/engines/local/test_rounds.py"): [
         ("last = now >= self.moves", "last = now >= self.moves - 1"),
     ],
 }

@@ -313,7 +313,7 @@ LISTED = {
     "data.reading_rules": ("applies only to files that earlier versions misread, and is set for their runs",),
     "network.compute.kind": ("a fleet has exponential compute times anyway", "fleet", "fleet on arrays"),
     "network.compute.mean": ("is the unit of virtual time, which matters only beside other times", "virtual"),
-    "network.in_seconds": ("labels simulated time; tests/runners/experiments/test_units.py tests it",),
+    "network.in_seconds": ("labels simulated time; tests/runners/experiments/files/test_units.py tests it",),
     "network.edges.ordered": ("applies only to an edge whose messages can overtake each other", "virtual"),
     "network.read_at": ("matters only if a message arrives during a move", "virtual"),
     "play.mode": ("players that move together on a perfect network are synchronous anyway", "rounds", "virtual"),

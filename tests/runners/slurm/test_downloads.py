@@ -7,9 +7,9 @@ from nashgossip.games.data import load_mnist_format
 from nashgossip.runners.cli.main import app
 
 from ...games.data.conftest import serve as serve
-from ...games.data.test_datasets import places as places
-from ...games.data.test_datasets import publish as publish
-from ...games.data.test_datasets import tiny, write
+from ...games.data.sets.test_datasets import places as places
+from ...games.data.sets.test_datasets import publish as publish
+from ...games.data.sets.test_datasets import tiny, write
 
 
 def test_data_set_is_in_the_cache_when_the_script_is_written(places, publish, serve, monkeypatch):

@@ -1,0 +1,333 @@
+"""Python and experiment files obey the declared capabilities, and following the advice of a refusal works."""
+
+import itertools
+import random
+import re
+import runpy
+import warnings
+from dataclasses import dataclass, replace
+from functools import cache
+from pathlib import Path
+
+import pytest
+from typer.testing import CliRunner
+
+from nashgossip import Game, play
+from nashgossip.games import FleetGame, Gossip, game_features
+from nashgossip.games.fleet import FleetSchedule, NoShortcutError
+from nashgossip.games.game_features import FEATURES, features_of
+from nashgossip.runners import (
+    Cluster,
+    Fleet,
+    Measurements,
+    Network,
+    Rounds,
+    Virtual,
+    build_game,
+    load_experiment,
+    rounds,
+)
+from nashgossip.runners.cli.main import app
+from nashgossip.runners.engines.capabilities import ENGINE_SUPPORT, EXCHANGE_SUPPORT, RUN_FEATURES
+from nashgossip.runners.engines.compatibility import Setup
+from nashgossip.runners.experiments.capabilities import _Check, require_capabilities, review_capabilities
+from nashgossip.runners.experiments.experiment import ExperimentError
+from nashgossip.runners.experiments.files.loading import experiment_of
+from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.topology import IgnoredSettingWarning
+
+BASE = {
+    "name": "tiny",
+    "topology": {"generator": "complete", "arguments": {"n": 4}},
+    "model": {"family": "gaussian"},
+    "play": {"moves": 4, "samples": 10},
+}
+
+EXAMPLES = {
+    "gossip.style": ["gossip.style=push-pull"],
+    "gossip.fan_out": ["gossip.fan_out=2"],
+    "gossip.order": ["gossip.order=round-robin", "gossip.fan_out=1"],
+    "gossip.every": ["gossip.every=2"],
+    "gossip.fresh": ["gossip.fresh=true"],
+    "gossip.memory": ["gossip.memory=10"],
+    "gossip.echo": ["gossip.echo=0.2"],
+    "gossip.weights": ["gossip.weights=rows"],
+    "gossip.sampling": ["gossip.sampling=stratified"],
+    "gossip.encoding": ["gossip.encoding=compact"],
+    "gossip.balanced": ["gossip.balanced=true", "model={family: class-conditional-gaussian, smoothing: 1}"],
+    "rounding": ["gossip.encoding=compact-16"],
+    "model.kind": ["model={kind: table}", "data={source: random-tables}"],
+    "model.personal": ["model.personal.kind=conditional-gaussian"],
+    "data.stream": ["data.stream={rows: 5}"],
+    "conduct": ["conduct.players={1: {kind: poisoner, how: shift, by: 100}}"],
+    "defence": ["defence.clip=0.01"],
+    "verifier": ["verifier={kind: near, keep: 0.5, options: {point: 0}}"],
+    "alpha.rule": ["alpha.rule=learned"],
+    "commons": ["commons=['1']"],
+    "privacy": ["privacy={epsilon: 1, clip: 3}"],
+    "private curve": [
+        "privacy={epsilon: 1, clip: 3}",
+        "model.personal={kind: same, curve: true}",
+        "play.measurements=3",
+    ],
+    "play.metrics": ["play.metrics={size: 'builtins:id'}"],
+    "play.mode": ["play.mode=synchronous"],
+    "play.mode=neighbours": ["play.mode=neighbours"],
+    "play.deadline": ["play.deadline=2"],
+    "play.time_limit": ["play.time_limit=3"],
+    "play.exchange": ["play.exchange=d-psgd"],
+    "network.latency": ["network.latency=0.5"],
+    "network.latency.kind": ["network.latency={kind: exponential, mean: 0.5}"],
+    "network.loss": ["network.loss=0.2"],
+    "network.compute": ["network.compute=2", "network.latency=0.5"],
+    "network.compute.mean": ["network.compute=2"],
+    "network.compute.kind=exponential": ["network.compute=exponential"],
+    "network.compute.kind": ["network.compute={kind: lognormal, sigma: 0.5}"],
+    "network.read_at": ["network.read_at=start"],
+    "network.in_seconds": ["network.in_seconds=true"],
+    "network": ["network.churn={up: 8, down: 1}"],
+    "changes.kind=membership": ["changes={kind: membership, events: [[2, '0', leave]]}"],
+    "changes.kind=recurring": ["changes={kind: random-matching}"],
+    "changes.kind": ["changes={kind: failing-edges}"],
+    "audit.batches": ["audit.batches=2"],
+    "data.where": ["data.where=players"],
+    "cluster": ["cluster.cpus=1"],
+    "play.rate": ["play.rate=5"],
+    "play.patience": ["play.patience=5"],
+    "play.workers": ["play.workers=2"],
+    "play.checkpoint_seconds": ["play.checkpoint_seconds=5"],
+    "play.precision": ["play.precision=float64"],
+    "play.measurements": ["play.measurements=3"],
+    "play.regret_steps": ["play.regret_steps=1"],
+    "play.baseline": ["play.baseline=true"],
+    "data.test": ["data.test_share=0.2"],
+    "many measured": ["topology={generator: ring, arguments: {n: 1001}}", "play.measure=5", "data.rows=5"],
+    "data.source": ["data.source=digits"],
+    "alpha.scheme": ["alpha.scheme=degree"],
+    "player rows": ["data.train_rows=50"],
+    "player details": ["play.measure=5"],
+    "no parameters": ["model={kind: trees}", "data={source: random-tables}"],
+    "arrays": ["topology={generator: array_k_out, arguments: {n: 4, k: 2}}"],
+    "model.start=common": ["model.start=common"],
+}
+"""For each feature, the settings of an experiment that uses it."""
+
+NEED_THE_GAME = {"rounding", "private curve", "many measured", "no parameters"}
+
+SETUPS = [
+    *([f"play.runner={runner}", f"play.mode={mode}"] for runner, modes in ENGINE_SUPPORT.items() for mode in modes),
+    *([f"play.exchange={exchange}"] for exchange in EXCHANGE_SUPPORT),
+]
+
+
+def plan_of(settings):
+    return experiment_of(BASE, settings=list(settings))
+
+
+@cache
+def game_with(feature=None):
+    if feature == "play.metrics":
+        game = game_with()
+        return Game(game.graph, {p: replace(spec, metrics={"one": lambda view: 1.0}) for p, spec in game.specs.items()})
+    return build_game(plan_of(EXAMPLES.get(feature, [])))
+
+
+def attempt(call):
+    """Returns the result of a call or None, and the messages of its error and of its warnings about settings."""
+    with warnings.catch_warnings(record=True, action="always") as caught:
+        try:
+            result, error = call(), None
+        except ValueError as refusal:
+            result, error = None, str(refusal)
+    return result, error, [str(one.message) for one in caught if one.category is IgnoredSettingWarning]
+
+
+def test_every_feature_has_an_example_that_uses_it():
+    assert EXAMPLES.keys() == RUN_FEATURES.keys()
+    for name in EXAMPLES.keys() - NEED_THE_GAME:
+        assert name in _Check.of(plan_of(EXAMPLES[name]), None).keys
+    assert features_of(game_with()) == {}
+    for name in FEATURES:
+        assert name in features_of(game_with(name))
+
+
+def test_declarations_name_only_known_features():
+    supports = [*EXCHANGE_SUPPORT.values(), *(one for modes in ENGINE_SUPPORT.values() for one in modes.values())]
+    assert {name for one in supports for name in (*one.features, *one.ignored, *one.tolerated)} <= RUN_FEATURES.keys()
+
+
+def test_the_table_in_the_manual_is_current():
+    generator = runpy.run_path(str(Path(__file__).resolve().parents[3] / "docs/_extensions/capabilities.py"))
+    assert generator["PAGE"].read_text("utf-8") == generator["page"](), "run docs/_extensions/capabilities.py"
+
+
+# --- experiment files ------------------------------------------------------------------------------------------------
+
+
+def advice_in(message):
+    """Returns the alternatives that a message recommends, each as a list of settings."""
+    advice = message.rpartition("; ")[2].replace("use a generator of networkx", "set topology={generator: ring}")
+    alternatives = [one.removeprefix("set ") for one in advice.split(", or ") if one != "leave it out"]
+    return [re.split(", and set | and ", one) for one in alternatives]
+
+
+def follow_advice(settings):
+    """Checks each piece of advice about an experiment, and returns the settings that follow that of a refusal."""
+    plan = attempt(lambda: plan_of(settings))[0]
+    if plan is None:  # The schema rejects the pair.
+        return []
+    _, error, _ = attempt(lambda: require_capabilities(plan))
+    if error is not None:
+        followed = [[*settings, *advice] for advice in advice_in(error)]
+        assert followed, error
+        for one in followed:
+            require_capabilities(plan_of(one))
+        return followed
+    for key, warning in review_capabilities(plan).items():
+        for advice in advice_in(warning) if warning else ():
+            other = plan_of([*settings, *advice])
+            require_capabilities(other)
+            assert review_capabilities(other)[key] is None, (settings, warning)
+    return []
+
+
+@pytest.mark.parametrize("setup", SETUPS, ids=" ".join)
+def test_the_advice_works_for_each_feature_and_for_pairs(setup):
+    pairs = random.Random(" ".join(setup)).sample(list(itertools.combinations(EXAMPLES.values(), 2)), 15)
+    followed = [follow_advice([*setup, *settings]) for settings in (*EXAMPLES.values(), *(a + b for a, b in pairs))]
+    assert any(followed)
+
+
+def test_experiments_that_follow_the_advice_are_played():
+    names = [name for name in EXAMPLES if name.startswith(("gossip", "network", "changes", "play.dead", "conduct"))]
+    pairs = random.Random(0).sample(list(itertools.product(SETUPS, names)), 30)
+    plans = [plan_of(one) for setup, name in pairs for one in follow_advice([*setup, *EXAMPLES[name]])]
+    assert len(plans) > 10
+    for plan in plans:
+        ready, error, _ = attempt(lambda plan=plan: prepare(plan, examined=False))
+        assert error is None
+        if ready.engine.traits.in_process:
+            assert [*ready.engine(ready.game, seed=0, moves=3)][-1].time == 3
+
+
+def test_a_refusal_names_only_an_engine_that_plays_the_experiment():
+    with pytest.raises(ExperimentError) as refusal:
+        prepare(load_experiment("ring", ["network.churn={up: 8, down: 1}"]))
+    assert str(refusal.value) == (
+        "network.churn is set, which the runner 'rounds' does not support; set play.runner=virtual, or set "
+        "network.churn=null"
+    )
+
+
+@pytest.mark.parametrize("command", [["run"], ["study"], ["slurm", "run"], ["slurm", "study"]], ids=" ".join)
+def test_commands_refuse_before_they_write_anything(command, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    result = CliRunner().invoke(app, [*command, "ring", "--set", "play.runner=fleet", "--set", "defence.clip=0.1"])
+    assert result.exit_code == 2
+    assert "defence.clip is 0.1, which the runner 'fleet' does not support" in " ".join(result.output.split())
+    assert list(tmp_path.iterdir()) == []
+
+
+def test_variables_models_and_size_are_checked_once_the_game_is_built():
+    with pytest.raises(NoShortcutError, match="gossip.encoding is 'compact-16', .*; set play.runner=virtual"):
+        prepare(plan_of(["play.runner=fleet", *EXAMPLES["rounding"]]))
+    with pytest.raises(ValueError, match="a model without `get_parameters`.*; use the exchange 'data'$"):
+        prepare(plan_of(["play.exchange=fedavg", *EXAMPLES["no parameters"]]))
+    with pytest.warns(IgnoredSettingWarning, match="play.measure has no effect: .*; set play.runner=virtual"):
+        prepare(plan_of(["play.runner=fleet", *EXAMPLES["many measured"]]), examined=False)
+
+
+# --- Python ----------------------------------------------------------------------------------------------------------
+
+ENGINES = {
+    Setup("rounds"): Rounds(),
+    Setup("rounds", exchange="fedavg"): Rounds(exchange="fedavg"),
+    Setup("rounds", exchange="parameters"): Rounds(exchange="parameters"),
+    Setup("virtual"): Virtual(),
+    Setup("fleet"): Fleet(FleetSchedule("poisson"), threads=1),
+    Setup("fleet", "synchronous", strict=True): Fleet(threads=1),
+}
+
+
+def result_of(engine, game):
+    *_, last = engine(game, seed=0, moves=4, measurements=Measurements(3, baseline=False))
+    return last.messages, last.bytes, [rows.matrix().tolist() for rows in last.samples.values() if rows is not None]
+
+
+@pytest.mark.parametrize("setup", ENGINES, ids=lambda setup: f"{setup.runner} {setup.mode} {setup.exchange}")
+def test_no_feature_of_a_player_is_ignored_in_silence(setup):
+    engine = ENGINES[setup]
+    plain = result_of(engine, game_with())
+    for name in FEATURES:
+        if setup.exchange != "data" and name == "model.personal":
+            continue  # Its example is no network; see tests/agents/exchange/parameters.
+        game = game_with(name)
+        result, error, warned = attempt(lambda game=game: result_of(engine, game))
+        assert (error is not None) == bool(setup.having("refused", features_of(game))), (name, error)
+        assert error or warned or result != plain or name in ("play.metrics", "model.personal", "play.exchange"), name
+        for key, value in re.findall(r"use the (runner|exchange) '(\w+)'", " ".join([error or "", *warned])):
+            if (name, key) == ("play.exchange", "exchange"):
+                continue  # This advice changes the players, and not the engine.
+            advised = ENGINES[Setup(value) if key == "runner" else replace(setup, exchange=value)]
+            assert attempt(lambda game=game, advised=advised: result_of(advised, game))[1:] == (None, [])
+
+
+@pytest.mark.parametrize(
+    ("engine", "feature", "message"),
+    [
+        (
+            Rounds(exchange="fedavg"),
+            "defence",
+            "a defence (player 0) has no effect: the exchange 'fedavg' does not use it; use the exchange 'data', or "
+            "leave it out",
+        ),
+        (
+            Fleet(FleetSchedule("poisson")),
+            "gossip.memory",
+            "gossip.memory (player 0) has no effect: the runner 'fleet' does not use it; use the runner 'virtual', or "
+            "leave it out",
+        ),
+        (
+            Fleet(FleetSchedule("poisson")),
+            "gossip.fresh",
+            "gossip.fresh (player 0) has no effect: the engine's schedule replaces it; set it there, or leave it out",
+        ),
+        (
+            Virtual(Network(read_at="start"), mode="synchronous"),
+            None,
+            "a choice of network.read_at has no effect: the runner 'virtual' in the mode 'synchronous' does not use "
+            "it; use the mode 'asynchronous', or leave it out",
+        ),
+    ],
+)
+def test_play_warns_once(engine, feature, message):
+    assert attempt(lambda: play(game_with(feature), engine, moves=2))[1:] == (None, [message])
+
+
+def test_engine_functions_and_conversions_warn_too():
+    with pytest.warns(IgnoredSettingWarning, match="a defence .* the exchange 'parameters' does not use it"):
+        next(rounds(game_with("defence"), seed=0, moves=1, exchange="parameters"))
+    with pytest.warns(IgnoredSettingWarning, match="gossip.every .* has no effect on a fleet"):
+        FleetGame.of(game_with("gossip.every"))
+
+
+def test_an_experiment_warns_once_and_checks_a_game_that_replaces_its_own():
+    plan = plan_of(["play.exchange=fedavg", *EXAMPLES["data.stream"]])
+    assert len(attempt(lambda: [*prepare(plan).playthrough()])[2]) == 1
+    plan = plan_of(["play.exchange=fedavg"])
+    assert len(attempt(lambda: [*prepare(plan, game=game_with("defence")).playthrough()])[2]) == 1
+
+
+@pytest.mark.parametrize("engine", [*ENGINES.values(), Cluster()], ids=repr)
+def test_a_new_gossip_setting_is_refused_until_an_engine_declares_it(engine, monkeypatch):
+    @dataclass(frozen=True)
+    class NewGossip(Gossip):
+        shuffled: bool = False
+
+    monkeypatch.setattr(game_features, "Gossip", NewGossip)
+    for table in (FEATURES, RUN_FEATURES):
+        monkeypatch.setitem(table, "gossip.shuffled", game_features._gossip_feature("shuffled"))
+    game = game_with()
+    game = Game(game.graph, {p: replace(spec, gossip=NewGossip(shuffled=True)) for p, spec in game.specs.items()})
+    with pytest.raises(ValueError, match=r"does not support gossip.shuffled \(player 0\); leave out gossip.shuffled"):
+        play(game, engine, moves=1)

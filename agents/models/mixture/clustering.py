@@ -52,7 +52,7 @@ def _nearest(z: Matrix, centres: Matrix) -> Indices:
     return np.asarray((z @ centres.T - 0.5 * (centres**2).sum(axis=1)).argmax(axis=1))
 
 
-def principal_factors(centred: Matrix, rank: int, rng: np.random.Generator) -> Matrix:
+def principal_factors(centred: Matrix, rank: int, rng: np.random.Generator, *, iterations: int = 2) -> Matrix:
     """Returns W, `[rank, d]`, such that WᵀW is close to the best approximation of centredᵀ centred of this rank.
 
     Source: Halko, Martinsson & Tropp, *Finding Structure with Randomness*, 2011.
@@ -62,7 +62,7 @@ def principal_factors(centred: Matrix, rank: int, rng: np.random.Generator) -> M
     if len(centred) > 2 * (rank + _OVERSAMPLING):
         basis = rng.standard_normal((len(centred), rank + _OVERSAMPLING), np.float32)
         gram = centred @ centred.T if len(centred) < _SMALL_GRAM else None
-        for _ in range(2):
+        for _ in range(iterations):
             basis = _orthonormal(centred @ (centred.T @ basis) if gram is None else gram @ basis)
         centred = basis.T @ centred
     vectors = np.linalg.eigh(centred @ centred.T).eigenvectors

@@ -1,8 +1,8 @@
 """The conversion between batches and the standardised matrices on which a mixture is fitted."""
 
 from collections.abc import Container, Iterator, Sequence
-from dataclasses import dataclass
-from typing import TypeAlias
+from dataclasses import dataclass, field
+from typing import Any, TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
@@ -31,11 +31,15 @@ class Scale:
         centre, spread: a standardised value is (value − centre) / spread. They are numbers if all values share them, so
             that nearly constant pixels stay small, and otherwise arrays `[size]`.
         levels: the sorted values of a discrete variable, such as the 256 grey levels; empty for a continuous one.
+        grid: the sorted values to which the generated values of a continuous variable are rounded, if there are any.
+        whole: the positions of its values that are rounded to integers.
     """
 
     centre: float | Array
     spread: float | Array
     levels: Array
+    grid: Array = field(default_factory=lambda: np.empty(0))
+    whole: Indices = field(default_factory=lambda: np.empty(0, np.int64))
 
     @staticmethod
     def of(variable: Variable, batches: Sequence[Batch], *, by_value: bool = False) -> "Scale":
@@ -48,8 +52,7 @@ class Scale:
         if not arrays:
             value = float(np.clip(0, *variable.bounds))
             return Scale(value, 1.0, np.array([value]))
-        stride = -(-sum(a.size for a in arrays) // _INSPECTED)
-        sample = np.concatenate([a[::stride] for a in arrays], dtype=np.float64).clip(-1e100, 1e100)
+        sample = _inspected(arrays)
         levels = np.array([0.0, 1.0]) if variable.kind == "binary" else np.unique(sample)
         discrete = variable.kind == "binary" or len(levels) <= min(CODES, max(1, sample.size // 4))
         if by_value and not discrete and (len(variable.shape) < 2 or len(levels) > 0.9 * sample.size):
@@ -59,6 +62,37 @@ class Scale:
         constant = spread <= 1e-12 * np.abs(levels).max()
         return Scale(float(sample.mean()), 1.0 if constant else spread, levels if discrete else np.empty(0))
 
+    @staticmethod
+    def by_column(variable: Variable, batches: Sequence[Batch]) -> "Scale":
+        """Estimates a scale for each value, so that a fit does not depend on the unit of any of them.
+
+        The spread is the standard deviation, but at least an eighth of the range. A pixel that is nearly always black,
+        or a flag that is rarely set, therefore stays small.
+        """
+        arrays = [b[variable.name].reshape(len(b), -1) for b in batches if variable.name in b.space]
+        if not arrays:
+            return Scale.of(variable, batches)
+        sample = _inspected(arrays)
+        low = np.min([a.min(axis=0) for a in arrays], axis=0).astype(np.float64).clip(-1e100, 1e100)
+        high = np.max([a.max(axis=0) for a in arrays], axis=0).astype(np.float64).clip(-1e100, 1e100)
+        varies = high > low
+        centre = np.where(varies, sample.mean(axis=0), low)
+        spread = np.where(varies, np.maximum(sample.std(axis=0), (high - low) / 8), 1.0)
+        seen = np.vstack([sample, low, high])
+        whole = np.flatnonzero((seen == np.rint(seen)).all(axis=0))
+        grid = np.unique(seen)
+        if (len(whole) == variable.size and len(variable.shape) < 2) or len(grid) > min(CODES, sample.size // 4):
+            grid = np.empty(0)
+        return Scale(centre, spread, np.empty(0), grid, whole)
+
+    def restored(self, standardised: Matrix) -> Array:
+        """Returns the values `[n, size]` of a continuous variable in their own units, rounded like the real ones."""
+        values: Array = standardised.astype(np.float64) * self.spread + self.centre
+        values[:, self.whole] = np.rint(values[:, self.whole])
+        if len(self.grid):
+            return self.grid.take(_nearest(self.grid, values))
+        return values
+
     @property
     def standardised_levels(self) -> Matrix:
         """The levels after standardisation."""
@@ -66,11 +100,7 @@ class Scale:
 
     def nearest_level(self, values: Matrix) -> NDArray[np.uint8]:
         """Returns the index of the level that is nearest to each standardised value."""
-        levels = self.standardised_levels
-        gaps = np.diff(levels)
-        if len(gaps) and np.ptp(gaps) < 1e-3 * gaps[0]:  # Arithmetic is ten times as fast as a search.
-            return np.asarray(np.rint((values - levels[0]) / gaps.mean()).clip(0, len(gaps)), np.uint8)
-        return np.searchsorted(levels[:-1] + gaps / 2, values).astype(np.uint8)
+        return _nearest(self.standardised_levels, values)
 
 
 @dataclass(frozen=True, eq=False)
@@ -104,3 +134,17 @@ class Columns:
                 values /= scale.spread
                 np.clip(values, -_LARGEST, _LARGEST, out=x[:, at], casting="same_kind")
         return x
+
+
+def _inspected(arrays: Sequence[NDArray[Any]]) -> Array:
+    """Returns evenly spaced rows of the arrays, with about `_INSPECTED` values."""
+    stride = -(-sum(a.size for a in arrays) // _INSPECTED)
+    return np.concatenate([a[::stride] for a in arrays], dtype=np.float64).clip(-1e100, 1e100)
+
+
+def _nearest(levels: Matrix | Array, values: Matrix | Array) -> NDArray[np.uint8]:
+    """Returns the index of the nearest of at most 256 sorted levels for each value."""
+    gaps = np.diff(levels)
+    if len(gaps) and np.ptp(gaps) < 1e-3 * gaps[0]:  # Arithmetic is ten times as fast as a search.
+        return np.asarray(np.rint((values - levels[0]) / gaps.mean()).clip(0, len(gaps)), np.uint8)
+    return np.searchsorted(levels[:-1] + gaps / 2, values).astype(np.uint8)

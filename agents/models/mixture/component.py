@@ -28,6 +28,9 @@ _SLOPES = (-np.diff(np.exp(-0.5 * np.r_[np.inf, _KNOTS[:-1] + _STEP / 2, np.inf]
 _CURVATURES = (_MASSES * (_KNOTS**2 - 1) / np.sqrt(2)).astype(np.float32)
 """The same for the second Hermite polynomial (z² − 1) / √2."""
 
+_LARGEST_SHIFT = 0.25
+"""The limit of the correction in `match_mean`. Newton's method would overshoot for a rare value."""
+
 _JITTER = 0.5
 """The half-width of the noise that smooths the quantile maps of private rows, in standard deviations."""
 
@@ -133,11 +136,55 @@ class Component:
         """The number of factors."""
         return len(self.directions)
 
-    def draw(self, factors: Matrix, columns: Columns, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
-        """Draws one row for each vector of factors `[n, rank]`, and returns the values by variable, `[n, size]`."""
-        z = rng.standard_normal((len(factors), len(self.mean)), np.float32)
-        z *= np.sqrt(1 - self.coupling**2)
-        z += factors @ _scaled(self.directions * self.gains[:, None], self.coupling)
+    @property
+    def loadings(self) -> Matrix:
+        """W, `[rank, d]`."""
+        return _scaled(self.directions.astype(np.float32), self.lengths)
+
+    def residuals(self, x: Matrix, shares: Array) -> Matrix:
+        """Returns what the factors leave of the training rows `[n, d]`, times the square roots of their `shares`."""
+        centred = x - self.mean
+        centred *= np.sqrt(shares).astype(np.float32)[:, None]
+        scores = np.linalg.qr(centred @ self.loadings.T).Q
+        centred -= scores @ (scores.T @ centred)
+        return centred
+
+    def latent(self, factors: Matrix, noise: Matrix) -> Matrix:
+        """Returns z, `[n, d]`, for standard normal `factors`, `[n, rank]`, and `noise`, `[n, d]`, which it reuses."""
+        noise *= np.sqrt(1 - self.coupling**2)
+        noise += factors @ _scaled(self.directions * self.gains[:, None], self.coupling)
+        return noise
+
+    def match_mean(self, z: Matrix) -> None:
+        """Shifts latent rows in place, so that the mean of their continuous values is close to `mean`.
+
+        The sampling error of a mean would otherwise add up over the players that relay a class. The rows are centred,
+        and one step of Newton's method corrects for the curvature of the quantile maps.
+        """
+        z -= z.mean(axis=0)
+        z *= (len(z) / (len(z) - 1)) ** 0.5
+        reached = self.low + self.step * self._codes_at(z.copy()).mean(axis=0)
+        slope = self.step * (self.codes @ _SLOPES)
+        z += ((self.mean - reached) / slope.clip(min=1e-12)).clip(-_LARGEST_SHIFT, _LARGEST_SHIFT)
+
+    def standardised(self, z: Matrix) -> Matrix:
+        """Returns the standardised continuous values that the quantile maps give for z, which is overwritten."""
+        return self.low + self.step * self._codes_at(z)
+
+    def values(self, z: Matrix, columns: Columns) -> dict[str, NDArray[Any]]:
+        """Returns the values by variable, `[n, size]`, that the quantile maps give for z, which is overwritten."""
+        codes = self._codes_at(z)
+        values = {}
+        for variable, scale, at in columns:
+            if len(scale.levels):
+                values[variable.name] = scale.levels.take((codes[:, at] + 0.5).astype(np.uint8))
+            else:
+                value = scale.restored(self.low[at] + self.step[at] * codes[:, at])
+                values[variable.name] = value.clip(*variable.bounds)
+        return values
+
+    def _codes_at(self, z: Matrix) -> Matrix:
+        """Replaces latent values by the codes that are interpolated between the knots, and returns them."""
         z -= float(_KNOTS[0])
         z /= _STEP
         left = np.clip(z, 0, len(_KNOTS) - 1.001, out=z).astype(np.int32)
@@ -146,22 +193,14 @@ class Component:
         table = self.codes.ravel().astype(np.float32)
         z *= np.diff(table).take(left)
         z += table.take(left)
-        values = {}
-        for variable, scale, at in columns:
-            if len(scale.levels):
-                values[variable.name] = scale.levels.take((z[:, at] + 0.5).astype(np.uint8))
-            else:
-                value = (self.low[at] + self.step[at] * z[:, at]).astype(np.float64) * scale.spread + scale.centre
-                values[variable.name] = value.clip(*variable.bounds)
-        return values
+        return z
 
     def gaussian(self, columns: Columns, seen: NDArray[np.bool_]) -> "FactorGaussian":
         """Returns the Gaussian of the columns in the mask `seen`, regularised for scoring new rows."""
         noise = self.residual + np.float32(1 / (self.rows + 1))
         for _, _, at in columns:
             noise[at] += self.residual[at].mean()
-        loadings = _scaled(self.directions.astype(np.float32), self.lengths)
-        return FactorGaussian(self.mean[seen], loadings[:, seen], noise[seen])
+        return FactorGaussian(self.mean[seen], self.loadings[:, seen], noise[seen])
 
 
 class FactorGaussian:

@@ -11,20 +11,15 @@ from scipy.special import softmax
 
 from ....games import Batch, Space, Variable
 from ..protocol import Array, Source, State
-from .clustering import effective_rows, partition
-from .columns import Columns, Indices, Scale
+from .class_rows import ClassRows
+from .columns import Columns, Indices, Matrix, Scale
 from .component import Component
 from .copies import Fingerprints, fingerprints, identifying
 from .pooling import pooled_components
+from .residual import SharedResidual
 
 ANY_CLASS = -1
 """The label of rows whose class is not given, and of components that were fitted to such rows."""
-
-_RECEIVED_ROWS_PER_CLUSTER, _RECEIVED_RANK = 125, 32
-"""The least capacity of a class without private rows. A finer fit than the sender's loses less of what it relays."""
-
-_MOST_CLUSTERS = 64
-"""The largest number of clusters of one class."""
 
 _FEWEST_VARYING = 8
 """The number of values of an image that must vary within a component. With fewer, its samples would be copies."""
@@ -33,6 +28,9 @@ _TOO_FEW_ROWS = (
     "no class has two rows that differ (for images, in at least 8 values), expected at least one such class: the model "
     "would publish its training rows; give the player more rows"
 )
+
+_FEWEST_MATCHED = 8
+"""The fewest rows of a component that are drawn so that their mean is the component's."""
 
 _REDRAWS = 100
 _BLOCK = 256
@@ -45,11 +43,13 @@ class Mixture:
 
     Arguments:
         known: the sorted fingerprints of the training rows, for each variable that is large enough to identify a row.
+        shared: the covariance whose correlations the residuals of all components have, or None if they are independent.
     """
 
     columns: Columns
     components: tuple[Component, ...]
     known: dict[str, Fingerprints]
+    shared: SharedResidual | None = None
 
     @staticmethod
     def fit(
@@ -60,47 +60,39 @@ class Mixture:
         *,
         rows_per_cluster: int,
         rank: int,
+        share_residual: bool = False,
     ) -> "Mixture":
         """Fits a mixture to sources that have the given labels. A variable that they all lack is constant.
+
+        With `share_residual`, it also fits `shared`, in which all classes have the same weight.
 
         Raises:
             ValueError: no class has two rows that differ enough.
         """
-        # Neighbours send a constant for a variable that they have never seen. It identifies nobody.
-        large = identifying(v for v, scale, _ in columns if len(scale.levels) != 1)
-        if all(len(scale.levels) == 1 for scale in columns.scales):
-            large = identifying(v for v in columns.variables if v.name in sources[0].batch.space)
-        prints = {v.name: [fingerprints(s.batch[v.name]) for s in sources] for v in large}
+        prints = _fingerprints_of(columns, sources)
         components: list[Component] = []
+        residuals = []
         for label in np.unique(np.concatenate(labels)).tolist():
-            chosen = [np.flatnonzero(y == label) for y in labels]
-            x = np.concatenate([columns.standardised(s.batch, rows) for s, rows in zip(sources, chosen, strict=True)])
-            counts = [len(rows) for rows in chosen]
-            weights = np.repeat([s.weight / len(s.batch) for s in sources], counts)
-            own, total = np.repeat([s.own for s in sources], counts), weights.sum()
-            if large:  # Repeats of a row would pass for a cluster of many rows.
-                keys = sum(np.concatenate([p[r] for p, r in zip(ps, chosen, strict=True)]) for ps in prints.values())
-                first = np.sort(np.unique(keys, return_index=True)[1])
-                if len(first) < len(x):
-                    x, own, weights = x[first], own[first], weights[first] * (total / weights[first].sum())
-            if len(x) < 2:
-                continue
-            rows, factors = effective_rows(weights), rank if own.any() else max(rank, _RECEIVED_RANK)
-            k = rows / min(rows_per_cluster, _RECEIVED_ROWS_PER_CLUSTER)
-            if own.any():
-                k = min(k, min(rows, total / weights[own].max()) / rows_per_cluster)
-            k = int(np.clip(round(k), 1, _MOST_CLUSTERS))
-            for inside in partition(x, weights, k, max(rows / k / 4, 5), rng):
-                component = Component.fit(
-                    label, x[inside], weights[inside], columns, factors, bool(own[inside].any()), rng
-                )
-                varies = (component.codes[:, 0] != component.codes[:, -1])[columns.mask(prints)]
-                if varies.sum() >= _FEWEST_VARYING if large else (x[inside] != x[inside[0]]).any() or len(inside) > 2:
-                    components.append(component)
+            rows = ClassRows.of(columns, sources, [np.flatnonzero(y == label) for y in labels], prints)
+            factors = rows.rank(rank)
+            for inside in rows.clusters(rows_per_cluster, rng):
+                x = rows.x[inside]
+                weights = rows.weights[inside]
+                component = Component.fit(label, x, weights, columns, factors, bool(rows.own[inside].any()), rng)
+                if not _hides_rows(component, x, columns.mask(prints)):
+                    continue
+                components.append(component)
+                if share_residual:
+                    residuals.append(component.residuals(x, weights / rows.total))
         if not components:
             raise ValueError(_TOO_FEW_ROWS)
         known = {name: np.unique(np.concatenate(parts)) for name, parts in prints.items()}
-        return Mixture(columns, tuple(components), known)
+        shared = None
+        if share_residual:
+            stacked = np.concatenate(residuals)
+            stacked /= len({component.label for component in components}) ** 0.5
+            shared = SharedResidual.fit(stacked, rng)
+        return Mixture(columns, tuple(components), known, shared)
 
     @staticmethod
     def fit_pooled(
@@ -160,16 +152,17 @@ class Mixture:
         values = {v.name: np.empty((len(given), *v.shape), v.dtype) for v in wanted}
         chosen, pending = np.empty(len(given), np.int64), np.arange(len(given))
         for _ in range(_REDRAWS):
-            chosen[pending] = (cumulative[pending] <= rng.random((len(pending), 1)) * cumulative[pending, -1:]).sum(1)
+            chosen[pending] = self._choose(cumulative[pending], labels[pending], rng)
             copied = np.zeros(len(given), bool)
             for k in np.unique(chosen[pending]) if wanted else ():
                 component = self.components[k]
                 for rows in _blocks(pending[chosen[pending] == k]):
                     if x is None:
-                        factors = rng.standard_normal((len(rows), component.rank), np.float32)
+                        z = self._new_latent(component, len(rows), rng)
                     else:
                         factors = component.gaussian(self.columns, seen).draw_factors(x[rows], rng)
-                    drawn = component.draw(factors, self.columns, rng)
+                        z = component.latent(factors, self._noise(len(rows), rng))
+                    drawn = component.values(z, self.columns)
                     for v in wanted:
                         values[v.name][rows] = drawn[v.name].reshape(len(rows), *v.shape)
                         if (known := self.known.get(v.name)) is not None:
@@ -183,12 +176,18 @@ class Mixture:
             "player more rows that differ from each other"
         )
 
+    def standardised_draws(self, k: int, n: int, rng: np.random.Generator) -> Matrix:
+        """Draws n standardised rows of component k, without rounding them or checking for copies."""
+        component = self.components[k]
+        return component.standardised(self._new_latent(component, n, rng))
+
     def state(self) -> State:
         """Returns a copy of the parameters as plain values."""
         return {
             "scales": [asdict(scale) for scale in self.columns.scales],
             "components": [asdict(component) for component in self.components],
             "known": {name: prints.copy() for name, prints in self.known.items()},
+            **({} if self.shared is None else {"shared": asdict(self.shared)}),
         }
 
     @staticmethod
@@ -196,12 +195,55 @@ class Mixture:
         """Returns the mixture over these variables that a result of `state()` describes."""
         saved = copy.deepcopy(state)
         columns = Columns(variables, tuple(Scale(**scale) for scale in saved["scales"]))
-        return Mixture(columns, tuple(Component(**c) for c in saved["components"]), dict(saved["known"]))
+        shared = SharedResidual(**saved["shared"]) if "shared" in saved else None
+        return Mixture(columns, tuple(Component(**c) for c in saved["components"]), dict(saved["known"]), shared)
+
+    def _choose(self, cumulative: Array, labels: Indices, rng: np.random.Generator) -> Indices:
+        """Draws the component of each row from its cumulative probabilities, `[n, K]`.
+
+        With a shared residual, the rows of a given class are spread evenly over its components.
+        """
+        uniform = rng.random(len(labels))
+        if self.shared is not None:
+            for label in np.unique(labels[labels != ANY_CLASS]):
+                rows = np.flatnonzero(labels == label)
+                uniform[rows] = (rng.permutation(len(rows)) + uniform[rows]) / len(rows)
+        return np.asarray((cumulative <= uniform[:, None] * cumulative[:, -1:]).sum(axis=1))
+
+    def _new_latent(self, component: Component, n: int, rng: np.random.Generator) -> Matrix:
+        """Draws the latent values of n new rows of a component."""
+        factors = rng.standard_normal((n, component.rank), np.float32)
+        z = component.latent(factors, self._noise(n, rng))
+        if self.shared is not None and n >= _FEWEST_MATCHED:
+            component.match_mean(z)
+        return z
+
+    def _noise(self, n: int, rng: np.random.Generator) -> Matrix:
+        if self.shared is None:
+            return rng.standard_normal((n, self.columns.size), np.float32)
+        return self.shared.draw(n, rng)
 
 
 def no_variables(n: int) -> Batch:
     """Returns n rows that have none of a model's variables."""
     return Space((Variable("", "binary"),)).batch({"": np.zeros(n, np.uint8)})
+
+
+def _fingerprints_of(columns: Columns, sources: Sequence[Source]) -> dict[str, list[Fingerprints]]:
+    """Returns the fingerprints of each source's rows, for each variable that is large enough to identify a row."""
+    # Neighbours send a constant for a variable that they have never seen. It identifies nobody.
+    variables = [v for v, scale, _ in columns if len(scale.levels) != 1]
+    if not variables:
+        variables = [v for v in columns.variables if v.name in sources[0].batch.space]
+    return {v.name: [fingerprints(s.batch[v.name]) for s in sources] for v in identifying(variables)}
+
+
+def _hides_rows(component: Component, x: Matrix, identifies: NDArray[np.bool_]) -> bool:
+    """Returns whether the samples of a component are more than copies of its rows. The mask has the large variables."""
+    if identifies.any():
+        varies = component.codes[:, 0] != component.codes[:, -1]
+        return bool(varies[identifies].sum() >= _FEWEST_VARYING)
+    return len(x) > 2 or bool((x != x[0]).any())
 
 
 def _blocks(rows: Indices) -> list[Indices]:

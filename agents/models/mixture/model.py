@@ -1,6 +1,7 @@
 """The model `low-rank-mixture`."""
 
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import Any, Literal
 
 import numpy as np
@@ -13,11 +14,16 @@ from ....games.space import require_count
 from ..accounting import PrivacyPlan
 from ..protocol import Array, Source, State, not_learned, require_at_least, require_choice
 from .columns import Columns, Indices, Scale
+from .discriminant import Discriminant
+from .label_skew import has_label_skew
 from .mixture import ANY_CLASS, Mixture, no_variables
 from .private_rows import PrivateRows
 
 _IMPUTATIONS = 3
 """The number of times that missing variables are drawn from the model before it is refitted (stochastic EM)."""
+
+_FEWEST_SHARING = 4
+"""The number of rows per class below which `shared` pools, because a class has too few rows for quantile maps."""
 
 _BACKGROUND = 1e-6
 """The weight in `log_density` of a broad Gaussian, which keeps the density of an unknown class finite."""
@@ -87,12 +93,12 @@ class LowRankMixtureModel:
         *,
         rows_per_cluster: int = 300,
         rank: int = 20,
-        covariance: Literal["auto", "pooled", "separate"] = "auto",
+        covariance: Literal["auto", "pooled", "separate", "shared"] = "auto",
         privacy: Privacy | None = None,
         plan: PrivacyPlan | None = None,
         bounds: Mapping[str, Sequence[float]] | None = None,
     ) -> None:
-        require_choice("covariance", covariance, ("auto", "pooled", "separate"))
+        require_choice("covariance", covariance, ("auto", "pooled", "separate", "shared"))
         require_count("rows_per_cluster is", rows_per_cluster)
         require_count("rank is", rank)
         require_at_least(10, rows_per_cluster=rows_per_cluster)
@@ -106,6 +112,8 @@ class LowRankMixtureModel:
         self._label = next((v for v in space if v.kind == "categorical"), None)
         self._covariance = covariance
         self._mixture: Mixture | None = None
+        self._equal_priors = False
+        self._discriminants: dict[bytes, Discriminant] = {}  # They are built on demand, for each mask of columns.
         self._private = None
         if privacy is not None and privacy.finite:
             self._private = PrivateRows(self._values, self._label, privacy, plan, bounds)
@@ -127,6 +135,7 @@ class LowRankMixtureModel:
         Raises:
             ValueError: no class has two different rows.
         """
+        self._discriminants = {}
         sources = [s for s in sources if len(s.batch) and s.weight > 0 and self.space.intersection(s.batch.space)]
         own, received = [s for s in sources if s.own], [s for s in sources if not s.own]
         if self._private is not None and self.accountant is not None and own:
@@ -172,7 +181,11 @@ class LowRankMixtureModel:
             SpaceError: the model has no class.
         """
         membership = self._membership()
-        return np.asarray(softmax(self._fitted.log_joint(batch, np.full(len(batch), ANY_CLASS)), axis=1) @ membership)
+        mixture = self._fitted
+        seen = mixture.columns.mask(batch.space)
+        if mixture.shared is not None and seen.any() and len(set(mixture.labels)) > 1:
+            return self._discriminated(batch, seen)
+        return np.asarray(softmax(mixture.log_joint(batch, np.full(len(batch), ANY_CLASS)), axis=1) @ membership)
 
     def log_density(self, batch: Batch) -> Array:
         """Returns the log-density of the variables that the rows have under the mixture of Gaussians, `[n]`."""
@@ -191,7 +204,9 @@ class LowRankMixtureModel:
 
         With a privacy budget, the state also has the release.
         """
-        state = {"mixture": None if self._mixture is None else self._mixture.state()}
+        state: dict[str, Any] = {"mixture": None if self._mixture is None else self._mixture.state()}
+        if self._equal_priors:
+            state["equal_priors"] = True
         if self._private is None or self.accountant is None:
             return state
         return {**state, "privacy": self._private.state()}
@@ -199,6 +214,8 @@ class LowRankMixtureModel:
     def load(self, state: State) -> None:
         """Restores the parameters from a result of `state()`."""
         self._mixture = None if state["mixture"] is None else Mixture.load(self._values, state["mixture"])
+        self._equal_priors = bool(state.get("equal_priors"))
+        self._discriminants = {}
         if self._private is not None and self.accountant is not None:
             self._private.load(state["privacy"])
 
@@ -206,13 +223,15 @@ class LowRankMixtureModel:
         labels = [self._labels(s.batch) for s in sources]
         alike = len({frozenset(self.space.names) & frozenset(s.batch.space.names) for s in sources}) == 1
         images = alike and len(self._values) == 1 and len(self._values[0].shape) > 1
-        batches = [s.batch for s in sources]
-        columns = Columns(self._values, tuple(Scale.of(v, batches, by_value=not images) for v in self._values))
-        pooled = (
-            not images and self._has_few_rows(sources) if self._covariance == "auto" else self._covariance == "pooled"
-        )
+        covariance = self._chosen_covariance(sources, images=images)
+        pooled = covariance == "pooled"
+        shared = covariance == "shared"
+        self._equal_priors = shared and self._label is not None and has_label_skew(sources, self._label.name)
+        scale_of = Scale.by_column if shared else partial(Scale.of, by_value=not images)
+        columns = Columns(self._values, tuple(scale_of(v, [s.batch for s in sources]) for v in self._values))
+        fit = partial(Mixture.fit, columns, rng=rng, share_residual=shared, **self._options)
         if alike and not pooled:
-            self._mixture = Mixture.fit(columns, sources, labels, rng, **self._options)
+            self._mixture = fit(sources, labels)
             return
         mixture = Mixture.fit_pooled(columns, sources, labels, rng)
         observed = [v for v in self._values if any(v.name in s.batch.space for s in sources)]
@@ -226,7 +245,7 @@ class LowRankMixtureModel:
                     whole = _joined(observed, {**batch.arrays, **values})
                     filled.append(Source(whole, source.weight * len(rows) / len(y), source.own))
                     guessed.append(drawn)
-            mixture = Mixture.fit(columns, filled, guessed, rng, **self._options)
+            mixture = fit(filled, guessed)
         self._mixture = mixture
 
     @property
@@ -251,6 +270,18 @@ class LowRankMixtureModel:
         labels = self._fitted.labels[:, None]
         return np.where(labels == ANY_CLASS, 1 / self._classes, labels == np.arange(self._classes))
 
+    def _discriminated(self, batch: Batch, seen: NDArray[np.bool_]) -> Array:
+        """Returns the class probabilities of a mixture with a shared covariance."""
+        if seen.tobytes() not in self._discriminants:
+            self._discriminants[seen.tobytes()] = Discriminant(self._fitted, seen)
+        discriminant = self._discriminants[seen.tobytes()]
+        scores = discriminant.scores(batch)
+        if not self._equal_priors:
+            scores += np.log(self.class_shares()[discriminant.classes])
+        probabilities = np.zeros((len(batch), self._classes))
+        probabilities[:, discriminant.classes] = softmax(scores, axis=1)
+        return probabilities
+
     def _draw(self, given: Batch, rng: np.random.Generator) -> Batch:
         mixture = self._fitted
         if not len(given):
@@ -264,12 +295,21 @@ class LowRankMixtureModel:
             array.flags.writeable = False  # spares the batch a copy
         return _joined(self.space.variables, {**given.arrays, **values})
 
-    def _has_few_rows(self, sources: Sequence[Source]) -> bool:
-        """Returns whether the private rows, or else the received rows, fill less than one cluster for each class."""
-        batches = [s.batch for s in sources if s.own] or [s.batch for s in sources]
+    def _chosen_covariance(self, sources: Sequence[Source], *, images: bool) -> str:
+        """Returns `pooled`, `separate` or `shared` for one fit. Images are pooled only on request."""
+        if self._covariance == "auto":
+            private = [source for source in sources if source.own]
+            few = self._rows_per_class(private or sources) < self._options["rows_per_cluster"]
+            return "pooled" if few and not images else "separate"
+        if self._covariance == "shared" and not images and self._rows_per_class(sources) < _FEWEST_SHARING:
+            return "pooled"
+        return self._covariance
+
+    def _rows_per_class(self, sources: Sequence[Source]) -> float:
+        batches = [source.batch for source in sources]
         labels = np.unique(np.concatenate([self._labels(batch) for batch in batches]))
         classes = self._classes if ANY_CLASS in labels else len(labels)
-        return sum(map(len, batches)) < classes * self._options["rows_per_cluster"]
+        return sum(map(len, batches)) / classes
 
 
 def _joined(variables: Sequence[Variable], arrays: dict[str, NDArray[Any]]) -> Batch:

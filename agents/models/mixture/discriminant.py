@@ -1,0 +1,173 @@
+"""The classifier of a mixture with a shared covariance.
+
+Bayes' rule on the components classifies poorly in many dimensions, because each has its own noisy factors. Instead, the
+score of a class is the mean of two regularised discriminants. A linear one follows from the mixture's moments, and a
+kernel discriminant, which can follow curved boundaries, is fitted to the mixture's samples.
+
+Sources: Friedman, *Regularized Discriminant Analysis*, 1989; Mika et al., *Fisher Discriminant Analysis with Kernels*,
+1999.
+"""
+
+from typing import NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+from scipy.linalg import cho_factor, cho_solve
+
+from ....games import Batch
+from ..protocol import Array
+from .clustering import principal_factors
+from .columns import Indices, Matrix
+from .mixture import Mixture
+
+_SHRINKAGE = 0.1
+"""The ridge of the linear discriminant, relative to the mean of a column's variance and that of all columns."""
+
+_KERNEL_SHRINKAGE = 0.03
+"""The ridge of the kernel features, relative to their mean variance."""
+
+_AXIS_RIDGE = 0.01
+"""The ridge of the coordinates along the separating axes, which the kernel discriminant gets too."""
+
+_FLOOR = 1e-4
+"""A variance that keeps a covariance invertible even if nothing varies within the classes."""
+
+_PRINCIPAL_AXES = 64
+_CENTRES = 500
+"""The number of samples around which the Gaussian kernels are centred."""
+
+_SAMPLES = 4000
+_FEWEST_SAMPLES_PER_CLASS = 40
+
+
+class Discriminant:
+    """Scores the classes of a mixture that has at least two, from the columns in the mask `seen`.
+
+    It is a function of the mixture's parameters, because its samples come from a fixed seed.
+
+    Attributes:
+        classes: the classes that the mixture has, in the order of the scores.
+    """
+
+    def __init__(self, mixture: Mixture, seen: NDArray[np.bool_]) -> None:
+        rng = np.random.default_rng(0)
+        self._columns = mixture.columns
+        self._seen = seen
+        self.classes, class_of = np.unique(mixture.labels, return_inverse=True)
+        within_class = mixture.shares / np.bincount(class_of, mixture.shares)[class_of]
+
+        moments = _moments(mixture, class_of, within_class, seen)
+        self._centre = moments.centre
+        self._linear = _LinearRule.of(moments.means, _solve(moments))
+        separating = _separating_axes(moments.means, self._linear.weights)
+        self._separating = separating.shape[1]
+        self._axes = np.hstack([separating, _principal_axes(moments, rng)], dtype=np.float32)
+
+        per_class = max(_SAMPLES // len(self.classes), _FEWEST_SAMPLES_PER_CLASS)
+        counts = np.ceil(per_class * within_class).astype(np.int64)
+        drawn = (mixture.standardised_draws(k, count, rng) for k, count in enumerate(counts))
+        samples = np.concatenate([self._centred(x) @ self._axes for x in drawn])
+        self._widths = _kernel_widths(samples, self._separating)
+        self._centres = rng.permutation(samples)[:_CENTRES] / self._widths
+        self._kernel = _kernel_rule(self._features(samples), np.repeat(class_of, counts))
+
+    def scores(self, batch: Batch) -> Array:
+        """Returns log p(row | class), `[n, classes]`, up to a constant for each row."""
+        x = self._centred(self._columns.standardised(batch))
+        return (self._linear.scores(x) + self._kernel.scores(self._features(x @ self._axes))) / 2
+
+    def _centred(self, standardised: Matrix) -> Matrix:
+        return np.asarray(standardised.compress(self._seen, axis=1) - self._centre)
+
+    def _features(self, projected: Matrix) -> Matrix:
+        """Returns the value of each kernel, followed by the coordinates along the separating axes."""
+        z = projected / self._widths
+        squared_distances = (z**2).sum(axis=1)[:, None] - 2 * z @ self._centres.T + (self._centres**2).sum(axis=1)
+        return np.hstack([np.exp(-squared_distances.clip(0, 30)), projected[:, : self._separating]])
+
+
+class _Moments(NamedTuple):
+    """The class `means`, `[classes, d]`, around their `centre`, and the covariance FᵀF + diag(`ridge`) within them."""
+
+    centre: Matrix
+    means: Matrix
+    factors: Matrix
+    ridge: Matrix
+
+
+class _LinearRule(NamedTuple):
+    """The discriminant of Gaussians with the means μ and one covariance Σ. Its `weights` are Σ⁻¹μ, `[d, classes]`."""
+
+    weights: Array
+    offsets: Array
+
+    @staticmethod
+    def of(means: Matrix, weights: Array) -> "_LinearRule":
+        return _LinearRule(weights, -np.einsum("cd,dc->c", means, weights) / 2)
+
+    def scores(self, x: Matrix) -> Array:
+        return np.asarray(x @ self.weights.astype(np.float32) + self.offsets)
+
+
+def _moments(mixture: Mixture, class_of: Indices, within_class: Array, seen: NDArray[np.bool_]) -> _Moments:
+    """Returns the moments of the mixture, with all classes weighted equally."""
+    assert mixture.shared is not None
+    classes = class_of.max() + 1
+    centres = np.stack([component.mean for component in mixture.components])
+    means = ((np.arange(classes)[:, None] == class_of) * within_class).astype(np.float32) @ centres
+    parts = [mixture.shared.factors.astype(np.float32)]
+    for component, c, share in zip(mixture.components, class_of, within_class / classes, strict=True):
+        parts.append(np.vstack([component.loadings, component.mean - means[c]]) * float(share) ** 0.5)
+    factors = np.concatenate(parts).compress(seen, axis=1)
+    independent = mixture.shared.independent[seen]
+    variances = np.einsum("rd,rd->d", factors, factors) + independent
+    ridge = independent + _SHRINKAGE * (variances + variances.mean()) / 2 + _FLOOR
+    centre = means[:, seen].mean(axis=0)
+    return _Moments(centre, means[:, seen] - centre, factors, ridge)
+
+
+def _solve(moments: _Moments) -> Array:
+    """Returns Σ⁻¹μ, `[d, classes]`. With fewer factors than columns, it uses the Woodbury identity."""
+    deviations = np.sqrt(moments.ridge, dtype=np.float64)
+    factors = moments.factors / deviations
+    means = (moments.means / deviations).T
+    if len(factors) < len(deviations):
+        solved = means - factors.T @ _solve_with_ridge(factors @ factors.T, 1.0, factors @ means)
+    else:
+        solved = _solve_with_ridge(factors.T @ factors, 1.0, means)
+    return np.asarray(solved / deviations[:, None])
+
+
+def _solve_with_ridge(gram: Array, ridge: float | Array, right: Array | Matrix) -> Array:
+    gram[np.diag_indices(len(gram))] += ridge
+    return np.asarray(cho_solve(cho_factor(gram, overwrite_a=True, check_finite=False), right))
+
+
+def _separating_axes(means: Matrix, weights: Array) -> Array:
+    """Returns Fisher's directions, `[d, at most classes − 1]`, along each of which a class has the variance 1."""
+    separations, vectors = np.linalg.eigh(means @ weights)
+    kept = separations > 1e-6 * max(separations.max(), 1.0)
+    return np.asarray(weights @ vectors[:, kept] / np.sqrt(separations[kept]))
+
+
+def _principal_axes(moments: _Moments, rng: np.random.Generator) -> Matrix:
+    """Returns the leading principal directions of all rows, `[d, k]`, whitened halfway."""
+    total = np.vstack([moments.factors, moments.means / len(moments.means) ** 0.5])
+    factors = principal_factors(total, min(_PRINCIPAL_AXES, *total.shape), rng)
+    deviations = np.linalg.norm(factors, axis=1).clip(min=_FLOOR**0.5)
+    return np.asarray(factors.T / deviations**1.5)
+
+
+def _kernel_widths(samples: Matrix, separating: int) -> Matrix:
+    """Returns a width for each axis, so that the separating and the principal axes each have half of the variance."""
+    groups = np.split(samples.var(axis=0), [separating])
+    return np.concatenate([np.full_like(group, np.sqrt(2 * group.sum() + _FLOOR)) for group in groups])
+
+
+def _kernel_rule(features: Matrix, classes: Indices) -> _LinearRule:
+    means = np.stack([features[classes == c].mean(axis=0) for c in range(classes.max() + 1)])
+    centred = (features - means[classes]).astype(np.float64)
+    covariance = centred.T @ centred / len(centred)
+    ridge = np.full(len(covariance), _AXIS_RIDGE)
+    ridge[:_CENTRES] = _KERNEL_SHRINKAGE * (covariance.diagonal()[:_CENTRES].mean() + _FLOOR)
+    return _LinearRule.of(means, _solve_with_ridge(covariance, ridge, means.T))

@@ -4,6 +4,7 @@ from ...agents._compat.parameter_vectors import loads_longer_vectors
 from ...topology._compat.adapters import Adapter, old_members, takes_old
 from ...topology._compat.fields import old_dataclass, old_field
 from .averaging import loads_averaged_models
+from .old_objects import takes_rules_version, unpickles_old_run, unpickles_without_new_keys
 from .run_writing import with_writing_methods
 from .simulation_state import loads_earlier_states
 
@@ -354,13 +355,23 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
     },
     "runners.experiments.remote_rows": {"build_lean_game": [takes_old(ask="read")]},
     "runners.experiments.sections.data.keys": {
-        "DataSection": [old_members(called=True, rules_version="runners._compat.rule_versions.data_version")]
+        "DataSection": [
+            takes_rules_version("data"),
+            old_members(called=True, rules_version="runners._compat.rule_versions.data_version"),
+        ]
     },
     "runners.experiments.sections.model.keys": {
-        "ModelSection": [old_members(called=True, rules_version="runners._compat.rule_versions.model_version")]
+        "ModelSection": [
+            takes_rules_version("model"),
+            old_members(called=True, rules_version="runners._compat.rule_versions.model_version"),
+        ]
     },
+    "runners.experiments.sections.section": {"Section": [unpickles_without_new_keys]},
     "runners.experiments.sections.topology.keys": {
-        "TopologySection": [old_members(called=True, rules_version="runners._compat.rule_versions.topology_version")]
+        "TopologySection": [
+            takes_rules_version("topology"),
+            old_members(called=True, rules_version="runners._compat.rule_versions.topology_version"),
+        ]
     },
     "runners.playing": {
         "Playthrough": [takes_old(looked="earlier_measurements")],
@@ -373,6 +384,7 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
     "runners.runs.records": {"RecordWriter": [old_members(write_look="write_measurement")]},
     "runners.runs.run": {
         "Run": [
+            unpickles_old_run,
             old_dataclass(
                 "runners._compat.released.copy_of_run",
                 *("path", "experiment", "about", "graph", "run", "detailed", "player_rows", "names", "measurements"),

@@ -12,6 +12,8 @@ from ..experiments.experiment import Experiment, ExperimentError
 from ..experiments.files.inputs import Search, locate
 from ..storage.paths import RunPath
 
+_SINCE_4 = "folder_parts matched_classes matched_scales bounds_in_file_units listed_variables"
+
 
 def as_run_was_stored(content: dict[str, Any], directory: RunPath) -> dict[str, Any]:
     """Returns the mapping of a run's experiment, with the settings that were the defaults when the run was stored."""
@@ -31,8 +33,13 @@ def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
     `data.blind` split their rows by class, even with a privacy budget.
     """
     data = content.get("data")
-    if not isinstance(data, dict) or data.get("source", "synthetic") == "synthetic":
+    if not isinstance(data, dict):
         return content
+    if data.get("rules_version") == 4:  # Development versions after 0.5.0 stored this number.
+        data = {key: value for key, value in data.items() if key != "rules_version"}
+        data["reading_rules"] = [*map(str, DATA_VERSIONS[3]), *_SINCE_4.split()]
+    if data.get("source", "synthetic") == "synthetic":
+        return {**content, "data": data}
     if "holdout_gaps" not in data and _names_table(data):
         data = {**data, "options": {"rules_version": 1, **(data.get("options") or {})}}
     if "reading_rules" not in data:

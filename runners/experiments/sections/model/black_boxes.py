@@ -7,7 +7,7 @@ from typing import Any
 from .....agents import GenerativeModel, GeneratorWithClassifier
 from .....agents.models.text_judge import TextJudge
 from .....games import Dataset, Space, StepSize
-from .....games.model_traits import ModelFactory, ModelTraits, is_accelerator
+from .....games.model_traits import ModelFactory, ModelTraits, building_on_cpu, is_accelerator
 from .....games.privacy import PrivacyError
 from .....games.space import is_text
 from .....topology import require_name
@@ -68,6 +68,8 @@ def black_box(
     if private is not None:
         arguments |= _privacy_arguments(chosen, options, private, partial(bounds_of, dataset, space))
     _require_complete(chosen, arguments, key)
+    if chosen.label_is_inferred and options.get("variables") is None and dataset.label in space:
+        space = _accepted_space(chosen, space, str(dataset.label), arguments)
     return _factory(chosen, space, arguments)
 
 
@@ -94,6 +96,27 @@ def _space(kind: ModelKind, options: Mapping[str, Any], dataset: Dataset) -> Spa
     names = _variable_names(kind, options, dataset)
     modelled = [v for v in unbounded(dataset.batch.space) if (v.gap_of or v.name) in names]
     return Space(tuple(v for v in modelled if v.gap_of is None or kind.tags.gaps))
+
+
+def _accepted_space(kind: ModelKind, space: Space, label: str, arguments: Mapping[str, Any]) -> Space:
+    """Returns the space, or warns and leaves out the label if a model that has not declared it rejects it."""
+    features = tuple(v for v in space if v.name != label)
+    if not features or _builds(kind, space, arguments) or not _builds(kind, Space(features), arguments):
+        return space
+    warn_ignored(
+        f"model {kind.name!r} does not get the label, because its constructor rejects it; add "
+        "`model_tags = ModelTags()` to the class, or list its `variables`"
+    )
+    return Space(features)
+
+
+def _builds(kind: ModelKind, space: Space, arguments: Mapping[str, Any]) -> bool:
+    try:
+        with building_on_cpu():
+            kind.build(space, **arguments)
+    except Exception:  # The game reports the error if it builds this model.
+        return False
+    return True
 
 
 def _variable_names(kind: ModelKind, options: Mapping[str, Any], dataset: Dataset) -> list[str]:

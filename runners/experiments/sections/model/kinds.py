@@ -90,6 +90,11 @@ class ModelKind:
         label = self._own_parameters.get("label")
         return label is not None and label.kind is label.KEYWORD_ONLY
 
+    @property
+    def label_is_inferred(self) -> bool:
+        """Whether the model gets the label only because of the methods that it defines."""
+        return self.tags.label and self.tags is not declared_tags(self.model) and not self.has_label_switch
+
     def takes(self, argument: str) -> bool:
         """Returns whether `build` accepts a keyword argument."""
         return argument in self.parameters or self.takes_any_option

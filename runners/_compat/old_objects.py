@@ -1,0 +1,61 @@
+"""Accepts sections and runs that a program builds, copies or unpickles as it did with a released version."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from ...topology._compat.adapters import Adapter, released
+
+
+def takes_rules_version(name: str) -> Adapter:
+    """Returns a decorator with which the class of the section `name` translates `rules_version`."""
+
+    def current(values: Mapping[str, Any]) -> Any:
+        return released("runners._compat.rule_versions.without_versions")({name: dict(values)})[name]
+
+    def decorate(section: Any) -> Any:
+        base = section.__mro__[1]
+
+        def init(self: Any, /, **values: Any) -> None:
+            base.__init__(self, **current(values))
+
+        def model_copy(self: Any, *, update: Mapping[str, Any] | None = None, deep: bool = False) -> Any:
+            return base.model_copy(self, update=current(update or {}), deep=deep)
+
+        def setstate(self: Any, state: dict[str, Any]) -> None:
+            base.__setstate__(self, {**state, "__dict__": current(state["__dict__"])})
+
+        init.__pydantic_base_init__ = True  # type: ignore[attr-defined]  # Validation need not call it.
+        section.__init__ = init
+        section.model_copy = model_copy
+        section.__setstate__ = setstate
+        return section
+
+    return decorate
+
+
+def unpickles_without_new_keys(section: Any) -> Any:
+    """Lets every section be unpickled with the defaults of the keys that its version did not have."""
+    restore = section.__setstate__
+
+    def setstate(self: Any, state: dict[str, Any]) -> None:
+        values = dict(state["__dict__"])
+        for name, field in type(self).model_fields.items():
+            if name not in values:
+                values[name] = field.get_default(call_default_factory=True)
+        restore(self, {**state, "__dict__": values})
+
+    section.__setstate__ = setstate
+    return section
+
+
+def unpickles_old_run(run_class: Any) -> Any:
+    """Lets `Run` be unpickled from a state that holds its path instead of a `RunDirectory`."""
+
+    def setstate(self: Any, state: dict[str, Any]) -> None:
+        vars(self).update(state)
+        if "_directory" not in state and "_absolute" in state:
+            directory = released("runners.runs.directory.RunDirectory")
+            self._directory = directory(state["_absolute"], begun=state.get("_begun", False))
+
+    run_class.__setstate__ = setstate
+    return run_class

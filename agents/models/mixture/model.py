@@ -43,6 +43,10 @@ class LowRankMixtureModel:
     `log_density`, `class_probabilities` and the conditioning in `complete` use the Gaussians without the quantile maps,
     and treat binary values as real numbers.
 
+    With `covariance="shared"`, the residuals of all clusters have common correlations, and each value has its own
+    scale. The rows that one call draws from a cluster have about its mean. `class_probabilities` then uses a
+    regularised discriminant, with equal priors under label skew.
+
     A variable with at least 64 values is never generated as an exact copy of a training row. With separate
     covariances, repeated rows count once, and a class with only one such row is left out. This is not a privacy
     guarantee.
@@ -52,14 +56,14 @@ class LowRankMixtureModel:
 
     Arguments:
         space: real-valued and binary variables of any shape, and at most one scalar categorical variable, which is the
-            class. The values of a discrete variable or an image share one scale, and other values have their own.
+            class. Unless the covariance is `shared`, the values of a discrete variable or an image share one scale.
         rows_per_cluster: the effective number of rows per cluster in a class with private rows. Fewer rows give better
             samples, and reveal more about the private rows. A class that is known only from received rows has at most
             125 rows per cluster.
         rank: the largest rank of W. A class that is known only from received rows may always have rank 32.
         covariance: `separate` fits the clusters, and `pooled` one Gaussian per class. `auto` pools if there are fewer
             than `rows_per_cluster` private rows per class, except for complete rows of one variable with several axes,
-            such as labelled images.
+            such as labelled images. `shared` fits clusters with correlated residuals.
         privacy: a differential privacy budget. Its `clip` bounds the norm of each real variable without bounds.
         plan: the privacy plan, which gives the public number of private rows. If None, the private rows are counted.
         bounds: public bounds `[low, high]` by variable, to which a model with a budget clips its private values. The

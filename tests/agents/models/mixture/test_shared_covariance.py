@@ -1,0 +1,141 @@
+"""The mixture with `covariance="shared"`, against its training rows and against scikit-learn's discriminant."""
+
+import numpy as np
+import pytest
+from scipy.ndimage import gaussian_filter
+from sklearn.datasets import make_circles
+from sklearn.discriminant_analysis import LinearDiscriminantAnalysis
+
+from nashgossip.agents import LowRankMixtureModel, Source, check_model
+from nashgossip.agents.models.mixture.discriminant import _Moments, _solve
+from nashgossip.games import Space, Variable
+
+LABEL = Variable("c", "categorical", categories=3)
+
+
+def rows_of(x, y):
+    return Space((LABEL, Variable("x", "real", x.shape[1:]))).batch({"c": y, "x": x})
+
+
+def fitted(x, y, *received):
+    rows = rows_of(x, y)
+    model = LowRankMixtureModel(rows.space, covariance="shared")
+    model.learn([Source(rows, 1.0, own=True), *(Source(one, 1.0) for one in received)], np.random.default_rng(0))
+    return model
+
+
+def drawn(model, classes):
+    return model.complete(Space((LABEL,)).batch({"c": classes}), np.random.default_rng(1))["x"]
+
+
+def correct(x, y, train):
+    """Which of the rows after the first `train` are classified correctly."""
+    probabilities = fitted(x[:train], y[:train]).class_probabilities(rows_of(x[train:], y[train:]))
+    return probabilities.argmax(axis=1) == y[train:]
+
+
+def assert_as_accurate(found, expected):
+    differences = found.astype(float) - expected
+    assert differences.mean() >= -3 * differences.std() / np.sqrt(len(differences))
+
+
+def linear_classes(n, d=60):
+    """Classes that differ mostly along directions of little variance."""
+    rng = np.random.default_rng(0)
+    y = np.arange(n) % 3
+    x = rng.normal(size=(n, d)) + 0.3 * rng.normal(size=(3, d))[y]
+    return x * np.arange(1, d + 1) ** -0.6 @ np.linalg.qr(rng.normal(size=(d, d))).Q, y
+
+
+@pytest.mark.parametrize(
+    "variables",
+    [
+        (Variable("x", "real"),),
+        (LABEL, Variable("x", "real", (6, 6, 3), low=0.0, high=1.0), Variable("bits", "binary", (5,))),
+    ],
+)
+def test_the_model_keeps_the_contract(variables):
+    assert "completes" in check_model(lambda: LowRankMixtureModel(Space(variables), covariance="shared"), rows=200)
+
+
+def test_relayed_rows_are_classified_as_well_as_by_a_linear_discriminant():
+    x, y = linear_classes(2500)
+    expected = LinearDiscriminantAnalysis().fit(x[:1500], y[:1500]).predict(x[1500:]) == y[1500:]
+    x[:1500] = drawn(fitted(x[:1500], y[:1500]), y[:1500])
+    assert_as_accurate(correct(x, y, 1500), expected)
+
+
+def test_classes_with_equal_means_are_separated():
+    x, y = make_circles(600, noise=0.03, factor=0.3, random_state=0)
+    assert correct(x, y, 400).all()
+
+
+@pytest.mark.parametrize("change", ["units", "channels", "float32", "integers", "rows", "classes"])
+def test_the_form_of_the_data_does_not_change_the_accuracy(change):
+    x, y = linear_classes(1600, d=24)
+    expected = correct(x, y, 600)
+    order = np.r_[np.argsort(x[:600, 0]), 600:1600]
+    changed = {
+        "units": (x * np.logspace(-6, 6, 24) + 1000, y),
+        "channels": (x.reshape(-1, 3, 8) * np.array([[0.01], [1], [100]]), y),
+        "float32": (x.astype(np.float32), y),
+        "integers": (np.rint(1000 * x), y),
+        "rows": (x[order], y[order]),
+        "classes": (x, 2 - y),
+    }
+    assert_as_accurate(correct(*changed[change], 600), expected)
+
+
+@pytest.mark.parametrize("images", [200, 1200])
+def test_smooth_images_stay_smooth_and_on_their_grey_levels(images):
+    x = gaussian_filter(np.random.default_rng(0).normal(size=(images, 16, 16)), (0, 1.3, 1.3), mode="wrap")
+    x = np.rint(128 + 35 * x / x.std()).clip(0, 255) / 255
+    made = drawn(fitted(x, [0] * images), [0] * 300)
+    assert 0.6 < np.diff(made).var() / np.diff(x).var() < 1.6
+    assert np.isin(made, x).all()
+
+
+def test_each_column_keeps_its_kind_and_its_mean():
+    rng = np.random.default_rng(0)
+    n = 1000
+    gain = (rng.random(n) < 0.1) * rng.integers(1, 40, n) * 1000
+    x = np.c_[rng.integers(20, 70, n), rng.random(n) < 0.3, gain, rng.exponential(1e-3, n), np.full(n, 0.5)]
+    made = drawn(fitted(x, [0] * n), [0] * n)
+    assert set(made[:, 1]) == {0, 1}
+    assert (made[:, :3] == np.rint(made[:, :3])).all()
+    assert (made[:, 4] == 0.5).all()
+    assert (abs(made.mean(axis=0) - x.mean(axis=0)) <= x.std(axis=0) / np.sqrt(n)).all()
+
+
+def test_a_message_has_the_class_mean_without_its_sampling_error():
+    x, y = linear_classes(600)
+    real = x[y == 0]
+    errors = (drawn(fitted(x, y), [0] * 100).mean(axis=0) - real.mean(axis=0)) / (real.std(axis=0) / 10)
+    assert (errors**2).mean() < 0.01  # Independent rows give 1.
+
+
+@pytest.mark.parametrize(("own", "expected"), [([0] * 8 + [1] * 2, 0.8), ([0], 0.5)])
+def test_class_shares_are_the_prior_unless_labels_are_skewed(own, expected):
+    x = np.random.default_rng(0).normal(size=(2, 2000, 1))
+    model = fitted(x[0], np.resize(own, 2000), rows_of(x[1], np.resize([0] * 8 + [1] * 2, 2000)))
+    restored = LowRankMixtureModel(model.space, covariance="shared")
+    restored.load(model.state())
+    rows = rows_of(x[0], [0] * 2000)
+    assert model.class_probabilities(rows).mean(axis=0).round(1) == pytest.approx([expected, 1 - expected, 0])
+    np.testing.assert_array_equal(restored.class_probabilities(rows), model.class_probabilities(rows))
+
+
+@pytest.mark.parametrize("n", [3, 12, 60])
+@pytest.mark.parametrize("noise", [0, 0.01])
+def test_few_rows_and_constant_classes_are_classified(n, noise):
+    y = np.arange(2 * n) % 3
+    x = np.eye(3)[y] + noise * np.random.default_rng(0).normal(size=(2 * n, 3))
+    assert correct(x, y, n).all()
+
+
+@pytest.mark.parametrize("rank", [3, 12])
+def test_the_linear_weights_solve_the_regularised_covariance(rank):
+    rng = np.random.default_rng(0)
+    moments = _Moments(np.zeros(7), rng.normal(size=(2, 7)), rng.normal(size=(rank, 7)), 1 + rng.random(7))
+    covariance = moments.factors.T @ moments.factors + np.diag(moments.ridge)
+    np.testing.assert_allclose(covariance @ _solve(moments), moments.means.T)

@@ -16,8 +16,13 @@ from ....topology._support.user_code.identity import CodeIdentity, accept_side_e
 from ..errors import DatasetError
 from .feature_cache import FeatureCache
 from .log_mel import LogMel
+from .patches import Patches
+from .pixels import channels_of
 from .progress import progress
 from .values import RawValues
+
+BUNDLED_ENCODERS: Mapping[str, Callable[..., Any]] = {"log-mel": LogMel, "patches": Patches}
+"""The built-in encoders that need no download, by kind."""
 
 _MOST_ROWS, _MOST_VALUES = 32, 20_000_000
 """An encoder is called as soon as this many rows, or this many decoded values, are waiting."""
@@ -64,7 +69,7 @@ class Encoder:
             EncoderError: the encoder takes another medium, fails, or returns invalid features.
             DatasetNotFound, DatasetCorrupt: a file is missing, empty or damaged.
         """
-        pictures = values.medium == "array" and _is_image(values.items[0])
+        pictures = values.medium == "array" and self._is_image(values.items[0])
         if self.takes not in (None, "image" if pictures else values.medium):
             raise EncoderError(
                 f"the encoder {self.identity} takes {_PLURALS.get(str(self.takes), self.takes)}, but {variable} holds "
@@ -95,6 +100,11 @@ class Encoder:
                 )
         return np.array([features[digest] for digest in digests], np.float64)
 
+    def _is_image(self, array: NDArray[Any]) -> bool:
+        if self.is_users:  # It expects only the two shapes to which image files are decoded.
+            return array.ndim == 2 or (array.ndim == 3 and len(array) == 3)
+        return channels_of(array) is not None
+
     def _cache_key(self) -> str | None:
         if self.code.doubt is not None:
             logging.getLogger(__name__).warning(
@@ -119,10 +129,10 @@ class Encoder:
             if len(decoded) > 1:  # finds the row that is to blame
                 for one, place in zip(decoded, places, strict=True):
                     self._features([one], [place])
-            raise EncoderError(
-                f"the encoder {self.identity} fails on {where} ({type(error).__name__}: {error!s:.200}); it gets a "
-                "list of values, and must return an array with one row of features for each"
-            ) from error
+            message = f"the encoder {self.identity} fails on {where} ({type(error).__name__}: {error!s:.200})"
+            if self.is_users:
+                message += "; it gets a list of values, and must return an array with one row of features for each"
+            raise EncoderError(message) from error
         if arrays.shape[:1] != (len(decoded),) or not arrays.size:
             raise EncoderError(
                 f"the encoder {self.identity} returns the shape {arrays.shape} for {where}, expected "
@@ -135,7 +145,7 @@ class Encoder:
 
 
 def load_encoder(given: Reference, known: Mapping[str, Any] | None = None) -> Encoder:
-    """Loads an encoder from its name, or from `{kind: name, options: {...}}`. `known` adds built-in kinds to `log-mel`.
+    """Loads an encoder from its name, or from `{kind: name, options: {...}}`. `known` adds further built-in kinds.
 
     Raises:
         UnknownNameError: the kind or an option is unknown, or the module is not trusted.
@@ -144,7 +154,7 @@ def load_encoder(given: Reference, known: Mapping[str, Any] | None = None) -> En
     >>> load_encoder({"kind": "log-mel", "options": {"frames": 8}}).identity
     'log-mel(bands=16, frames=8, highest=4000)'
     """
-    kinds = {"log-mel": LogMel, **(known or {})}
+    kinds = {**BUNDLED_ENCODERS, **(known or {})}
     kind, options = split_reference("encoder", given)
     try:
         function = load_plugin("encoder", given, kinds)
@@ -176,10 +186,6 @@ def require_same_encoders(holders: Mapping[Any, tuple[Sequence[str], Mapping[str
                     f"variable {name!r} has {theirs} for {other}, but {own} for {holder}, so its values cannot be "
                     f"compared; name one encoder in data.encoders.{name}, or give the variables different names"
                 )
-
-
-def _is_image(array: NDArray[Any]) -> bool:
-    return array.ndim == 2 or (array.ndim == 3 and len(array) == 3)
 
 
 def _chunks(values: RawValues, rows: Sequence[int]) -> Iterator[tuple[list[int], list[Any]]]:

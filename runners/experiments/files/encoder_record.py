@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from ....games.data.media.encoders import EncoderError, load_encoder
+from ....games.data.media.encoders import BUNDLED_ENCODERS, EncoderError, load_encoder
 from ....topology import UnknownNameError
 from ....topology._support.json_text import load_json
 from ....topology._support.plugins import Reference, split_reference
@@ -74,7 +74,7 @@ def _entry(given: Reference) -> dict[str, str]:
 
 
 def _users_code(given: Reference) -> CodeIdentity | None:
-    if split_reference("encoder", given)[0] == "log-mel":
+    if split_reference("encoder", given)[0] in BUNDLED_ENCODERS:
         return None
     try:
         return load_encoder(given).code

@@ -175,7 +175,8 @@ class DataSection(_WithSchema):
     )
     encoders: dict[str, str | dict[str, Any] | None] = key(
         {},
-        "The [encoder](data.md#encoders) of each variable: `log-mel`, `image`, `sentence` or your own function.",
+        "The [encoder](data.md#encoders) of each variable: `log-mel`, `patches`, `image`, `sentence` or your own "
+        "function.",
         _NOT_WITH_SYNTHETIC,
     )
     player: str | None = key(

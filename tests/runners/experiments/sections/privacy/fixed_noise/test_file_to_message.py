@@ -208,6 +208,10 @@ def image_folder_per_site(row):
     return {**image_folder(row), "players": {"1": {"file": "B"}}, "holdout": 0}
 
 
+def patch_features(row):
+    return {**image_folder_per_site(row), "options": {}, "encoders": {"x": "patches"}}
+
+
 def audio_folder(row):
     written(row, np.array([wav(samples) for samples in uniform(N, 800)], object), "wav")
     return {"source": "audio", "file": "A", "classes": NAMES.tolist()}
@@ -353,6 +357,7 @@ TESTED = {"data.test_share": 0.2}
         (byte_images, [{"y": 2, "x": 255}], MIXTURE | TESTED),
         (parquet_images, [{"image": COLOUR, "label": 2}], MIXTURE | TESTED),
         (image_folder_per_site, [{"content": COLOUR, "label": 2}], MIXTURE),
+        pytest.param(patch_features, [{"content": COLOUR, "label": 2}], CLIPPED, marks=pytest.mark.slow),
         (audio_folder_per_site, [{"content": wav(np.sign(uniform(9000) - 0.5)), "label": 2}], CLIPPED),
         (table_of_paths, [{"content": COLOUR, "label": 2}], MIXTURE | TESTED),
     ],

@@ -1,5 +1,6 @@
 """Features of sentences and images from pretrained Hugging Face networks."""
 
+import inspect
 from collections.abc import Sequence
 from typing import Any, final
 
@@ -7,8 +8,9 @@ import numpy as np
 import torch
 from numpy.typing import NDArray
 
+from ....games.data.media.pixels import rgb_bytes
 from .pooling import SentencePooling, image_features
-from .pretrained import PretrainedError, loading, without_progress
+from .pretrained import PretrainedError, load_backbone, loading, without_progress
 
 
 @final
@@ -33,7 +35,7 @@ class SentenceNetwork:
 
             library: Any = transformers
             self._tokenizer = library.AutoTokenizer.from_pretrained(name, revision=revision)
-            self._network = library.AutoModel.from_pretrained(name, revision=revision).float().eval()
+            self._network = load_backbone(name, revision).float().eval()
         self._tokens = min(tokens, self._tokenizer.model_max_length)
         try:
             self._pooling = SentencePooling(name, revision, pooling)
@@ -61,35 +63,46 @@ class ImageNetwork:
 
     Arguments:
         name, revision, pooling: see `SentenceNetwork`.
+        size: the height and width to which whole images are resized, in place of the network's own size and crop.
 
     Raises:
         PretrainedError: the network cannot be loaded.
     """
 
-    def __init__(self, name: str, revision: str | None, pooling: str | None = None) -> None:
+    def __init__(self, name: str, revision: str | None, pooling: str | None = None, size: int | None = None) -> None:
         with loading("the image encoder", name, "language-models"), without_progress():
-            from transformers import AutoModel
             from transformers.models.auto import image_processing_auto
 
             processors: Any = image_processing_auto.AutoImageProcessor
             self._processor = processors.from_pretrained(name, revision=revision, backend="pil")
-            network: Any = AutoModel.from_pretrained(name, revision=revision)
+            network = load_backbone(name, revision)
         self._network = getattr(network, "vision_model", network).float().eval()
         self._pooling = pooling
+        self._size = size
+        self._options: dict[str, Any] = {}
+        if size is not None and "interpolate_pos_encoding" in inspect.signature(self._network.forward).parameters:
+            self._options["interpolate_pos_encoding"] = True  # ViT and CLIP otherwise accept only their training size.
 
     def __call__(self, images: Sequence[NDArray[Any]]) -> NDArray[np.float32]:
-        """Returns the features of images, `[n, d]`. Each is `[rows, columns]` or `[3, rows, columns]`, in [0, 1]."""
+        """Returns the features of images, `[n, d]`. `rgb_bytes` describes the forms that an image may have."""
+        pixels = self._preprocessed(images)
+        try:
+            with torch.inference_mode():
+                return _of_order_one(image_features(self._network, pixels, self._pooling, **self._options))
+        except (RuntimeError, ValueError) as error:
+            if self._size is None:
+                raise
+            raise ValueError(f"the network fails at size {self._size}; change or omit this option: {error}") from error
+
+    def _preprocessed(self, images: Sequence[NDArray[Any]]) -> Any:
         from PIL import Image
 
-        pictures = []
-        for image in images:
-            if not 0 <= image.min() <= image.max() <= 1:
-                raise ValueError(f"pixels are from {image.min():.3g} to {image.max():.3g}, expected 0 to 1")
-            levels = np.round(255.0 * image).astype(np.uint8)
-            pictures.append(Image.fromarray(np.moveaxis(levels, 0, 2) if image.ndim == 3 else levels).convert("RGB"))
-        pixels = self._processor(images=pictures, return_tensors="pt")["pixel_values"]
-        with torch.inference_mode():
-            return _of_order_one(image_features(self._network, pixels, self._pooling))
+        pictures = [Image.fromarray(np.moveaxis(rgb_bytes(image), 0, 2)) for image in images]
+        steps = {}
+        if self._size is not None:  # Processors differ in what their own argument `size` means.
+            pictures = [picture.resize((self._size, self._size), Image.Resampling.BICUBIC) for picture in pictures]
+            steps = {"do_resize": False, "do_center_crop": False}
+        return self._processor(images=pictures, return_tensors="pt", **steps)["pixel_values"]
 
 
 def _of_order_one(features: torch.Tensor) -> NDArray[np.float32]:

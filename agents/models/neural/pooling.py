@@ -22,13 +22,14 @@ _MODES = {
 """The modes by their flags in older configurations, in the order in which their results are concatenated."""
 
 
-def image_features(network: nn.Module, pixels: Tensor, pooling: str | None = None) -> Tensor:
+def image_features(network: nn.Module, pixels: Tensor, pooling: str | None = None, **options: Any) -> Tensor:
     """Returns a network's features of images, `[n, d]`.
 
     A feature map is averaged. Tokens are pooled as `pooling` says: `cls` takes the first, and `mean` averages them.
     By default, the features are the class token, or else the network's pooled output, or else the mean token.
+    `options` are passed to the network.
     """
-    output = network(pixel_values=pixels)
+    output = network(pixel_values=pixels, **options)
     last: Tensor = output.last_hidden_state
     if last.dim() == 4:
         return last.mean((2, 3))

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from logging import LogRecord, getLogger
 from pathlib import Path
 from typing import Any, final
 
@@ -10,6 +11,7 @@ import torch
 from numpy.typing import ArrayLike, NDArray
 from torch import nn
 
+from ....games.data.errors import abridged
 from ....topology._support.extras import missing_extra
 from .pooling import image_features
 from .steps import MemoryLimitError
@@ -69,6 +71,40 @@ def without_progress() -> Iterator[None]:
             logging.enable_progress_bar()
 
 
+def load_backbone(name: str, revision: str | None = None) -> Any:
+    """Loads a network without its head. It warns of missing weights, but not of unused ones such as the head's."""
+    from transformers import AutoModel
+
+    with _without_load_report():
+        network, report = AutoModel.from_pretrained(name, revision=revision, output_loading_info=True)
+    # Classifiers such as ViT are saved without this layer, which the features of a class token do not pass through.
+    missing = sorted(key for key in report["missing_keys"] if not key.startswith("pooler.dense."))
+    if missing:
+        getLogger(__name__).warning(
+            "the network %s lacks the weights %s, which are initialised at random; check its files",
+            name,
+            abridged(missing, 3),
+        )
+    return network
+
+
+@contextmanager
+def _without_load_report() -> Iterator[None]:
+    """Hides the table of unused and missing weights that transformers logs, unless it explains an error."""
+
+    def is_shown(record: LogRecord) -> bool:
+        message = record.getMessage()
+        explains_error = "MISMATCH" in message or "CONVERSION" in message
+        return explains_error or "LOAD REPORT" not in message
+
+    logger = getLogger("transformers.modeling_utils")
+    logger.addFilter(is_shown)
+    try:
+        yield
+    finally:
+        logger.removeFilter(is_shown)
+
+
 _MEAN, _DEVIATION = (0.485, 0.456, 0.406), (0.229, 0.224, 0.225)
 """The channel means and standard deviations of ImageNet. They normalise images for pretrained networks."""
 
@@ -93,9 +129,7 @@ class PretrainedFeatures:
 
     def __init__(self, model: str | Path = "facebook/dinov2-small", *, size: int = 224, chunk: int = 50) -> None:
         with loading("model", model, "language-models"), without_progress():
-            from transformers import AutoModel
-
-            self._network: Any = AutoModel.from_pretrained(str(model)).eval()
+            self._network = load_backbone(str(model)).eval()
         self._size, self._chunk = size, chunk
 
     def __call__(self, images: ArrayLike) -> NDArray[np.float32]:

@@ -157,9 +157,15 @@ class _Image(_Pretrained):
     takes: ClassVar[str] = "image"
 
     name: str = "facebook/dinov2-small"
+    size: int | None = None
+
+    def __post_init__(self) -> None:
+        super().__post_init__()
+        if self.size is not None:
+            require_option("size", self.size, is_whole(self.size, 1, 1024), "a whole number from 1 to 1024, or null")
 
     def _load(self, networks: ModuleType, options: Mapping[str, Any]) -> Any:
-        return networks.ImageNetwork(self.name, **options)
+        return networks.ImageNetwork(self.name, size=self.size, **options)
 
 
 _PRETRAINED: dict[str, Callable[..., _Pretrained]] = {"image": _Image, "sentence": _Sentence}

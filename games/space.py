@@ -3,7 +3,7 @@
 import math
 import weakref
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from hashlib import blake2b
@@ -24,6 +24,9 @@ _DTYPES: dict[str, np.dtype[Any]] = {
 }
 
 _LARGEST = int(np.iinfo(np.int64).max)
+
+WHITE = 255
+"""The value of a white pixel in an image of bytes."""
 
 TEXT_BYTES = 256
 """The number of categories of a text variable, whose symbols are bytes."""
@@ -279,10 +282,7 @@ class Space:
             unknown = [repr(n) for n in arrays if n not in self._by_name]
             raise BatchError("space", f"missing variables {missing}, unknown variables [{', '.join(unknown)}]")
         checked = {v.name: v.check(arrays[v.name]) for v in self.variables}
-        rows = {len(a) for a in checked.values()}
-        if len(rows) > 1:
-            raise BatchError("shape", f"variables differ in their number of rows: {sorted(rows)}")
-        return _batch(self, checked, rows.pop())
+        return _batch(self, checked, _common_length(checked))
 
     def empty(self) -> "Batch":
         """Returns a batch without rows."""
@@ -306,6 +306,8 @@ class Batch:
     _known: tuple[Any, Any] | None = field(default=None, repr=False)
     promise: "Promise | None" = field(default=None, repr=False)
     """The pending computation of a lazy batch's rows, or None once the rows exist."""
+    _pixels: tuple[str, ...] = field(default=(), repr=False)
+    """The real variables that are still stored as bytes; see `batch_with_pixels`."""
 
     def __repr__(self) -> str:
         return f"<Batch of {len(self):,} rows over {describe_variables(self.space)}>"
@@ -316,7 +318,23 @@ class Batch:
     @property
     def arrays(self) -> Mapping[str, NDArray[Any]]:
         """The values by variable, `[n, *shape]` each."""
+        if self._pixels:
+            self._scale_pixels()
         return cast("Mapping[str, NDArray[Any]]", self.made()._arrays)
+
+    @property
+    def _stored(self) -> Mapping[str, NDArray[Any]]:
+        """The values by variable, with pixels that may still be bytes."""
+        return cast("Mapping[str, NDArray[Any]]", self.made()._arrays)
+
+    def _scale_pixels(self) -> None:
+        names = self._pixels
+        arrays = dict(self._stored)
+        for name in names:
+            if arrays[name].dtype == np.uint8:  # Another thread may have scaled them.
+                arrays[name] = np.divide(arrays[name], WHITE, order="C")
+                arrays[name].flags.writeable = False
+        self.__dict__.update(_arrays=arrays, _pixels=())
 
     def made(self) -> "Batch":
         """Generates the rows if the batch is lazy, and returns the batch."""
@@ -326,7 +344,9 @@ class Batch:
         return self
 
     def __getitem__(self, name: str) -> NDArray[Any]:
-        return self.arrays[name]
+        if name in self._pixels:
+            self._scale_pixels()
+        return self._stored[name]
 
     def __len__(self) -> int:
         return self._rows
@@ -386,13 +406,17 @@ class Batch:
         for name in sorted(self.arrays):
             values = np.ascontiguousarray(self.arrays[name])
             checksum.update(repr((name, values.dtype.str, values.shape)).encode())
-            checksum.update(values.tobytes())
+            checksum.update(values.reshape(-1).data)
         return checksum.digest()
 
     def select(self, rows: NDArray[Any] | Sequence[int] | int | slice) -> "Batch":
         """Returns a batch of the rows at the given indices."""
         chosen = rows if isinstance(rows, slice) else np.atleast_1d(rows)
-        return self._derive(self.space, {n: a[chosen] for n, a in self.arrays.items()})
+        pixels = self._pixels
+        selected = self._derive(self.space, {n: a[chosen] for n, a in self._stored.items()})
+        if pixels:
+            selected.__dict__["_pixels"] = pixels
+        return selected
 
     def cut(self, parts: int) -> "list[Batch]":
         """Splits the batch into `parts` consecutive batches of equal length."""
@@ -465,7 +489,37 @@ class Promise(ABC):
         for promised in self._waiting:
             if (batch := promised()) is not None:
                 own = rows.restrict(batch.space)
-                batch.__dict__.update(_arrays=own._arrays, _known=own._known, promise=None)
+                batch.__dict__.update(_arrays=own.arrays, _known=own._known, promise=None)
+
+
+def batch_with_pixels(space: Space, arrays: Mapping[str, Any], pixels: Collection[str]) -> Batch:
+    """Returns a batch like `Space.batch`, in which the real variables `pixels` are given as bytes from 0 to 255.
+
+    They are scaled to [0, 1] on first access, and `select` does not access them. A data set that is only divided among
+    players therefore takes one byte per pixel instead of eight.
+
+    >>> batch_with_pixels(Space((Variable("x", "real"),)), {"x": np.uint8([0, 51])}, ["x"]).select(1)["x"]
+    array([0.2])
+    """
+    checked = {
+        v.name: _checked_bytes(v, arrays[v.name]) if v.name in pixels else v.check(arrays[v.name]) for v in space
+    }
+    batch = _batch(space, checked, _common_length(checked))
+    batch.__dict__["_pixels"] = tuple(pixels)
+    return batch
+
+
+def _checked_bytes(variable: Variable, pixels: NDArray[Any]) -> NDArray[np.uint8]:
+    """Returns a copy of pixels, after checking the first image against the variable."""
+    variable.check(pixels[:1] / WHITE)
+    return pixels.astype(np.uint8, order="C", casting="no")
+
+
+def _common_length(arrays: Mapping[str, NDArray[Any]]) -> int:
+    rows = {len(a) for a in arrays.values()}
+    if len(rows) > 1:
+        raise BatchError("shape", f"variables differ in their number of rows: {sorted(rows)}")
+    return rows.pop()
 
 
 def _batch(

@@ -9,8 +9,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology import require_name
-from ..space import Batch, BatchError, Variable
-from .coding import WHITE, Coding, Scale
+from ..space import WHITE, Batch, BatchError, Variable
+from .coding import Coding, Scale
 from .dataset import Dataset, owner_names
 from .errors import DatasetCorrupt, DatasetOptionError, is_whole, numbered, require_option
 from .images import check_binarize
@@ -77,7 +77,7 @@ class _EncodedArray:
 
     Arguments:
         words: the category labels, or None unless the array contains strings.
-        intensities: whether the array holds images of bytes, which were scaled to [0, 1].
+        intensities: whether the array holds images of bytes, which the batch scales to [0, 1].
     """
 
     data: Values
@@ -148,8 +148,6 @@ def _encode(
     intensities = variable.kind == "count" and values.dtype == np.uint8 and values.ndim >= _IMAGE
     if intensities:
         variable = replace(variable, kind="real")
-        values = np.divide(values, WHITE, order="C")
-        values.flags.writeable = False  # lets the batch use the array without a copy
     return _EncodedArray(Values(variable, values, missing[rows]), words, intensities)
 
 
@@ -165,8 +163,9 @@ def _label_of(path: Path, name: str, labels: NDArray[Any], classes: int | None) 
 
 
 def _batch_of(path: Path, encoded: Sequence[_EncodedArray]) -> tuple[Batch, NDArray[np.bool_] | None]:
+    pixels = [array.data.variable.name for array in encoded if array.intensities]
     try:
-        return batch_with_gaps([array.data for array in encoded])
+        return batch_with_gaps([array.data for array in encoded], pixels)
     except BatchError as error:
         raise DatasetCorrupt(f"{path}: {error}") from error
 
@@ -178,9 +177,9 @@ def _described(
     notes = []
     columns = []
     for array in encoded:
-        variable, _, missing = array.data
+        variable, values, missing = array.data
         name = variable.name
-        note = _note(variable, batch[name], array.words, missing)
+        note = _note_on_bytes(name, values) if array.intensities else _note(variable, batch[name], array.words, missing)
         if variable.shape != stored_shapes[name]:
             note += f"; images of shape {stored_shapes[name]} are read as {variable.shape}"
         notes.append(note)
@@ -194,8 +193,10 @@ def _coding_of(encoded: Sequence[_EncodedArray], batch: Batch) -> Coding:
     scales = {}
     for array in encoded:
         variable = array.data.variable
-        if variable.shape and variable.kind in ("real", "count"):
-            scales[variable.name] = Scale.of(batch[variable.name], intensities=array.intensities)
+        if array.intensities:
+            scales[variable.name] = Scale.of_bytes(array.data.values)
+        elif variable.shape and variable.kind in ("real", "count"):
+            scales[variable.name] = Scale.of(batch[variable.name])
     return Coding(scales=scales)
 
 
@@ -300,3 +301,12 @@ def _note(variable: Variable, values: NDArray[Any], words: tuple[str, ...] | Non
         what = "0 or 1" if variable.kind == "binary" else f"classes 0 to {values.max()}"
     lack = f", {int(missing.sum())} gaps" if missing.any() else ""
     return f"{variable.name}: {what}{lack}"
+
+
+def _note_on_bytes(name: str, pixels: NDArray[np.uint8]) -> str:
+    """Returns the note on images of bytes. Their moments come from a histogram, which needs no copy as floats."""
+    counts = sum(np.bincount(image.ravel("K"), minlength=WHITE + 1) for image in pixels)
+    levels = np.arange(WHITE + 1) / WHITE
+    mean = np.average(levels, weights=counts)
+    deviation = np.sqrt(np.average((levels - mean) ** 2, weights=counts))
+    return f"{name}: real values, {mean:.4g} ± {deviation:.3g}"

@@ -7,8 +7,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-WHITE = 255
-"""The value of a white pixel in an image of bytes."""
+from ..space import WHITE
 
 _FAR = 50
 """The ratio of typical values above which two arrays are taken to be on different scales."""
@@ -44,6 +43,12 @@ class Scale:
         peaks = np.maximum(highs, -lows)
         typical = float(np.median(peaks[peaks > 0])) if peaks.any() else 0.0
         return Scale(float(lows.min()), float(highs.max()), typical, intensities)
+
+    @staticmethod
+    def of_bytes(pixels: NDArray[np.uint8]) -> "Scale":
+        """Measures images of bytes as if they were scaled to [0, 1]."""
+        unscaled = Scale.of(pixels)
+        return Scale(unscaled.low / WHITE, unscaled.high / WHITE, unscaled.typical / WHITE, intensities=True)
 
     def is_unscaled(self, other: "Scale") -> bool:
         """Returns whether `other` describes intensities, and these values are near them if divided by 255."""

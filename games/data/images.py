@@ -11,7 +11,7 @@ from typing import Any, Literal
 import numpy as np
 from numpy.typing import NDArray
 
-from ..space import Space, Variable
+from ..space import WHITE, Space, Variable, batch_with_pixels
 from .coding import INTENSITIES, Coding
 from .dataset import Dataset, label_column
 from .errors import DatasetCorrupt, DatasetNotFound, abridged, is_whole, refuse_pickle, require_option
@@ -81,7 +81,7 @@ def load_images(
         notes.append(f"x: only the first frame of {name_files(films, where)}")
     if others:
         notes.append(f"left out, as not an image in a class folder: {name_files(others, where)}")
-    dataset = image_dataset(where.name, pixels, list(labels.values()), max(len(classes), 2))
+    dataset = decoded_dataset(where.name, pixels, list(labels.values()), max(len(classes), 2))
     return replace(dataset, notes=tuple(notes), columns=(label,))
 
 
@@ -220,6 +220,26 @@ def image_dataset(
     space = Space((Variable(label, "categorical", categories=classes), variable))
     coding = Coding(scales={} if bits else {image: INTENSITIES})
     return Dataset(name, space.batch({label: labels, image: pixels}), label, coding=coding)
+
+
+def byte_dataset(
+    name: str, pixels: NDArray[np.uint8], labels: Any, classes: int = 10, *, image: str = "x", label: str = "label"
+) -> Dataset:
+    """Returns the `image_dataset` of `pixels` / 255, which keeps the bytes until its images are accessed."""
+    first = image_dataset(name, pixels[:1] / WHITE, labels[:1], classes, image=image, label=label)
+    return replace(first, batch=batch_with_pixels(first.batch.space, {label: labels, image: pixels}, [image]))
+
+
+def decoded_dataset(name: str, pixels: NDArray[Any], labels: Any, classes: int) -> Dataset:
+    """Returns the data set of a result of `read_pictures`. It stores intensities as bytes if that loses nothing."""
+    if pixels.dtype == np.uint8:  # These are bits.
+        return image_dataset(name, pixels, labels, classes)
+    levels = np.empty(pixels.shape, np.uint8)
+    for k, picture in enumerate(pixels):
+        levels[k] = np.rint(picture * WHITE)
+        if (levels[k] / WHITE != picture).any():
+            return image_dataset(name, pixels, labels, classes)
+    return byte_dataset(name, levels, labels, classes)
 
 
 def shades(levels: NDArray[Any], white: int, binarize: float | None) -> NDArray[Any]:

@@ -12,7 +12,7 @@ from ...topology import require_name
 from ...topology._support.json_text import parse_json
 from .dataset import Dataset, label_column, owner_names
 from .errors import DatasetCorrupt, DatasetOptionError, is_whole, require_option, unreadable
-from .images import check_image_options, image_dataset, read_pictures
+from .images import check_image_options, decoded_dataset, read_pictures
 from .origin import Origin
 from .strings import array_of_cells
 
@@ -66,7 +66,7 @@ def load_parquet_images(
             "or read their folder"
         )
     pixels, films = read_pictures(images, lambda k: f"the image in row {k} of {path}", size, binarize, colour=colour)
-    dataset = image_dataset(path.stem, pixels, labels, max(classes or needed, 2))
+    dataset = decoded_dataset(path.stem, pixels, labels, max(classes or needed, 2))
     columns = (label_column(words, "classes"),) if words else ()
     notes = [one.note for one in columns]
     if films:

@@ -1,12 +1,12 @@
 """One variable of a data set with its data."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
-from ..space import Batch, Space, Variable
+from ..space import Batch, Space, Variable, batch_with_pixels
 
 
 class Values(NamedTuple):
@@ -21,11 +21,13 @@ class Values(NamedTuple):
     missing: NDArray[np.bool_]
 
 
-def batch_with_gaps(parts: Sequence[Values]) -> tuple[Batch, NDArray[np.bool_] | None]:
+def batch_with_gaps(parts: Sequence[Values], pixels: Collection[str] = ()) -> tuple[Batch, NDArray[np.bool_] | None]:
     """Combines the data of several variables, and returns a batch and its mask of missing values.
 
-    The mask has the shape `[n, variables]`, as in `Dataset.gaps`. It is None if no value is missing.
+    The mask has the shape `[n, variables]`, as in `Dataset.gaps`. It is None if no value is missing. `pixels` names
+    the variables that are given as bytes; see `batch_with_pixels`.
     """
-    batch = Space(tuple(part.variable for part in parts)).batch({part.variable.name: part.values for part in parts})
+    space = Space(tuple(part.variable for part in parts))
+    batch = batch_with_pixels(space, {part.variable.name: part.values for part in parts}, pixels)
     gaps = np.stack([part.missing for part in parts], axis=1)
     return batch, gaps if gaps.any() else None

@@ -19,7 +19,7 @@ from ...space import Space, Variable
 from ..cache import cache_folder, own_folders, user_cache
 from ..dataset import Dataset
 from ..errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option, unreadable
-from ..images import check_binarize, image_dataset, shades
+from ..images import byte_dataset, check_binarize, image_dataset, shades
 from ..npz import read_archive
 from .downloads import locate
 
@@ -109,7 +109,10 @@ def load_mnist_format(
     """
     check_binarize(binarize)
     images, labels = read_mnist_format(name, root=root, part=part, base_url=base_url)
-    return image_dataset(name, shades(_reduced(images, crop, size), 255, binarize), labels)
+    levels = _reduced(images, crop, size)
+    if binarize is None:
+        return byte_dataset(name, levels, labels)
+    return image_dataset(name, shades(levels, 255, binarize), labels)
 
 
 def read_mnist_format(
@@ -277,9 +280,13 @@ def load_medmnist(
     if len({images.shape[1:] for images, _ in parts.values()}) > 1:
         raise DatasetCorrupt(f"{path}: images for training, validation and tests differ in size")
     chosen = [parts[name] for name in (parts if part == "all" else part.split("+"))]
-    pixels = shades(np.concatenate([images for images, _ in chosen]), 255, None)
+    levels = np.concatenate([images for images, _ in chosen])
     labels = np.concatenate([labels for _, labels in chosen])
-    if gray and pixels.ndim == 4:
+    loses_colour = gray and levels.ndim == 4
+    if binarize is None and not loses_colour:
+        return byte_dataset(path.stem, levels, labels, classes or largest + 1, image=image, label=label)
+    pixels = shades(levels, 255, None)
+    if loses_colour:
         pixels = np.clip(pixels @ _LUMA, 0.0, 1.0)
     if binarize is not None:
         pixels = (pixels > binarize).astype(np.uint8)

@@ -7,9 +7,10 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from .....games import Dataset, Space, Variable
-from .....games.data.coding import INTENSITIES, WHITE, Scale
+from .....games.data.coding import INTENSITIES, Scale
 from .....games.data.errors import warn_misread
 from .....games.data.reading_rules import DataRule
+from .....games.space import WHITE
 from ...experiment import Experiment
 from .sources import may_adapt
 

@@ -95,6 +95,16 @@ class Columns:
         """Returns which columns belong to the named variables, `[d]`."""
         return np.repeat([v.name in names for v in self.variables], [v.size for v in self.variables])
 
+    def stacked(self, batches: Sequence[Batch], chosen: Sequence[Indices]) -> Matrix:
+        """Returns the chosen rows of all batches as one standardised matrix, converted in blocks to save memory."""
+        x = np.empty((sum(map(len, chosen)), self.size), np.float32)
+        start = 0
+        for batch, rows in zip(batches, chosen, strict=True):
+            for block in np.array_split(rows, 1 + len(rows) * self.size // _INSPECTED):
+                x[start : start + len(block)] = self.standardised(batch, block)
+                start += len(block)
+        return x
+
     def standardised(self, batch: Batch, rows: Indices | slice = slice(None)) -> Matrix:
         """Returns the chosen rows as a matrix `[n, d]`. The columns of variables that the batch lacks are 0."""
         x = np.zeros((len(np.arange(len(batch))[rows]), self.size), np.float32)

@@ -74,7 +74,7 @@ class Mixture:
         components: list[Component] = []
         for label in np.unique(np.concatenate(labels)).tolist():
             chosen = [np.flatnonzero(y == label) for y in labels]
-            x = np.concatenate([columns.standardised(s.batch, rows) for s, rows in zip(sources, chosen, strict=True)])
+            x = columns.stacked([s.batch for s in sources], chosen)
             counts = [len(rows) for rows in chosen]
             weights = np.repeat([s.weight / len(s.batch) for s in sources], counts)
             own, total = np.repeat([s.own for s in sources], counts), weights.sum()

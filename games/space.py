@@ -72,6 +72,13 @@ class Units(NamedTuple):
     high: float | None = None
 
 
+INTEGERS = Units(step=1.0, unit="integer")
+"""The units of a real variable that was read from an array of integers."""
+
+COUNTS = INTEGERS._replace(low=0.0)
+"""The same for an array without negative values."""
+
+
 @dataclass(frozen=True)
 class Variable:
     """One named variable of a player.
@@ -596,6 +603,24 @@ def from_matrix(space: Space, matrix: NDArray[np.float64]) -> Batch:
 def is_text(variable: Variable) -> bool:
     """Returns whether a variable stores text as bytes, like those from `data.texts.text_variable`."""
     return variable.kind == "categorical" and len(variable.shape) == 1 and variable.categories == TEXT_BYTES
+
+
+def holds_integers(variable: Variable) -> bool:
+    """Returns whether a real variable was read from an array of integers."""
+    return variable.units in (INTEGERS, COUNTS)
+
+
+def with_integers(variable: Variable, values: NDArray[Any]) -> NDArray[Any]:
+    """Rounds generated values if their variable holds integers, and returns other values unchanged.
+
+    >>> with_integers(Variable("n", "real", units=COUNTS), np.array([-0.7, 1.6]))
+    array([0., 2.])
+    """
+    if not holds_integers(variable):
+        return values
+    if variable.units == COUNTS:
+        values = values.clip(min=0)
+    return np.asarray(np.rint(values))
 
 
 def require_count(subject: str, value: object, *, least: int = 1, error: type[ValueError] = ValueError) -> None:

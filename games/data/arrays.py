@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology import require_name
-from ..space import WHITE, Batch, BatchError, Variable
+from ..space import INTEGERS, WHITE, Batch, BatchError, Variable, holds_integers
 from .coding import Coding, Scale
 from .dataset import Dataset, owner_names
 from .errors import DatasetCorrupt, DatasetOptionError, is_whole, numbered, require_option
@@ -19,6 +19,9 @@ from .tables.columns import Column, alike
 from .values import Values, batch_with_gaps
 
 _Arrays = Mapping[str, NDArray[Any]]
+
+PIXEL_ADVICE = "; if these are pixels, set options.binarize, or save them as floats to keep intensities"
+"""The end of the note on an array of counts."""
 
 _ALL = slice(None)
 
@@ -36,6 +39,7 @@ def dataset_of_arrays(
     binarize: float | None = None,
     channels_first: bool = True,
     rows: slice = _ALL,
+    signed: bool = True,
 ) -> Dataset:
     """Converts arrays, `[n, *shape]` each, to a data set; see `load_npz` for the rules and the options.
 
@@ -43,6 +47,7 @@ def dataset_of_arrays(
         path: the origin of the arrays. It appears in errors, and its stem is the name of the data set.
         rows: the rows to keep. Kinds and categories are inferred from all rows, so all parts of a file have one space.
             The array `player` covers only these rows, unless it is the label.
+        signed: whether integers may be negative.
     """
     _check_options(label, classes, binarize, channels_first)
     arrays = _with_flat_roles(path, arrays, label, player)
@@ -56,7 +61,8 @@ def dataset_of_arrays(
     if binarize is not None:
         arrays = _binarized(path, arrays, label, binarize)
     encoded = [
-        _encode(path, name, array, rows, is_label=name == label, classes=classes) for name, array in arrays.items()
+        _encode(path, name, array, rows, is_label=name == label, classes=classes, signed=signed)
+        for name, array in arrays.items()
     ]
     batch, gaps = _batch_of(path, encoded)
     if owners is not None:
@@ -131,7 +137,7 @@ def _binarized(path: Path, arrays: _Arrays, label: str | None, threshold: float)
 
 
 def _encode(
-    path: Path, name: str, array: NDArray[Any], rows: slice, *, is_label: bool, classes: int | None
+    path: Path, name: str, array: NDArray[Any], rows: slice, *, is_label: bool, classes: int | None, signed: bool
 ) -> _EncodedArray:
     """Infers a variable from a whole array, and returns it with the values of `rows`."""
     values, missing, words = _values(array)
@@ -139,9 +145,11 @@ def _encode(
         what = "number but NaN" if words is None else "text"
         raise DatasetCorrupt(f"{path}: array {name!r} holds no {what}; leave it out")
     if is_label:
-        if _are_whole_floats(values):
-            values = values.astype(np.int32)  # only floats can mark a missing label
+        if values.dtype == bool or _are_whole_floats(values):  # only floats can mark a missing label
+            values = values.astype(np.int32)
         variable = _label_of(path, name, values, classes)
+    elif signed and _has_negative_integers(values):
+        variable = Variable(name, "real", values.shape[1:], units=INTEGERS)
     else:
         variable = _variable_of(path, name, values, categorical=words is not None)
     values = values[rows]
@@ -240,6 +248,10 @@ def _are_whole_floats(array: NDArray[Any]) -> bool:
         return array.dtype.kind == "f" and bool((array == array.astype(np.int32)).all())
 
 
+def _has_negative_integers(array: NDArray[Any]) -> bool:
+    return array.dtype.kind == "i" and array.ndim > 0 and array.min(initial=0) < 0
+
+
 def _is_binary(array: NDArray[Any]) -> bool:
     return array.dtype.kind == "b" or (array.dtype == np.uint8 and array.size > 0 and array.max() <= 1)
 
@@ -290,13 +302,15 @@ def _note(variable: Variable, values: NDArray[Any], words: tuple[str, ...] | Non
     """Returns the note that describes how an array was interpreted."""
     if words is not None:
         what = f"{len(words)} categories ({numbered(words)}){alike(words)}"
+    elif holds_integers(variable):
+        what = f"integers from {values.min():,.0f} to {values.max():,.0f}"
     elif variable.kind == "real":
         present = values[~missing] if missing.any() else values
         what = f"real values, {present.mean():.4g} ± {present.std():.3g}" if present.size else "real values"
     elif variable.kind == "count":
         what = f"counts up to {values.max():,}"
         if variable.shape:
-            what += "; if these are pixels, set options.binarize, or save them as floats to keep intensities"
+            what += PIXEL_ADVICE
     else:
         what = "0 or 1" if variable.kind == "binary" else f"classes 0 to {values.max()}"
     lack = f", {int(missing.sum())} gaps" if missing.any() else ""

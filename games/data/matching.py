@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from ..space import Space, Variable
+from ..space import COUNTS, INTEGERS, Space, Variable, holds_integers
 from .dataset import Dataset
 from .errors import DatasetCorrupt, abridged, numbered
 from .tables.declared_rules import recoded_rules
@@ -28,6 +28,7 @@ def with_same_kinds(datasets: Sequence[Dataset]) -> list[Dataset]:
     """Widens the variables of several data sets, so that a variable does not depend on which values a file lacks.
 
     A categorical variable gets the largest number of categories. A binary one becomes a count if it is one anywhere.
+    Integers that are read as real values get the most general type of any data set: counts, integers or floats.
     """
     spaces, widened = [dataset.batch.space for dataset in datasets], []
     for dataset, space in zip(datasets, spaces, strict=True):
@@ -64,6 +65,7 @@ def coded_like(tests: Dataset, private: Dataset) -> Dataset:
             "names them; save both alike"
         )
     tests = with_same_kinds([_with_words(tests, words), private])[0]
+    tests = with_number_types(tests, private.batch.space)
     if odd := sorted({v.name for v in set(tests.batch.space) ^ set(private.batch.space)}):
         raise DatasetCorrupt(
             f"the test rows of {tests.name!r} differ from {private.name!r} in the shape, type or classes of "
@@ -72,9 +74,27 @@ def coded_like(tests: Dataset, private: Dataset) -> Dataset:
     return tests
 
 
+def with_number_types(tests: Dataset, private: Space) -> Dataset:
+    """Returns test rows whose real variables are marked as integers exactly if those of the private rows are.
+
+    The mark affects only generated values, so test rows may hold fractions or negative values all the same.
+    """
+    variables = {v.name: v for v in tests.batch.space}
+    for theirs in private:
+        own = variables.get(theirs.name)
+        if own is not None and own.kind == theirs.kind and any(map(holds_integers, (own, theirs))):
+            variables[own.name] = replace(own, units=theirs.units)
+    space = Space(tuple(variables.values()))
+    return tests if space == tests.batch.space else replace(tests, batch=space.batch(tests.batch.arrays))
+
+
 def _widest(variable: Variable, namesakes: Sequence[Variable]) -> Variable:
     if variable.kind == "categorical":
         return replace(variable, categories=max(other.categories or 0 for other in namesakes))
+    if any(map(holds_integers, namesakes)):
+        found = {other.units for other in namesakes if other.kind == "real"}
+        widest = next(units for units in (None, INTEGERS, COUNTS) if units in found)
+        return replace(variable, kind="real", units=widest)
     counted = variable.kind == "binary" and any(other.kind == "count" for other in namesakes)
     return replace(variable, kind="count") if counted else variable
 

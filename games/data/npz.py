@@ -35,8 +35,8 @@ def load_npz(
     """Loads a `.npz` file. Each array, `[n, *shape]`, becomes a variable with the array's name.
 
     Booleans, and unsigned bytes that are all 0 or 1, are binary. Strings are categorical. Images of unsigned bytes
-    become continuous intensities from 0 to 1. Other integers are counts, and floats are real-valued. NaN and empty
-    strings are missing values. `Dataset.notes` describes how each array was interpreted.
+    become continuous intensities from 0 to 1. Other integers are counts, unless some are negative. Those arrays and
+    floats are real-valued. NaN and empty strings are missing values. `Dataset.notes` describes each array.
 
     Arrays such as `x_train` and `x_test`, or `train_x` and `test_x`, are parts of one variable `x`.
 
@@ -65,6 +65,7 @@ def load_npz(
     check_rules(rules)
     arrays = read_archive(path)
     options: dict[str, Any] = {"classes": classes, "binarize": binarize, "channels_first": channels_first}
+    options["signed"] = DataRule.INTEGER_ARRAYS in rules
     parts = _parts_in(arrays) if DataRule.ARRAY_PARTS in rules or part is not None else {}
     if not parts:
         if part is not None:

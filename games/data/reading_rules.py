@@ -50,6 +50,8 @@ class DataRule(StrEnum):
     """Experiments set the option `channels_first` of `load_npz` by default."""
     FOLDER_PARTS = auto()
     """Subfolders such as `train` and `test` are parts of a data set, and not its classes."""
+    INTEGER_ARRAYS = auto()
+    """Arrays of integers are real variables if they have negative values, or if a model takes no counts."""
 
     # Several sources in one experiment
     MATCHED_KINDS = auto()

@@ -7,6 +7,7 @@ import zipfile
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -18,7 +19,7 @@ from ....games.data.sets.words import Alphabet
 from ....games.data.tables.columns import Column
 from ....games.data.tables.grid import PRESENT
 from ....games.data.texts import decode_texts
-from ....games.space import is_text
+from ....games.space import holds_integers, is_text, with_integers
 from ...storage.atomic import whole_file
 
 _LOG = logging.getLogger(__name__)
@@ -117,6 +118,8 @@ def _conversion(
         return decode_texts, np.dtype(f"U{variable.size}"), ()
     if alphabet is not None:
         return alphabet.decode, np.dtype(f"U{variable.size}"), ()
+    if holds_integers(variable):
+        return partial(with_integers, variable), np.dtype(np.int64 if complete else np.float64), variable.shape
     named = column is not None and column.kind == "categorical"
     if named or (variable.kind == "categorical" and not variable.shape and not complete):
         numbers = list(range(variable.categories or 2))

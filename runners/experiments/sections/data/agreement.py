@@ -8,7 +8,7 @@ from .....games import Dataset, PlayerSpec, Space, Variable
 from .....games.data.classes import class_names, common_classes, with_classes
 from .....games.data.dataset import values_of
 from .....games.data.errors import abridged
-from .....games.data.matching import coded_like, with_same_kinds, with_same_words
+from .....games.data.matching import coded_like, with_number_types, with_same_kinds, with_same_words
 from .....games.data.media.encoders import require_same_encoders
 from .....games.data.tables.columns import Column
 from .....games.data.values import batch_with_gaps
@@ -73,7 +73,7 @@ def custom_tests_like(experiment: Experiment, tests: Dataset, private: Dataset) 
     """Returns test rows from a user's loader with the labels and pixel scale of the private rows, or warns."""
     tests = numbered_like(experiment, tests, private)
     tests = named_like(experiment, tests, private)
-    return scaled_like(experiment, tests, private)
+    return with_number_types(scaled_like(experiment, tests, private), private.batch.space)
 
 
 def tests_like(experiment: Experiment, tests: Dataset, private: Dataset | None) -> Dataset:

@@ -11,10 +11,12 @@ from .....games.data.matching import with_same_kinds, with_same_words
 from .....games.data.reading_rules import DataRule
 from .....games.data.sets.words import Lexicon
 from .....games.data.tables.table import load_tables
+from .....games.space import holds_integers
 from .....topology import UnknownNameError
 from ...experiment import Experiment, ExperimentError, inputs_of
 from ..player_names import by_player
 from .agreement import in_agreement, with_same_coding
+from .integers import with_real_integers
 from .keys import NO_DATA_SET, OWN_FILES
 from .sources import (
     LOADERS,
@@ -81,7 +83,7 @@ def read_group(experiment: Experiment, own: dict[str, Any]) -> Dataset:
     """Reads the data of the group with the entry `own` without regard to other groups, and adds `data.noise`."""
     with naming_options("data.players" if own else "data.options"):
         try:
-            return _noisy(experiment, read_source(experiment, own), own)
+            return _for_models(experiment, read_source(experiment, own), own)
         except OSError as error:
             raise ExperimentError(
                 f"{error.filename or 'the data'} cannot be read: {error.strerror or error}"
@@ -101,7 +103,7 @@ def load_data(experiment: Experiment, **options: Any) -> Dataset:
     with naming_options("data.options"):
         if section.source in LOADERS:
             source, arguments = file_options(experiment, options)
-            return _noisy(experiment, LOADERS[source][0](**arguments), options)
+            return _for_models(experiment, LOADERS[source][0](**arguments), options)
         try:
             dataset = load_data_set(experiment, section.source, {**section.options, **options})
         except OSError as error:
@@ -109,7 +111,7 @@ def load_data(experiment: Experiment, **options: Any) -> Dataset:
                 f"the files of data set {section.source!r} cannot be read ({error!s:.200}); check their disk, and "
                 "`file` and `root` in data.options"
             ) from error
-    return _noisy(experiment, dataset, options)
+    return _for_models(experiment, dataset, options)
 
 
 def has_schema(experiment: Experiment) -> bool:
@@ -176,6 +178,12 @@ def _load_alike(experiment: Experiment, groups: Sequence[dict[str, Any]]) -> lis
     return [_noisy(experiment, dataset, options) for dataset, options in zip(datasets, groups, strict=True)]
 
 
+def _for_models(experiment: Experiment, dataset: Dataset, options: dict[str, Any]) -> Dataset:
+    """Applies the steps between a loader and the split, each of which treats a row on its own."""
+    dataset = with_real_integers(experiment, dataset)
+    return _noisy(experiment, dataset, options)
+
+
 def _noisy(experiment: Experiment, dataset: Dataset, options: dict[str, Any]) -> Dataset:
     """Adds independent Gaussian noise to real-valued variables and removes their bounds, so that they have a density.
 
@@ -187,7 +195,7 @@ def _noisy(experiment: Experiment, dataset: Dataset, options: dict[str, Any]) ->
     written = {key: inputs_of(experiment).as_written(value) for key, value in options.items()}
     loading = hashlib.sha256(repr(sorted(written.items())).encode()).digest()[:4] if options else b""
     rng = spawned_rng(experiment, Purpose.NOISE, *loading)
-    space = unbounded(dataset.batch.space)
+    space = Space(tuple(replace(v, units=None) if holds_integers(v) else v for v in unbounded(dataset.batch.space)))
     arrays = dict(dataset.batch.arrays)
     for name in (v.name for v in space if v.kind == "real"):
         arrays[name] = arrays[name] + sigma * rng.standard_normal(arrays[name].shape)

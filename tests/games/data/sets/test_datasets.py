@@ -499,7 +499,6 @@ def test_npz_variables_follow_the_types(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("arrays", "label", "message"),
     [
-        ({"x": np.array([1, -3])}, None, "'x' holds -3 to 1, expected counts 0, 1, …; save it as floats"),
         ({"x": np.array([2**63], np.uint64)}, None, "'x' holds .* expected counts"),
         ({"x": np.array(3.0)}, None, r"'x' has shape \(\) and dtype float64, expected rows of booleans"),
         ({"x": np.empty((0, 2))}, None, r"'x' has shape \(0, 2\)"),
@@ -525,6 +524,14 @@ def test_npz_arrays_that_are_no_variables(
     with pytest.raises(DatasetCorrupt, match=message) as caught:
         load_npz(path, label)
     assert str(path) in str(caught.value)
+
+
+def test_negative_integers_are_refused_only_under_the_released_rules(tmp_path: Path) -> None:
+    path = tmp_path / "own.npz"
+    np.savez(path, x=np.array([1, -3]))
+    assert load_npz(path).notes == ("x: integers from -3 to 1",)
+    with pytest.raises(DatasetCorrupt, match="'x' holds -3 to 1, expected counts 0, 1, …; save it as floats"):
+        load_npz(path, rules=frozenset())
 
 
 def test_npz_labels_may_have_classes_that_these_rows_lack(tmp_path: Path) -> None:

@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 from scipy.special import softmax
 
 from ....games import Batch, Space, Variable
+from ....games.space import with_integers
 from ..protocol import Array, Source, State
 from .clustering import effective_rows, partition
 from .columns import Columns, Indices, Scale
@@ -171,6 +172,7 @@ class Mixture:
                         factors = component.gaussian(self.columns, seen).draw_factors(x[rows], rng)
                     drawn = component.draw(factors, self.columns, rng)
                     for v in wanted:
+                        drawn[v.name] = with_integers(v, drawn[v.name])
                         values[v.name][rows] = drawn[v.name].reshape(len(rows), *v.shape)
                         if (known := self.known.get(v.name)) is not None:
                             prints = fingerprints(drawn[v.name])

@@ -74,7 +74,8 @@ def dataset_of_arrays(
             )
     notes, columns = _described(encoded, batch, stored_shapes)
     coding = _coding_of(encoded, batch)
-    return Dataset(path.stem, batch, label, gaps, owners, notes, columns, coding=coding, origins=origins)
+    dataset = Dataset(path.stem, batch, label, gaps, owners, notes, columns, coding=coding, origins=origins)
+    return dataset if gaps is None else replace(dataset, missing_cells=_missing_cells(arrays, rows))
 
 
 @dataclass(frozen=True, eq=False)
@@ -141,7 +142,8 @@ def _encode(
 ) -> _EncodedArray:
     """Infers a variable from a whole array, and returns it with the values of `rows`."""
     values, missing, words = _values(array)
-    if missing.size and missing.all():
+    no_complete_row = missing.size and missing.all()
+    if no_complete_row and (words is not None or np.isnan(array).all()):
         what = "number but NaN" if words is None else "text"
         raise DatasetCorrupt(f"{path}: array {name!r} holds no {what}; leave it out")
     if is_label:
@@ -206,6 +208,18 @@ def _coding_of(encoded: Sequence[_EncodedArray], batch: Batch) -> Coding:
         elif variable.shape and variable.kind in ("real", "count"):
             scales[variable.name] = Scale.of(batch[variable.name])
     return Coding(scales=scales)
+
+
+def _missing_cells(arrays: _Arrays, rows: slice) -> dict[str, NDArray[np.bool_]]:
+    """Returns `Dataset.missing_cells` for the chosen rows."""
+    masks = {}
+    for name, array in arrays.items():
+        if array.dtype.kind == "f":
+            mask = np.isnan(array[rows])
+            mask[mask.all(axis=tuple(range(1, mask.ndim)))] = False
+            if mask.any():
+                masks[name] = mask
+    return masks
 
 
 def _origin_of(array: NDArray[Any], *, binarized: bool) -> Origin:

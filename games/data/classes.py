@@ -147,6 +147,7 @@ def renamed(dataset: Dataset, old: str, new: str) -> Dataset:
             replace(c, name=new, variable=new, note=noted(c.note)) if c.variable == old else c for c in dataset.columns
         ),
         encoders={name_of(name): identity for name, identity in dataset.encoders.items()},
+        missing_cells={name_of(name): mask for name, mask in dataset.missing_cells.items()},
         origins={name_of(name): origin for name, origin in dataset.origins.items()},
         coding=replace(dataset.coding, scales={name_of(name): one for name, one in dataset.coding.scales.items()}),
     )

@@ -48,6 +48,8 @@ class Dataset:
         encoders: a short text that identifies the encoder of each variable that holds features, by variable name.
         origins: how the file stores each variable, by variable name. Loaders set it, for privacy budgets.
         coding: the loader's record of class names and scales, with which experiments compare several sources.
+        missing_cells: a mask `[n, *shape]` of the cells that were NaN, for each array that some rows have only in part.
+            It omits rows without any value of the array.
 
     Raises:
         DatasetOptionError: `label` is not a scalar categorical variable of the batch.
@@ -64,9 +66,13 @@ class Dataset:
     encoders: Mapping[str, str] = field(default_factory=dict)
     origins: Mapping[str, Origin] = field(default_factory=dict, kw_only=True, repr=False, compare=False)
     coding: Coding = field(default_factory=Coding, kw_only=True, repr=False, compare=False)
+    missing_cells: Mapping[str, NDArray[np.bool_]] = field(
+        default_factory=dict, kw_only=True, repr=False, compare=False
+    )
 
     def __setstate__(self, state: dict[str, Any]) -> None:
-        vars(self).update({"encoders": {}, "origins": {}, "coding": Coding(), **state})  # older pickles lack these
+        vars(self).update(encoders={}, origins={}, coding=Coding(), missing_cells={})  # older pickles lack these
+        vars(self).update(state)
 
     def __post_init__(self) -> None:
         if self.label is None:
@@ -121,7 +127,9 @@ class Dataset:
     def select(self, rows: NDArray[Any]) -> "Dataset":
         """Returns the data set restricted to the rows with these indices."""
         gaps, owners, held_out = (None if one is None else one[rows] for one in (self.gaps, self.owners, self.held_out))
-        return replace(self, batch=self.batch.select(rows), gaps=gaps, owners=owners, held_out=held_out)
+        batch = self.batch.select(rows)
+        cells = {name: mask[rows] for name, mask in self.missing_cells.items() if len(mask) == len(self)}
+        return replace(self, batch=batch, gaps=gaps, owners=owners, held_out=held_out, missing_cells=cells)
 
     def table(self, batch: Batch | None = None) -> Any:
         """Returns rows as a pandas frame with the user's own columns, category labels and units.

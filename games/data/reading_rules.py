@@ -52,6 +52,8 @@ class DataRule(StrEnum):
     """Subfolders such as `train` and `test` are parts of a data set, and not its classes."""
     INTEGER_ARRAYS = auto()
     """Arrays of integers are real variables if they have negative values, or if a model takes no counts."""
+    IMPUTED_CELLS = auto()
+    """Experiments impute the missing cells of an array, instead of treating the whole array of that row as missing."""
 
     # Several sources in one experiment
     MATCHED_KINDS = auto()

@@ -40,6 +40,7 @@ class Shard:
     `holdout_gaps` marks the missing values of `holdout`, and is None if only complete rows were held out. `owner` is
     the player's name in the table's player column, or None without such a column. `columns` describes the columns of
     the table. `indices` lists the rows of the data set that the split gave to the player, or is None without a split.
+    `train_indices` and `holdout_indices` list those of `train` and of `holdout`, in their order.
     """
 
     train: Batch
@@ -49,6 +50,8 @@ class Shard:
     columns: tuple[Column, ...] = field(default=(), repr=False)
     holdout_gaps: NDArray[np.bool_] | None = field(default=None, repr=False)
     indices: Rows | None = field(default=None, repr=False)
+    train_indices: Rows | None = field(default=None, repr=False, kw_only=True)
+    holdout_indices: Rows | None = field(default=None, repr=False, kw_only=True)
 
 
 def split_dataset(
@@ -164,6 +167,9 @@ def limit_training_rows(shard: Shard, rows: int, rng: np.random.Generator) -> Sh
         surplus = surplus[~gaps[surplus].any(axis=1)]
     held = Batch.concatenate([shard.holdout, shard.train.select(surplus)])
     gaps = None if gaps is None else gaps[kept]
+    if shard.train_indices is not None and shard.holdout_indices is not None:
+        held_indices = np.concatenate([shard.holdout_indices, shard.train_indices[surplus]])
+        shard = replace(shard, train_indices=shard.train_indices[kept], holdout_indices=held_indices)
     return replace(shard, train=shard.train.select(kept), holdout=held, gaps=gaps, holdout_gaps=held_gaps)
 
 
@@ -185,7 +191,17 @@ def _shard(
         train, held = np.sort(np.concatenate([train, held[lacking]])), held[~lacking]
         gaps = gaps[train]
     owner = None if dataset.owners is None else str(player)
-    return Shard(dataset.batch.select(train), dataset.batch.select(held), gaps, owner, dataset.columns, held_gaps, rows)
+    return Shard(
+        dataset.batch.select(train),
+        dataset.batch.select(held),
+        gaps,
+        owner,
+        dataset.columns,
+        held_gaps,
+        rows,
+        train_indices=train,
+        holdout_indices=held,
+    )
 
 
 def holdout(

@@ -1,6 +1,9 @@
 """Labels new files with the trained model of a player."""
 
+import logging
 from collections.abc import Hashable, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
 from os import PathLike
 from pathlib import Path
 from typing import Any
@@ -8,7 +11,7 @@ from typing import Any
 import numpy as np
 
 from ....agents import HasClasses
-from ....games import Space, Variable
+from ....games import Dataset, Space, Variable
 from ....games.data.classes import class_names
 from ....games.data.coding import Scale
 from ....games.data.errors import warn_misread
@@ -20,6 +23,14 @@ from ....topology.graph import first_names
 from ...experiments.experiment import Experiment
 from ...experiments.files.encoder_record import without_recorded_options
 from ...experiments.sections.data.encoders import encoders_of
+from ...experiments.sections.data.imputation import (
+    ROW_MEAN,
+    Medians,
+    cells_to_impute,
+    imputation_notes,
+    uses_medians,
+    with_row_means,
+)
 from ...experiments.sections.data.loading import entries_of
 from ...experiments.sections.data.sources import options_of
 from ...experiments.sections.model.personal import personal_sections
@@ -28,6 +39,11 @@ from ..run import Run
 from .new_rows import NewRows, Rows
 from .personal import load_personal
 from .stored_models import StoredPlayer, stored_players
+
+_LOG = logging.getLogger(__name__)
+
+_MEDIAN_ROWS = 1000
+"""The number of generated rows from which missing cells are imputed."""
 
 _COMPARED_ROWS = 16
 """The number of generated rows from which the scale of a player's data is estimated."""
@@ -76,8 +92,10 @@ def classify(
     inputs = _input_space(chosen, model.space)
     entries = [own or {} for _, own in entries_of("data.players", plan.data.players, names)]
     own = entries[chosen.position]
-    encoders = _encoders(plan, [own, *entries], _encoder_identities(players, inputs))
-    reader = NewRows(inputs, columns, encoders, options_of(plan, own), variable, own.get("variable"))
+    identities = _encoder_identities(players, inputs)
+    encoders = _encoders(plan, [own, *entries], identities)
+    impute = partial(_imputed, plan, chosen, identities)
+    reader = NewRows(inputs, columns, encoders, options_of(plan, own), variable, own.get("variable"), impute)
     groups = reader.read(paths)
     _warn_of_scales(chosen, groups, encoders)
 
@@ -135,6 +153,21 @@ def _encoders(
                 f"the run encoded {name} with {identity}, but that is now {encoder.identity}; restore it"
             )
     return encoders
+
+
+def _imputed(plan: Experiment, player: StoredPlayer, encoders: Mapping[str, str], rows: Dataset) -> Dataset:
+    """Imputes the missing cells of new rows. Generated rows stand in for the private rows, which are not stored."""
+    rows = with_row_means(plan, rows)
+    as_encoded = replace(rows, encoders=encoders)
+    masks = cells_to_impute(plan, as_encoded)
+    method = ROW_MEAN
+    if masks and uses_medians(plan) and player.state is not None:
+        generated = player.model().generate(_MEDIAN_ROWS, np.random.default_rng(0))
+        rows = replace(rows, batch=Medians.of(Dataset("generated rows", generated)).fill(rows.batch, masks))
+        method = f"the median of their column in rows that player {player.title} generates"
+    for note in imputation_notes(plan, as_encoded, method):
+        _LOG.warning(note)
+    return rows
 
 
 def _warn_of_scales(player: StoredPlayer, groups: Sequence[Rows], encoders: Mapping[str, Encoder]) -> None:

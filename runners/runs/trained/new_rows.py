@@ -1,13 +1,13 @@
 """Reads new files as rows over the variables of a trained model, in the way that its private rows were read."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 
-from ....games import BatchError, Space, Variable
+from ....games import BatchError, Dataset, Space, Variable
 from ....games.data.arrays import dataset_of_arrays
 from ....games.data.dataset import values_of
 from ....games.data.errors import DatasetCorrupt, DatasetNotFound, abridged
@@ -40,6 +40,7 @@ class NewRows:
         options: the options of the player's source, such as `size` and `decimal`.
         variable: the variable that a recording, an image or a text file becomes; None to find the one that fits.
         preferred: the variable to choose if several fit, which is that of the player's own folder.
+        impute: a function that fills the missing cells of the arrays of an archive.
     """
 
     space: Space
@@ -48,6 +49,7 @@ class NewRows:
     options: Mapping[str, Any]
     variable: str | None = None
     preferred: str | None = None
+    impute: Callable[[Dataset], Dataset] | None = None
 
     def read(self, paths: Sequence[Path]) -> list[Rows]:
         """Reads files and folders. Consecutive files of one medium form one group, and each table or archive its own.
@@ -160,6 +162,8 @@ class NewRows:
             return []
         how = {key: self.options[key] for key in ("binarize", "channels_first") if key in self.options}
         dataset = dataset_of_arrays(file, arrays, **how)
+        if self.impute is not None:
+            dataset = self.impute(dataset)
         # An array cannot hold recordings or texts, so such a variable already holds their features.
         of_arrays = {name: one for name, one in self.encoders.items() if one.takes not in ("audio", "text")}
         own = {column.variable: column.words for column in dataset.columns}

@@ -1,6 +1,8 @@
 """Loads the test rows on which the players are evaluated."""
 
+import logging
 from collections.abc import Hashable, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -12,11 +14,14 @@ from .....games.space import is_text
 from ...experiment import Experiment, ExperimentError
 from .agreement import custom_tests_like, tests_like
 from .class_numbers import classes_in, warn_of_untrained_classes
+from .imputation import OWN_MEDIAN, ROW_MEAN, cells_to_impute, imputation_notes, uses_medians
 from .keys import OWN_FILES
 from .loading import ARRAY_SOURCES, groups_of, load_data, load_groups, read_group, reads_separately
-from .parts import split_off_tests
+from .parts import parts_of, split_off_tests
 from .pixel_scales import scaled_like
 from .sources import is_table, options_of, source_of
+
+_LOG = logging.getLogger(__name__)
 
 _OVERLAPPING_PARTS = [
     pair for piece in ("fit", "validation") for pair in (("train", piece), (piece, "train"), (piece, "all"))
@@ -30,7 +35,7 @@ def load_tests(experiment: Experiment, players: Sequence[Hashable]) -> Sequence[
     The entry of a player is None if only other players have test rows.
 
     If players use the same data set, they share one test set object. The test rows depend only on the data settings and
-    the seed, so all methods are evaluated on the same rows.
+    the seed, so all methods are evaluated on the same rows. If these have missing cells, each player imputes a copy.
     """
     section = experiment.data
     if not section.tested:
@@ -45,7 +50,24 @@ def load_tests(experiment: Experiment, players: Sequence[Hashable]) -> Sequence[
     by_position: dict[int, Dataset | None] = {}
     for tests, (_, members) in zip(found, groups, strict=True):
         by_position |= dict.fromkeys(members, tests)
-    return [by_position[k] for k in range(len(players))]
+    return _imputed(experiment, players, [by_position[k] for k in range(len(players))])
+
+
+def _imputed(experiment: Experiment, players: Sequence[Hashable], tests: list[Dataset | None]) -> list[Dataset | None]:
+    """Imputes the missing cells of each player's test rows from its training rows, if the driver may use these."""
+    incomplete = {k: own for k, own in enumerate(tests) if own is not None and own.missing_cells}
+    by_medians = uses_medians(experiment) and experiment.data.where == "driver"
+    method = OWN_MEDIAN if by_medians else ROW_MEAN
+    notes = [note for own in incomplete.values() for note in imputation_notes(experiment, own, method)]
+    for note in dict.fromkeys(notes):
+        _LOG.warning("test rows: %s", note)
+    if not notes or not by_medians:
+        return tests
+    imputed = list(tests)
+    parts = parts_of(experiment, players, range(len(players)))
+    for k, own in incomplete.items():
+        imputed[k] = replace(own, batch=parts[k].medians().fill(own.batch, cells_to_impute(experiment, own)))
+    return imputed
 
 
 def _datasets_with_tests(experiment: Experiment, groups: Sequence[dict[str, Any]]) -> list[Dataset]:

@@ -16,6 +16,7 @@ from .....topology import UnknownNameError
 from ...experiment import Experiment, ExperimentError, inputs_of
 from ..player_names import by_player
 from .agreement import in_agreement, with_same_coding
+from .imputation import with_row_means
 from .integers import with_real_integers
 from .keys import NO_DATA_SET, OWN_FILES
 from .sources import (
@@ -103,7 +104,8 @@ def load_data(experiment: Experiment, **options: Any) -> Dataset:
     with naming_options("data.options"):
         if section.source in LOADERS:
             source, arguments = file_options(experiment, options)
-            return _for_models(experiment, LOADERS[source][0](**arguments), options)
+            dataset = LOADERS[source][0](**arguments)
+            return _for_models(experiment, with_row_means(experiment, dataset), options)
         try:
             dataset = load_data_set(experiment, section.source, {**section.options, **options})
         except OSError as error:
@@ -111,7 +113,7 @@ def load_data(experiment: Experiment, **options: Any) -> Dataset:
                 f"the files of data set {section.source!r} cannot be read ({error!s:.200}); check their disk, and "
                 "`file` and `root` in data.options"
             ) from error
-    return _for_models(experiment, dataset, options)
+    return _for_models(experiment, with_row_means(experiment, dataset), options)
 
 
 def has_schema(experiment: Experiment) -> bool:

@@ -4,6 +4,7 @@ In the functions of this module, `players` lists all nodes of the graph in its o
 the players whose rows are needed, in ascending order; the data sets of other players are not opened.
 """
 
+import logging
 from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
@@ -16,10 +17,13 @@ from ...experiment import Experiment, ExperimentError
 from ..section import given, require_unused
 from .agreement import require_encoded
 from .blind import BLIND_SPLITS, is_blind, lacks_labels, with_public_classes
+from .imputation import OWN_MEDIAN, ROW_MEAN, Masks, Medians, cells_to_impute, imputation_notes, uses_medians
 from .keys import SizeRange
 from .loading import entries_of, groups_of, has_schema, load_data, load_groups, naming_options
 from .sources import is_table
 from .streams import Purpose, spawned_rng
+
+_LOG = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, eq=False)
@@ -27,8 +31,9 @@ class Part:
     """A player's share of a data set (`shard`), together with the whole data set.
 
     Arguments:
-        notes: sentences on the rows of the data set that the split gave to no player.
+        notes: sentences on the rows of the data set that the split gave to no player, and on imputed cells.
         entry, observed, missing: the player's entries in `data.players`, `data.observed` and `data.missing`.
+        missing_cells: the masks of `Dataset.missing_cells` for the rows that the indices of `shard` refer to.
     """
 
     dataset: Dataset
@@ -37,6 +42,13 @@ class Part:
     entry: Mapping[str, Any] = field(default_factory=dict)
     observed: Sequence[str] | None = None
     missing: Mapping[str, float] = field(default_factory=dict)
+    missing_cells: Masks = field(default_factory=dict)
+
+    def medians(self) -> Medians:
+        """Returns the medians of the observed cells in the player's training rows."""
+        shard = self.shard
+        masks = {name: mask[shard.train_indices] for name, mask in self.missing_cells.items()}
+        return Medians.of(Dataset(self.dataset.name, shard.train, gaps=shard.gaps, missing_cells=masks))
 
     def observes(self, variable: Variable) -> bool:
         """Returns whether the settings and the layout of the file allow the player's rows to have a variable."""
@@ -69,13 +81,15 @@ def parts_of(experiment: Experiment, players: Sequence[Hashable], wanted: Sequen
         rng = spawned_rng(experiment, Purpose.SPLIT, number) if number else spawned_rng(experiment, Purpose.SPLIT)
         shards = _shards(experiment, private, [str(players[k]) for k in members], rng)
         notes = unowned_notes(private, shards) if private.owners is None else []
+        notes += _imputation_notes(experiment, dataset)
+        masks = cells_to_impute(experiment, private)
         for k, shard in zip(members, shards, strict=True):
-            parts[k] = Part(dataset, shard, notes, entry, observed[k][1], missing[k][1] or {})
+            parts[k] = Part(dataset, shard, notes, entry, observed[k][1], missing[k][1] or {}, masks)
     if section.train_rows is not None:
         limits = _training_limits(experiment, section.train_rows, len(players))
         for k in wanted:
             parts[k] = _limited(parts[k], limits[k], spawned_rng(experiment, Purpose.TRAIN_ROWS, k))
-    return {k: parts[k] for k in wanted}
+    return {k: _with_medians(experiment, parts[k], players[k]) for k in wanted}
 
 
 def rows_to_deal(experiment: Experiment) -> Dataset:
@@ -130,8 +144,32 @@ def _limited(part: Part, rows: int, rng: np.random.Generator) -> Part:
     """
     shard = limit_training_rows(part.shard, rows, rng)
     if part.dataset.held_out is not None:
-        shard = replace(shard, holdout=part.shard.holdout, holdout_gaps=part.shard.holdout_gaps)
+        shard = replace(part.shard, train=shard.train, gaps=shard.gaps, train_indices=shard.train_indices)
     return replace(part, shard=shard)
+
+
+def _with_medians(experiment: Experiment, part: Part, player: Hashable) -> Part:
+    """Imputes the missing cells of a player's training and held-out rows from its training rows, if that is allowed."""
+    if not part.missing_cells or not uses_medians(experiment):
+        return part
+    medians = part.medians()
+    if medians.empty_columns:
+        _LOG.warning(
+            "player %s has no value in %d of its columns, and trains on 0 there", player, medians.empty_columns
+        )
+    shard = part.shard
+    masks = part.missing_cells.items()
+    train = medians.fill(shard.train, {name: mask[shard.train_indices] for name, mask in masks})
+    held_out = medians.fill(shard.holdout, {name: mask[shard.holdout_indices] for name, mask in masks})
+    return replace(part, shard=replace(shard, train=train, holdout=held_out))
+
+
+def _imputation_notes(experiment: Experiment, dataset: Dataset) -> list[str]:
+    notes = imputation_notes(experiment, dataset, OWN_MEDIAN if uses_medians(experiment) else ROW_MEAN)
+    if experiment.data.where == "players" and uses_medians(experiment):  # The driver gets no notes from the players.
+        for note in notes:
+            _LOG.warning(note)
+    return notes
 
 
 def _training_limits(experiment: Experiment, rows: int | list[int] | SizeRange, players: int) -> list[int]:

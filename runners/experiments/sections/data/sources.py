@@ -30,6 +30,7 @@ from ...experiment import Experiment, ExperimentError
 from ..model.lookup import tags_in
 from .blind import is_blind, without_placeholder
 from .encoders import encoders_of
+from .imputation import with_row_means
 from .keys import DECLARABLE, OWN_FILES, PLAYER_KEYS
 
 _TABLE = "file label player kinds columns drop decimal day_first header encoding sheet schema rules_version"
@@ -94,7 +95,7 @@ def read_source(experiment: Experiment, own: Mapping[str, Any]) -> Dataset:
         dataset = renamed(dataset, others[0], variable)
     if dataset.label is not None:
         dataset = renamed(dataset, dataset.label, label_name(experiment))
-    return with_encoders(dataset, encoders)
+    return with_encoders(with_row_means(experiment, dataset), encoders)
 
 
 def load_data_set(experiment: Experiment, source: str, options: Mapping[str, Any]) -> Dataset:

@@ -1,0 +1,115 @@
+"""Imputes the missing cells of arrays, without labels and without the rows of other players.
+
+When a file is loaded, each missing cell gets the mean of its own row. After the split, the median of its column in the
+player's training rows replaces this value, unless one row must not change another. A median is a value that the column
+has, so integers and flags stay what they are.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from typing import Any, TypeAlias
+
+import numpy as np
+from numpy.typing import NDArray
+
+from .....games import Batch, Dataset
+from .....games.data.dataset import values_of
+from .....games.data.reading_rules import DataRule
+from .....games.data.values import Values, batch_with_gaps
+from ...experiment import Experiment
+from .blind import is_blind
+
+Masks: TypeAlias = Mapping[str, NDArray[np.bool_]]
+
+ROW_MEAN = "the mean of the other cells of their row"
+OWN_MEDIAN = "the median of their column in each player's training rows"
+
+
+def with_row_means(experiment: Experiment, dataset: Dataset) -> Dataset:
+    """Returns a data set in which a row lacks an array only if it lacks all of its cells."""
+    masks = cells_to_impute(experiment, dataset)
+    if not masks or dataset.gaps is None:
+        return dataset
+    parts = {part.variable.name: part for part in values_of(dataset)}
+    notes = dataset.notes
+    for name, mask in masks.items():
+        parts[name] = _with_row_means(parts[name], mask)
+        notes = tuple(_note(parts[name], mask) if old.startswith(f"{name}: ") else old for old in notes)
+    batch, gaps = batch_with_gaps(list(parts.values()))
+    return replace(dataset, batch=batch, gaps=gaps, notes=notes)
+
+
+def cells_to_impute(experiment: Experiment, dataset: Dataset) -> Masks:
+    """Returns the masks of the missing cells, except for arrays that an encoder or a user's loader has replaced."""
+    if DataRule.IMPUTED_CELLS not in experiment.data.rules:
+        return {}
+    shapes = {v.name: (len(dataset), *v.shape) for v in dataset.batch.space if v.name not in dataset.encoders}
+    return {name: mask for name, mask in dataset.missing_cells.items() if mask.shape == shapes.get(name)}
+
+
+def uses_medians(experiment: Experiment) -> bool:
+    """Returns whether the other rows of a player may decide the value of a missing cell."""
+    return not experiment.privacy.has_budget and not is_blind(experiment)
+
+
+def imputation_notes(experiment: Experiment, dataset: Dataset, method: str) -> list[str]:
+    """Returns a sentence for each array with missing cells. Those that pass through an encoder keep their row means."""
+    if DataRule.IMPUTED_CELLS not in experiment.data.rules:
+        return []
+    notes = []
+    for name, mask in dataset.missing_cells.items():
+        value = ROW_MEAN if name in dataset.encoders else method
+        if mask.any():
+            notes.append(f"{mask.sum():,} missing cells of {name} in {dataset.name} are imputed with {value}")
+    return notes
+
+
+@dataclass(frozen=True, eq=False)
+class Medians:
+    """The lower median of each column of some arrays, `[*shape]`. It is NaN for a column without any value."""
+
+    by_array: Mapping[str, NDArray[np.float64]]
+
+    @staticmethod
+    def of(rows: Dataset) -> "Medians":
+        """Returns the medians of the observed cells of all real arrays."""
+        medians = {}
+        for variable, values, missing in values_of(rows):
+            name = variable.name
+            if variable.kind == "real" and variable.shape and not missing.all():
+                observed = np.where(rows.missing_cells.get(name, False), np.nan, values)
+                medians[name] = _lower_medians(observed[~missing])
+        return Medians(medians)
+
+    def fill(self, batch: Batch, masks: Masks) -> Batch:
+        """Replaces the masked cells with their medians, or with 0 in a column without any value."""
+        arrays = dict(batch.arrays)
+        for name, medians in self.by_array.items():
+            if name in masks and masks[name].shape[1:] == medians.shape:  # Models report rows of another shape.
+                arrays[name] = np.where(masks[name], np.nan_to_num(medians), arrays[name])
+        return batch.space.batch(arrays)
+
+    @property
+    def empty_columns(self) -> int:
+        """The number of columns without any value."""
+        return sum(int(np.isnan(medians).sum()) for medians in self.by_array.values())
+
+
+def _lower_medians(values: NDArray[Any]) -> NDArray[np.float64]:
+    middle = (np.count_nonzero(~np.isnan(values), axis=0) - 1) // 2
+    ordered = np.sort(values, axis=0)  # NaN comes last.
+    return np.asarray(np.take_along_axis(ordered, middle[None], axis=0)[0])
+
+
+def _with_row_means(part: Values, mask: NDArray[np.bool_]) -> Values:
+    within_rows = tuple(range(1, mask.ndim))
+    present = (~mask).sum(axis=within_rows, keepdims=True)
+    means = (part.values / present).sum(axis=within_rows, keepdims=True, where=~mask)  # A sum alone could overflow.
+    return Values(part.variable, np.where(mask, means, part.values), part.missing & ~mask.any(axis=within_rows))
+
+
+def _note(part: Values, mask: NDArray[np.bool_]) -> str:
+    """Describes an array by its observed cells. The loader's note covers only the complete rows."""
+    observed = part.values[~part.missing][~mask[~part.missing]]
+    note = f"{part.variable.name}: real values, {observed.mean():.4g} ± {observed.std():.3g}"
+    return f"{note}, {part.missing.sum()} gaps" if part.missing.any() else note

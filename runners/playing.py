@@ -21,6 +21,7 @@ from .engines.observation import Measurements, Observation
 from .engines.registry import engine_and_game
 from .evaluation.columns import metric_names
 from .evaluation.conclusion import conclude
+from .evaluation.diagnosis.small_players import require_learner
 from .evaluation.outcome import Outcome
 from .evaluation.quality.copying import checks_copies
 from .evaluation.quality.examiner import Examiner, Measurement
@@ -242,6 +243,7 @@ class Playthrough:
             return
         # Only this loop holds the generator, so leaving the loop stops the engine.
         for observed in self._observe():
+            require_learner(self._game, observed.players)
             if self._last is None and observed.time == 0:
                 self._before = observed.samples
             self._last = observed

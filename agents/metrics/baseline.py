@@ -11,6 +11,7 @@ from ...games import Batch
 from ...games.model_traits import tags_of
 from ..blueprint import model_of
 from ..exchange.rows.mixture import new_rows
+from ..exchange.rows.small_players import SKIPPED_FITS
 from ..models.exponential_family import ExponentialFamilyModel
 from ..models.protocol import (
     GenerativeModel,
@@ -192,6 +193,8 @@ def _obstacle(player: Player, baseline: Baseline, test: Batch | Sequence[Batch] 
         return BASELINE_OFF
     if not isinstance(player.model, HasLogDensity) and not isinstance(player.model, HasClasses):
         return f"{name} has no log-density and does not classify"
+    if SKIPPED_FITS in player.mailbox.counts:
+        return "the player has too few rows to train its model alone"
     if not player.ready or not (player.data or spec.model is None or spec.start == "reference"):
         return "a player without private rows has no model of its own to compare with"
     if baseline == "auto" and not is_cheap(player.model):

@@ -14,6 +14,7 @@ from ..models.protocol import (
     GenerativeModel,
     HasLogDensity,
     Source,
+    TooFewRowsError,
     accountant_of,
 )
 from ..player import Player
@@ -68,7 +69,7 @@ def estimate_regret(player: Player, steps: int) -> RegretEstimate | None:
     with model_failures(player, "learn or log_density of a clone"):
         try:
             return gain_of_clone(player.model, clone, sources, player.spec.holdout_parts, steps, rng)
-        except BoundaryError:
+        except (BoundaryError, TooFewRowsError):
             return None
 
 

@@ -10,7 +10,7 @@ from scipy.special import ndtri
 from ...games import Batch, Space, SpaceError
 from ...games.model_traits import ModelTags
 from ...games.space import require_count, require_real, to_matrix
-from .protocol import Array, Source, State, not_learned, require_whole
+from .protocol import Array, Source, State, TooFewRowsError, not_learned, require_whole
 
 
 class PPCAModel:
@@ -68,7 +68,7 @@ class PPCAModel:
 
         Raises:
             SpaceError: a source lacks a variable.
-            ValueError: no class has two rows.
+            TooFewRowsError: no class has two rows.
         """
         sources = [source for source in sources if len(source.batch) and source.weight > 0]
         if not sources:
@@ -80,7 +80,7 @@ class PPCAModel:
         y = np.zeros(len(x), int) if self._label is None else np.concatenate([s.batch[self._label] for s in sources])
         labels = np.flatnonzero(np.bincount(y) > 1)
         if not len(labels):
-            raise ValueError(
+            raise TooFewRowsError(
                 "no class has more than one row, expected at least two: a PPCA model of one row would publish it; "
                 "give the player more rows"
             )

@@ -415,6 +415,13 @@ def steps_taken() -> list[LearningProgress]:
 # --- errors that models share -----------------------------------------------------------------------------------------
 
 
+class TooFewRowsError(ValueError):
+    """`learn` got too few different rows for a fit, and has left the model unchanged.
+
+    Unlike other errors of a model, it does not stop a player at its first fit. The player waits for received rows.
+    """
+
+
 class UnsuitableDataError(SpaceError):
     """`from_options` cannot build a model over the variables of an experiment's data.
 

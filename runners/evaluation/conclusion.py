@@ -14,6 +14,7 @@ from ...games.phases import Change, Phases
 from ..engines.observation import LazySequence, Observation
 from .diagnosis.comparison import Array, is_certain
 from .diagnosis.outcomes import Diagnosis
+from .diagnosis.small_players import small_player_signatures
 from .diagnosis.verdict import diagnose_run
 from .label_flow import own_variables
 from .monitor import WINDOW, Monitor
@@ -58,6 +59,7 @@ def conclude(
     copying = copying_of(game, last.samples, before)
     if copying is not None:
         diagnosis = replace(diagnosis, signatures=(*copying.signatures, *diagnosis.signatures))
+    diagnosis = replace(diagnosis, signatures=(*diagnosis.signatures, *small_player_signatures(game, last.players)))
     prediction, rate = _fitted_rates(prediction, diagnosis)
     if isinstance(game, Game):
         examiner = examiner or Examiner(game)

@@ -15,6 +15,7 @@ from ...models.protocol import ModelError, Request, Source, State
 from ...sender import Generate, Move, Speaker
 from ..interface import Exchanger, Participant, ReceivedRows, Work
 from .mixture import training_mixture
+from .small_players import train_if_enough_rows
 
 _ONE_FIT = Work()
 
@@ -43,7 +44,9 @@ class BestResponse(Exchanger):
         if not sources:
             return False
         rng = player.streams["learn"]
-        call_model(Request(player.name, number, player.model, "learn", [*sources], rng, player.threads))
+        request = Request(player.name, number, player.model, "learn", [*sources], rng, player.threads)
+        if not train_if_enough_rows(request, player.mailbox):
+            return False
         if player.awaited:
             player.awaited = _unseen(player.awaited, sources)
         return True

@@ -1,0 +1,47 @@
+"""Reports the players whose private rows were too few for their models."""
+
+from collections.abc import Sequence
+
+from ....agents.exchange.rows.small_players import LATER_FITS, SKIPPED_FITS
+from ....agents.metrics.views import PlayerView
+from ....agents.models.protocol import ModelError
+from ....games import FleetGame, Game
+from ....topology.graph import names_of
+from .signatures import Signature
+
+_REMEDY = "use fewer players or more rows, or raise the option `minimum` of a split that has it"
+
+
+def require_learner(game: Game | FleetGame, views: Sequence[PlayerView]) -> None:
+    """Raises `ModelError` if no player can send a first message, because all that have rows have too few."""
+    if not isinstance(game, Game):
+        return
+    waiting = []
+    for k, player in enumerate(game.graph):
+        spec = game.specs[player]
+        if spec.model is None or spec.start == "reference":
+            return
+        if spec.rows and not spec.commons:
+            if not _is_waiting(views[k]):
+                return
+            waiting.append(player)
+    if waiting:
+        cause = f"no player has enough different rows of one class to train its model, expected at least one; {_REMEDY}"
+        raise ModelError(str(waiting[0]), 0, cause)
+
+
+def small_player_signatures(game: Game | FleetGame, views: Sequence[PlayerView]) -> list[Signature]:
+    """Returns a warning that names the players with too few rows, if there are any."""
+    if not isinstance(game, Game) or all(spec.model is None for spec in game.specs.values()):
+        return []
+    small = {player: view for player, view in zip(game.players, views, strict=True) if view.received.get(SKIPPED_FITS)}
+    if not small:
+        return []
+    sentence = f"{names_of(small)} could not train alone, and sent nothing before learning from others"
+    if waiting := [player for player, view in small.items() if _is_waiting(view)]:
+        sentence += f"; {names_of(waiting)} never received enough rows"
+    return [Signature("too few rows", sentence, _REMEDY, tuple(small))]
+
+
+def _is_waiting(view: PlayerView) -> bool:
+    return bool(view.received.get(SKIPPED_FITS)) and not view.received.get(LATER_FITS)

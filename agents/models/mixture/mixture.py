@@ -11,7 +11,7 @@ from scipy.special import softmax
 
 from ....games import Batch, Space, Variable
 from ....games.space import with_integers
-from ..protocol import Array, Source, State
+from ..protocol import Array, Source, State, TooFewRowsError
 from .clustering import effective_rows, partition
 from .columns import Columns, Indices, Scale
 from .component import Component
@@ -99,7 +99,7 @@ class Mixture:
                 if varies.sum() >= _FEWEST_VARYING if large else (x[inside] != x[inside[0]]).any() or len(inside) > 2:
                     components.append(component)
         if not components:
-            raise ValueError(_TOO_FEW_ROWS)
+            raise TooFewRowsError(_TOO_FEW_ROWS)
         known = {name: np.unique(np.concatenate(parts)) for name, parts in prints.items()}
         return Mixture(columns, tuple(components), known)
 
@@ -115,7 +115,7 @@ class Mixture:
         rows = {v.name: [s.batch[v.name] for s in sources if v.name in s.batch.space] for v in columns.variables}
         varying = [v for v in columns.variables if any((x != rows[v.name][0][0]).any() for x in rows[v.name])]
         if not varying:
-            raise ValueError(_TOO_FEW_ROWS)
+            raise TooFewRowsError(_TOO_FEW_ROWS)
         known = {v.name: np.unique(np.concatenate([*map(fingerprints, rows[v.name])])) for v in identifying(varying)}
         return Mixture(columns, tuple(pooled_components(columns, sources, labels, rng)), known)
 

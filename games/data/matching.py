@@ -104,14 +104,16 @@ def _with_words(dataset: Dataset, words: Mapping[str, Sequence[str]]) -> Dataset
 
     `words` maps each categorical variable to its new list, which must include all of the variable's current labels.
     """
-    space, arrays, notes = dataset.batch.space, dict(dataset.batch.arrays), list(dataset.notes)
+    space = dataset.batch.space
+    notes = list(dataset.notes)
+    recoded = {}
     variables, columns = {v.name: v for v in space}, list(dataset.columns)
     for k, column in enumerate(columns):
         name = str(column.variable)
         if not column.words or tuple(words[name]) == column.words:
             continue
         numbers = np.array([words[name].index(word) for word in column.words], np.int32)
-        arrays[name] = numbers[arrays[name]]
+        recoded[name] = numbers[dataset.batch[name]]
         categories = max(len(words[name]), variables[name].categories or 0)
         variables[name] = replace(
             variables[name], categories=categories, rules=recoded_rules(variables[name], words[name])
@@ -121,5 +123,5 @@ def _with_words(dataset: Dataset, words: Mapping[str, Sequence[str]]) -> Dataset
         columns[k] = replace(column, words=tuple(words[name]), note=note, constant="")
     if columns == list(dataset.columns):
         return dataset
-    batch = Space(tuple(variables.values())).batch(arrays)
+    batch = Space(tuple(variables.values())).batch({**dataset.batch.arrays, **recoded})
     return replace(dataset, batch=batch, notes=tuple(notes), columns=tuple(columns))

@@ -128,6 +128,7 @@ class Dataset:
         """Returns the data set restricted to the rows with these indices."""
         gaps, owners, held_out = (None if one is None else one[rows] for one in (self.gaps, self.owners, self.held_out))
         batch = self.batch.select(rows)
+        # A program may have replaced the batch without knowing of the masks.
         cells = {name: mask[rows] for name, mask in self.missing_cells.items() if len(mask) == len(self)}
         return replace(self, batch=batch, gaps=gaps, owners=owners, held_out=held_out, missing_cells=cells)
 

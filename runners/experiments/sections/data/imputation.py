@@ -28,8 +28,10 @@ OWN_MEDIAN = "the median of their column in each player's training rows"
 def with_row_means(experiment: Experiment, dataset: Dataset) -> Dataset:
     """Returns a data set in which a row lacks an array only if it lacks all of its cells."""
     masks = cells_to_impute(experiment, dataset)
-    if not masks or dataset.gaps is None:
+    if not masks:
         return dataset
+    if dataset.gaps is None:  # A user's loader has filled the cells itself.
+        return replace(dataset, missing_cells={})
     parts = {part.variable.name: part for part in values_of(dataset)}
     notes = dataset.notes
     for name, mask in masks.items():

@@ -133,6 +133,14 @@ def arrays(row):
     return saved(row, x=uniform(N, 4))
 
 
+def arrays_with_missing_cells(row):
+    return saved(row, x=np.where(uniform(4, N).T < 0.3, np.nan, uniform(N, 4)))
+
+
+def integers(row):
+    return saved(row, x=(3 * uniform(N, 4)).astype(np.int16))
+
+
 def arrays_with_owners(row):
     return {**saved(row, x=uniform(N, 4), site=SITES), "player": "site"}
 
@@ -345,6 +353,9 @@ TESTED = {"data.test_share": 0.2}
         (json_table, TYPOS, TREES),
         (arrays, VECTORS, CLIPPED | TESTED),
         (arrays, VECTORS[:1], FAMILY | TESTED),
+        (arrays, [{"x": [np.nan, 9, 9, 9]}], CLIPPED | TESTED),
+        (arrays_with_missing_cells, VECTORS, CLIPPED | ALL_ROWS),
+        (integers, [{"x": -7}], CLIPPED | TESTED),
         (arrays_with_owners, VECTORS, CLIPPED | TESTED),
         (arrays_in_memory, VECTORS, CLIPPED | TESTED),
         (arrays_with_named_classes, [{"y": "rare"}, {"y": ""}], MIXTURE | TESTED),

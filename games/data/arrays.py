@@ -9,8 +9,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology import require_name
-from ..space import Batch, BatchError, Variable
-from .coding import WHITE, Coding, Scale
+from ..space import INTEGERS, WHITE, Batch, BatchError, Variable, holds_integers
+from .coding import Coding, Scale
 from .dataset import Dataset, owner_names
 from .errors import DatasetCorrupt, DatasetOptionError, is_whole, numbered, require_option
 from .images import check_binarize
@@ -19,6 +19,9 @@ from .tables.columns import Column, alike
 from .values import Values, batch_with_gaps
 
 _Arrays = Mapping[str, NDArray[Any]]
+
+PIXEL_ADVICE = "; if these are pixels, set options.binarize, or save them as floats to keep intensities"
+"""The end of the note on an array of counts."""
 
 _ALL = slice(None)
 
@@ -36,6 +39,7 @@ def dataset_of_arrays(
     binarize: float | None = None,
     channels_first: bool = True,
     rows: slice = _ALL,
+    signed: bool = True,
 ) -> Dataset:
     """Converts arrays, `[n, *shape]` each, to a data set; see `load_npz` for the rules and the options.
 
@@ -43,6 +47,7 @@ def dataset_of_arrays(
         path: the origin of the arrays. It appears in errors, and its stem is the name of the data set.
         rows: the rows to keep. Kinds and categories are inferred from all rows, so all parts of a file have one space.
             The array `player` covers only these rows, unless it is the label.
+        signed: whether integers may be negative.
     """
     _check_options(label, classes, binarize, channels_first)
     arrays = _with_flat_roles(path, arrays, label, player)
@@ -56,7 +61,8 @@ def dataset_of_arrays(
     if binarize is not None:
         arrays = _binarized(path, arrays, label, binarize)
     encoded = [
-        _encode(path, name, array, rows, is_label=name == label, classes=classes) for name, array in arrays.items()
+        _encode(path, name, array, rows, is_label=name == label, classes=classes, signed=signed)
+        for name, array in arrays.items()
     ]
     batch, gaps = _batch_of(path, encoded)
     if owners is not None:
@@ -68,7 +74,8 @@ def dataset_of_arrays(
             )
     notes, columns = _described(encoded, batch, stored_shapes)
     coding = _coding_of(encoded, batch)
-    return Dataset(path.stem, batch, label, gaps, owners, notes, columns, coding=coding, origins=origins)
+    dataset = Dataset(path.stem, batch, label, gaps, owners, notes, columns, coding=coding, origins=origins)
+    return dataset if gaps is None else replace(dataset, missing_cells=_missing_cells(arrays, rows))
 
 
 @dataclass(frozen=True, eq=False)
@@ -77,7 +84,7 @@ class _EncodedArray:
 
     Arguments:
         words: the category labels, or None unless the array contains strings.
-        intensities: whether the array holds images of bytes, which were scaled to [0, 1].
+        intensities: whether the array holds images of bytes, which the batch scales to [0, 1].
     """
 
     data: Values
@@ -131,25 +138,26 @@ def _binarized(path: Path, arrays: _Arrays, label: str | None, threshold: float)
 
 
 def _encode(
-    path: Path, name: str, array: NDArray[Any], rows: slice, *, is_label: bool, classes: int | None
+    path: Path, name: str, array: NDArray[Any], rows: slice, *, is_label: bool, classes: int | None, signed: bool
 ) -> _EncodedArray:
     """Infers a variable from a whole array, and returns it with the values of `rows`."""
     values, missing, words = _values(array)
-    if missing.size and missing.all():
+    no_complete_row = missing.size and missing.all()
+    if no_complete_row and (words is not None or np.isnan(array).all()):
         what = "number but NaN" if words is None else "text"
         raise DatasetCorrupt(f"{path}: array {name!r} holds no {what}; leave it out")
     if is_label:
-        if _are_whole_floats(values):
-            values = values.astype(np.int32)  # only floats can mark a missing label
+        if values.dtype == bool or _are_whole_floats(values):  # only floats can mark a missing label
+            values = values.astype(np.int32)
         variable = _label_of(path, name, values, classes)
+    elif signed and _has_negative_integers(values):
+        variable = Variable(name, "real", values.shape[1:], units=INTEGERS)
     else:
         variable = _variable_of(path, name, values, categorical=words is not None)
     values = values[rows]
     intensities = variable.kind == "count" and values.dtype == np.uint8 and values.ndim >= _IMAGE
     if intensities:
         variable = replace(variable, kind="real")
-        values = np.divide(values, WHITE, order="C")
-        values.flags.writeable = False  # lets the batch use the array without a copy
     return _EncodedArray(Values(variable, values, missing[rows]), words, intensities)
 
 
@@ -165,8 +173,9 @@ def _label_of(path: Path, name: str, labels: NDArray[Any], classes: int | None) 
 
 
 def _batch_of(path: Path, encoded: Sequence[_EncodedArray]) -> tuple[Batch, NDArray[np.bool_] | None]:
+    pixels = [array.data.variable.name for array in encoded if array.intensities]
     try:
-        return batch_with_gaps([array.data for array in encoded])
+        return batch_with_gaps([array.data for array in encoded], pixels)
     except BatchError as error:
         raise DatasetCorrupt(f"{path}: {error}") from error
 
@@ -178,9 +187,9 @@ def _described(
     notes = []
     columns = []
     for array in encoded:
-        variable, _, missing = array.data
+        variable, values, missing = array.data
         name = variable.name
-        note = _note(variable, batch[name], array.words, missing)
+        note = _note_on_bytes(name, values) if array.intensities else _note(variable, batch[name], array.words, missing)
         if variable.shape != stored_shapes[name]:
             note += f"; images of shape {stored_shapes[name]} are read as {variable.shape}"
         notes.append(note)
@@ -194,9 +203,23 @@ def _coding_of(encoded: Sequence[_EncodedArray], batch: Batch) -> Coding:
     scales = {}
     for array in encoded:
         variable = array.data.variable
-        if variable.shape and variable.kind in ("real", "count"):
-            scales[variable.name] = Scale.of(batch[variable.name], intensities=array.intensities)
+        if array.intensities:
+            scales[variable.name] = Scale.of_bytes(array.data.values)
+        elif variable.shape and variable.kind in ("real", "count"):
+            scales[variable.name] = Scale.of(batch[variable.name])
     return Coding(scales=scales)
+
+
+def _missing_cells(arrays: _Arrays, rows: slice) -> dict[str, NDArray[np.bool_]]:
+    """Returns `Dataset.missing_cells` for the chosen rows."""
+    masks = {}
+    for name, array in arrays.items():
+        if array.dtype.kind == "f":
+            mask = np.isnan(array[rows])
+            mask[mask.all(axis=tuple(range(1, mask.ndim)))] = False
+            if mask.any():
+                masks[name] = mask
+    return masks
 
 
 def _origin_of(array: NDArray[Any], *, binarized: bool) -> Origin:
@@ -237,6 +260,10 @@ def _white_of(arrays: _Arrays, label: str | None) -> dict[str, float]:
 def _are_whole_floats(array: NDArray[Any]) -> bool:
     with np.errstate(invalid="ignore"):
         return array.dtype.kind == "f" and bool((array == array.astype(np.int32)).all())
+
+
+def _has_negative_integers(array: NDArray[Any]) -> bool:
+    return array.dtype.kind == "i" and array.ndim > 0 and array.min(initial=0) < 0
 
 
 def _is_binary(array: NDArray[Any]) -> bool:
@@ -289,14 +316,25 @@ def _note(variable: Variable, values: NDArray[Any], words: tuple[str, ...] | Non
     """Returns the note that describes how an array was interpreted."""
     if words is not None:
         what = f"{len(words)} categories ({numbered(words)}){alike(words)}"
+    elif holds_integers(variable):
+        what = f"integers from {values.min():,.0f} to {values.max():,.0f}"
     elif variable.kind == "real":
         present = values[~missing] if missing.any() else values
         what = f"real values, {present.mean():.4g} ± {present.std():.3g}" if present.size else "real values"
     elif variable.kind == "count":
         what = f"counts up to {values.max():,}"
         if variable.shape:
-            what += "; if these are pixels, set options.binarize, or save them as floats to keep intensities"
+            what += PIXEL_ADVICE
     else:
         what = "0 or 1" if variable.kind == "binary" else f"classes 0 to {values.max()}"
     lack = f", {int(missing.sum())} gaps" if missing.any() else ""
     return f"{variable.name}: {what}{lack}"
+
+
+def _note_on_bytes(name: str, pixels: NDArray[np.uint8]) -> str:
+    """Returns the note on images of bytes. Their moments come from a histogram, which needs no copy as floats."""
+    counts = sum(np.bincount(image.ravel("K"), minlength=WHITE + 1) for image in pixels)
+    levels = np.arange(WHITE + 1) / WHITE
+    mean = np.average(levels, weights=counts)
+    deviation = np.sqrt(np.average((levels - mean) ** 2, weights=counts))
+    return f"{name}: real values, {mean:.4g} ± {deviation:.3g}"

@@ -35,7 +35,7 @@ class ClassRows:
         prints: Mapping[str, Sequence[Fingerprints]],
     ) -> "ClassRows":
         """Joins the `chosen` rows of each source. Rows with equal fingerprints count once, not as a cluster of many."""
-        x = np.concatenate([columns.standardised(s.batch, rows) for s, rows in zip(sources, chosen, strict=True)])
+        x = columns.stacked([source.batch for source in sources], chosen)
         counts = [len(rows) for rows in chosen]
         weights = np.repeat([s.weight / len(s.batch) for s in sources], counts)
         own = np.repeat([s.own for s in sources], counts)

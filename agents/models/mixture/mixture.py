@@ -10,13 +10,14 @@ from numpy.typing import NDArray
 from scipy.special import softmax
 
 from ....games import Batch, Space, Variable
-from ..protocol import Array, Source, State
+from ....games.space import with_integers
+from ..protocol import Array, Source, State, TooFewRowsError
 from .class_rows import ClassRows
 from .columns import Columns, Indices, Matrix, Scale
 from .component import Component
 from .copies import Fingerprints, fingerprints, identifying
 from .pooling import pooled_components
-from .residual import SharedResidual
+from .residual import ResidualScatter, SharedResidual
 
 ANY_CLASS = -1
 """The label of rows whose class is not given, and of components that were fitted to such rows."""
@@ -71,7 +72,7 @@ class Mixture:
         """
         prints = _fingerprints_of(columns, sources)
         components: list[Component] = []
-        residuals = []
+        scatter = ResidualScatter(sum(map(len, labels)), columns.size) if share_residual else None
         for label in np.unique(np.concatenate(labels)).tolist():
             rows = ClassRows.of(columns, sources, [np.flatnonzero(y == label) for y in labels], prints)
             factors = rows.rank(rank)
@@ -82,16 +83,13 @@ class Mixture:
                 if not _hides_rows(component, x, columns.mask(prints)):
                     continue
                 components.append(component)
-                if share_residual:
-                    residuals.append(component.residuals(x, weights / rows.total))
+                if scatter is not None:
+                    scatter.add(component.residuals(x, weights / rows.total), rng)
         if not components:
-            raise ValueError(_TOO_FEW_ROWS)
+            raise TooFewRowsError(_TOO_FEW_ROWS)
         known = {name: np.unique(np.concatenate(parts)) for name, parts in prints.items()}
-        shared = None
-        if share_residual:
-            stacked = np.concatenate(residuals)
-            stacked /= len({component.label for component in components}) ** 0.5
-            shared = SharedResidual.fit(stacked, rng)
+        classes = len({component.label for component in components})
+        shared = None if scatter is None else scatter.covariance(classes, rng)
         return Mixture(columns, tuple(components), known, shared)
 
     @staticmethod
@@ -106,7 +104,7 @@ class Mixture:
         rows = {v.name: [s.batch[v.name] for s in sources if v.name in s.batch.space] for v in columns.variables}
         varying = [v for v in columns.variables if any((x != rows[v.name][0][0]).any() for x in rows[v.name])]
         if not varying:
-            raise ValueError(_TOO_FEW_ROWS)
+            raise TooFewRowsError(_TOO_FEW_ROWS)
         known = {v.name: np.unique(np.concatenate([*map(fingerprints, rows[v.name])])) for v in identifying(varying)}
         return Mixture(columns, tuple(pooled_components(columns, sources, labels, rng)), known)
 
@@ -164,6 +162,7 @@ class Mixture:
                         z = component.latent(factors, self._noise(len(rows), rng))
                     drawn = component.values(z, self.columns)
                     for v in wanted:
+                        drawn[v.name] = with_integers(v, drawn[v.name])
                         values[v.name][rows] = drawn[v.name].reshape(len(rows), *v.shape)
                         if (known := self.known.get(v.name)) is not None:
                             prints = fingerprints(drawn[v.name])

@@ -8,6 +8,7 @@ from sklearn.discriminant_analysis import LinearDiscriminantAnalysis
 
 from nashgossip.agents import LowRankMixtureModel, Source, check_model
 from nashgossip.agents.models.mixture.discriminant import _Moments, _solve
+from nashgossip.agents.models.mixture.residual import ResidualScatter
 from nashgossip.games import Space, Variable
 
 LABEL = Variable("c", "categorical", categories=3)
@@ -139,3 +140,17 @@ def test_the_linear_weights_solve_the_regularised_covariance(rank):
     moments = _Moments(np.zeros(7), rng.normal(size=(2, 7)), rng.normal(size=(rank, 7)), 1 + rng.random(7))
     covariance = moments.factors.T @ moments.factors + np.diag(moments.ridge)
     np.testing.assert_allclose(covariance @ _solve(moments), moments.means.T)
+
+
+@pytest.mark.parametrize("exact_columns", [0, 1024])
+def test_the_collected_scatter_is_that_of_the_rows(exact_columns, monkeypatch):
+    monkeypatch.setattr("nashgossip.agents.models.mixture.residual._MOST_EXACT_COLUMNS", exact_columns)
+    rng = np.random.default_rng(0)
+    x = (rng.normal(size=(10_000, 4)) @ rng.normal(size=(4, 4)) + 1).astype(np.float32)
+    scatter = ResidualScatter(*x.shape)
+    for part in np.split(x, [3, 6000]):
+        scatter.add(part, rng)
+    factors = scatter.covariance(len(x), rng).factors.astype(float)
+    expected = x.T @ x / len(x)
+    error = np.sqrt(2 * np.outer(expected.diagonal(), expected.diagonal()) / 4096)
+    assert (abs(factors.T @ factors - expected) < 4 * error).all()

@@ -87,6 +87,8 @@ class ModelTags:
         needs_informed_rows: whether values that a sender has not learned yet do lasting harm to the model. Players
             then send only the variables that they observe, unless `publish` lists others.
         refits: whether each call of `learn` is a cheap fit from scratch. Gains are then measured by default.
+        few_exchanges: whether one call of `learn` takes up all that a message holds, so that a few large messages are
+            better than many small ones. An experiment then derives the length of the run and the size of messages.
         large: whether the model is too large to be built only for inspection. It must keep the space that it is given.
             Its options `model` and `tokenizer` may name files on Hugging Face's hub.
 
@@ -104,6 +106,7 @@ class ModelTags:
     multimodal: bool = False
     needs_informed_rows: bool = False
     refits: bool = False
+    few_exchanges: bool = False
     large: bool = False
 
     def __post_init__(self) -> None:

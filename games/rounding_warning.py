@@ -59,6 +59,11 @@ def warn_of_rounding(specs: Iterable[PlayerSpec]) -> None:
         )
 
 
+def is_distorted(spec: PlayerSpec) -> bool:
+    """Returns whether a player's encoding would cause a `RoundingWarning`."""
+    return spec.rounded and any(_harms(spec))
+
+
 def inflates_variances(family: ExponentialFamily, mu: Array, encoding: Encoding) -> bool:
     """Returns whether the rounding of messages would inflate a variance that receivers learn by more than 1 %.
 

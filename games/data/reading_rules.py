@@ -70,6 +70,8 @@ class DataRule(StrEnum):
     """Players may send all variables in their model's option `variables`, even those that their rows lack."""
     MODEL_TAGS = auto()
     """The user's own models get the variables that their classes declare or inherit."""
+    DERIVED_SETTINGS = auto()
+    """Settings that an experiment leaves out follow from its models, its data and its graph."""
 
 
 DataRules: TypeAlias = frozenset[DataRule]

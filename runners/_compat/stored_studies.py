@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
+from ...games.data.reading_rules import ALL_DATA_RULES, DataRule
 from ...topology._support.reading_rules import ALL_GRAPH_RULES
 from .stored_settings import predates_blind_splits, with_stored_roles, with_stored_split, with_stored_variables
 
@@ -13,7 +14,7 @@ def as_study_was_stored(content: dict[str, Any]) -> dict[str, Any]:
     if not isinstance(experiment, dict):
         return content
     varied = [content.get(key) for key in ("set", "vary", "variants")]
-    experiment = with_stored_variables(with_stored_split(experiment))
+    experiment = _without_derived_settings(with_stored_variables(with_stored_split(experiment)))
     return {**content, "experiment": with_stored_roles(experiment, varied)}
 
 
@@ -33,7 +34,7 @@ def as_begun(base: dict[str, Any], stored: Mapping[str, Any]) -> dict[str, Any]:
         data["blind"] = stored["data"]["blind"]
     if stored["data"]["options"].get("rules_version") == 1:  # it also keeps its reading rules and its default model
         data["options"] = {"rules_version": 1, **data["options"]}
-        if (base["model"]["kind"], stored["model"]["kind"]) == ("trees", "naive-bayes"):
+        if (base["model"].get("kind"), stored["model"].get("kind")) == ("trees", "naive-bayes"):
             base = {**base, "model": {**base["model"], "kind": "naive-bayes"}}
     graphs = list(base["changes"]["graphs"])
     for k, stored_graph in enumerate(stored["changes"]["graphs"][: len(graphs)]):
@@ -52,6 +53,15 @@ def restored_topology(base: Mapping[str, Any]) -> list[str]:
     if set(rules) == ALL_GRAPH_RULES:
         return []
     return [f"topology.reading_rules=[{', '.join(rules)}]"]
+
+
+def _without_derived_settings(experiment: dict[str, Any]) -> dict[str, Any]:
+    """Turns derived settings off for an early study of synthetic data, which records neither rules nor a version."""
+    data = experiment.get("data")
+    if not isinstance(data, dict) or data.keys() & {"reading_rules", "rules_version"}:
+        return experiment
+    rules = sorted(map(str, ALL_DATA_RULES - {DataRule.DERIVED_SETTINGS}))
+    return {**experiment, "data": {**data, "reading_rules": rules}}
 
 
 def _without_later_rules(section: Mapping[str, Any], stored: Mapping[str, Any]) -> dict[str, Any]:

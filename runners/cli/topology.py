@@ -74,6 +74,8 @@ def describe_topology(
                     _read_with_notes(term, plan)
             with reading(plan) as reader:
                 ready = prepare(plan, reader, examined=False)
+                for note in ready.derived.notes():
+                    term.say(note)
                 figures, graph, membership = _predicted(ready, target_error, influenced=full)
                 flow = label_flow(ready.game) if isinstance(ready.game, Game) else None
     advice = ["", *advice_parts(figures["message_size"])] if "message_size" in figures else []

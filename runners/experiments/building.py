@@ -13,6 +13,7 @@ from ...games.game import ROWS_OF
 from ...games.player_spec import with_release
 from ..storage.releases import read_releases
 from .conditions import require_game
+from .derived.choice import DerivedSettings, derive_settings
 from .experiment import Experiment, ExperimentError, inputs_of, releases_folder
 from .players import specs_and_parts
 from .sections.data.parts import Part
@@ -23,7 +24,7 @@ from .sections.topology.overlays import designed_graph
 
 
 def build_game(experiment: Experiment) -> Game | FleetGame:
-    """Builds the game of an experiment.
+    """Builds the game of an experiment, with derived values for the settings that it leaves out.
 
     The random streams for the data and the split are spawned from the experiment's seed, and are independent of those
     used in play.
@@ -36,10 +37,10 @@ def build_game(experiment: Experiment) -> Game | FleetGame:
 
 
 @allocating_in_bulk()
-def game_and_parts(experiment: Experiment) -> tuple[Game | FleetGame, dict[int, Part]]:
+def game_and_parts(experiment: Experiment) -> tuple[Game | FleetGame, dict[int, Part], DerivedSettings]:
     """Builds the game of an experiment as `build_game` does, and also returns the data that was loaded for it.
 
-    The result is the game, and a mapping from each player's position to its part of the data set.
+    The result is the game, each player's part of the data set by position, and the settings that were derived.
     """
     if experiment.data.where == "players":
         raise ExperimentError(
@@ -47,11 +48,21 @@ def game_and_parts(experiment: Experiment) -> tuple[Game | FleetGame, dict[int, 
         )
     require_game(experiment)
     if experiment.topology.generator in ARRAY_GRAPHS:
-        return _array_game(experiment), {}
+        return _array_game(experiment), {}, DerivedSettings()
     with inputs_of(experiment).naming_places():
         graph = topology_graph(experiment)
         specs, parts = specs_and_parts(experiment, list(graph), range(len(graph)))
-        return game_of(experiment, graph, specs), parts
+        game, derived = derived_game(experiment, graph, specs)
+        return game, parts, derived
+
+
+def derived_game(experiment: Experiment, graph: Any, specs: Mapping[Any, PlayerSpec]) -> tuple[Game, DerivedSettings]:
+    """Builds a game as `game_of` does, but derives the settings that the experiment leaves out, and returns both."""
+    specs = _with_stored_releases(experiment, specs)
+    graph = _weighted_graph(experiment, graph, specs)
+    derived = derive_settings(experiment, graph, specs)
+    specs = {player: derived.applied_to_player(player, spec) for player, spec in specs.items()}
+    return Game(graph, specs, anchored=experiment.alpha.anchored), derived
 
 
 def game_of(experiment: Experiment, graph: Any, specs: Mapping[Any, PlayerSpec]) -> Game:
@@ -60,17 +71,25 @@ def game_of(experiment: Experiment, graph: Any, specs: Mapping[Any, PlayerSpec])
     Raises:
         PrivacyError: the experiment is that of a run with `privacy.secret`, whose releases cannot be read.
     """
-    if (folder := releases_folder(experiment)) is not None:
-        stored = read_releases(folder, specs)
-        specs = {
-            player: with_release(spec, stored[player]) if player in stored else spec for player, spec in specs.items()
-        }
+    specs = _with_stored_releases(experiment, specs)
+    return Game(_weighted_graph(experiment, graph, specs), specs, anchored=experiment.alpha.anchored)
+
+
+def _with_stored_releases(experiment: Experiment, specs: Mapping[Any, PlayerSpec]) -> Mapping[Any, PlayerSpec]:
+    folder = releases_folder(experiment)
+    if folder is None:
+        return specs
+    stored = read_releases(folder, specs)
+    return {player: with_release(spec, stored[player]) if player in stored else spec for player, spec in specs.items()}
+
+
+def _weighted_graph(experiment: Experiment, graph: Any, specs: Mapping[Any, PlayerSpec]) -> Any:
     sizes = {player: spec.rows for player, spec in specs.items()}
     graph = designed_graph(experiment, specs) if data_inputs(experiment.topology) else graph.copy()
     for player, spec in specs.items():
         if spec.owner is not None and spec.owner != str(player):
             graph.nodes[player][ROWS_OF] = spec.owner
-    return Game(graph_with_alpha(graph, experiment.alpha, sizes), specs, anchored=experiment.alpha.anchored)
+    return graph_with_alpha(graph, experiment.alpha, sizes)
 
 
 def _array_game(experiment: Experiment) -> FleetGame:

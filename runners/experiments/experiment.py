@@ -1,15 +1,18 @@
 """The schema of an experiment file."""
 
-from typing import Any
+from collections.abc import Callable
+from typing import Any, Self
 
 from pydantic import PrivateAttr, model_validator
 
 from ...games import Gossip
+from ...games.data.reading_rules import DataRule
 from .._compat.rule_versions import without_versions
 from ..evaluation.quality.gain_summary import CaresAbout
 from ..storage.paths import RunPath
 from .files.inputs import Inputs
 from .files.quantities import without_units
+from .left_out import DEFAULT_KIND, DEFAULT_MIXTURE, LeftOut
 from .sections.audit.keys import AuditSection
 from .sections.changes.keys import ChangesSection
 from .sections.cluster import ClusterSection
@@ -88,10 +91,11 @@ class Experiment(Section):
 
     _inputs: Inputs = PrivateAttr(default_factory=Inputs)
     _releases: RunPath | None = PrivateAttr(default=None)
+    _left_out: LeftOut = PrivateAttr(default_factory=LeftOut)
 
     def __setstate__(self, state: dict[Any, Any]) -> None:
         private = state.get("__pydantic_private__") or {"_inputs": Inputs()}  # Pickles of released versions have none.
-        super().__setstate__({**state, "__pydantic_private__": {"_releases": None, **private}})
+        super().__setstate__({**state, "__pydantic_private__": {"_releases": None, "_left_out": LeftOut(), **private}})
 
     @model_validator(mode="before")
     @classmethod
@@ -111,16 +115,20 @@ class Experiment(Section):
         The default for tables is `trees`. If the players average parameters, it is `naive-bayes`, because trees have no
         parameters to average. If any player has arrays, media or encoded features, the default is `low-rank-mixture`.
 
-        A stored experiment always names its model, so this default does not affect it.
+        A stored experiment always names its model, as `kind` or `DEFAULT_KIND`, so this default does not affect it.
         """
         model = value.get("model", {}) if isinstance(value, dict) else None
+        if isinstance(model, dict) and DEFAULT_KIND in model:
+            model = dict(model)
+            model.setdefault("kind", model.pop(DEFAULT_KIND))
+            return {**value, "model": model}
         if not isinstance(model, dict) or model.keys() & {"kind", "family"}:
             return value
         data = value["data"] if isinstance(value.get("data"), dict) else {}
         players = data["players"].values() if isinstance(data.get("players"), dict) else ()
         entries = [data, *(own for own in players if isinstance(own, dict))]
         if any(own.get("source") in _SOURCES_OF_ARRAYS or own.get("encoders") for own in entries):
-            return {**value, "model": {**model, "kind": "low-rank-mixture"}}
+            return {**value, "model": {**model, "kind": DEFAULT_MIXTURE}}
         if all(own.get("source") != "table" for own in entries):
             return value
         averages = _exchange_of(value) != "data"
@@ -134,6 +142,15 @@ class Experiment(Section):
             return value
         return {**value, "play": {"mode": "synchronous", **value["play"]}}
 
+    @model_validator(mode="wrap")
+    @classmethod
+    def _record_left_out(cls, value: Any, validate: Callable[[Any], Self]) -> Self:
+        """Records which keys the mapping lacks. As the last validator, it sees the mapping before all others."""
+        experiment = validate(value)
+        if isinstance(value, dict) and DataRule.DERIVED_SETTINGS in experiment.data.rules:
+            experiment._left_out = LeftOut.of(value, experiment)
+        return experiment
+
 
 def _exchange_of(content: Any) -> Any:
     """Returns the name in `play.exchange` of an experiment's mapping, which has not been validated yet."""
@@ -145,6 +162,19 @@ def _exchange_of(content: Any) -> Any:
 def inputs_of(experiment: Experiment) -> Inputs:
     """Returns the `Inputs` of an experiment: the folders searched for its input files, and where each was found."""
     return experiment._inputs
+
+
+def left_out(experiment: Experiment) -> frozenset[str]:
+    """Returns the dotted keys that the user has not given, of those that matter to `derive_settings`."""
+    set_in_copy = {f"play.{name}" for name in experiment.play.model_fields_set}
+    return experiment._left_out.unchanged_in(experiment) - set_in_copy
+
+
+def with_all_given(experiment: Experiment) -> Experiment:
+    """Returns an experiment in which every key counts as given, as in that of a stored run."""
+    complete = experiment.model_copy()
+    complete._left_out = LeftOut()
+    return complete
 
 
 def bound_to_run(experiment: Experiment, folder: RunPath) -> Experiment:

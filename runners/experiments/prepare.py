@@ -35,6 +35,7 @@ from ..playing import Playthrough
 from .building import game_and_parts
 from .conditions import require_game, require_play, review_for_game, review_settings, warnings_of
 from .data_view import data_notes
+from .derived.choice import DerivedSettings
 from .experiment import Experiment, ExperimentError, inputs_of
 from .remote_rows import SpecReader, forget_specs, lean_plan_and_game, spec_sources, summaries, summary_here
 from .sections.changes.building import build_changes as build_changes
@@ -64,7 +65,7 @@ class Prepared:
     """An experiment that is ready to be played.
 
     Arguments:
-        plan: the experiment.
+        plan: the experiment, including its derived settings.
         game: its game.
         engine: its engine.
         measurements: which player metrics are measured, and how often.
@@ -73,6 +74,7 @@ class Prepared:
         ignored: a warning for each setting without effect, by key.
         notes: sentences on how the user's data file was interpreted, and on rows that no player owns.
         timing_notes: how the network and the event files were interpreted, and which events the run covers.
+        derived: the values that were chosen for keys that the experiment left out.
     """
 
     plan: Experiment
@@ -83,6 +85,7 @@ class Prepared:
     ignored: dict[str, str] = field(default_factory=dict)
     notes: tuple[str, ...] = ()
     timing_notes: tuple[str, ...] = ()
+    derived: DerivedSettings = field(default_factory=DerivedSettings)
 
     @property
     def options(self) -> dict[str, Any]:
@@ -118,7 +121,7 @@ def prepare(
     Arguments:
         plan: the experiment.
         read: reads the data in other processes, for `data.where: players`; see `reading`.
-        game: a game to play in place of the experiment's own.
+        game: a game to play in place of the experiment's own. No settings are then derived.
         examined: whether to evaluate generated rows. This may need an evaluation classifier, which is trained here.
 
     Raises:
@@ -133,8 +136,9 @@ def _prepare(plan: Experiment, read: SpecReader | None, game: Game | FleetGame |
     of_keys = warnings_of(review_settings(plan))
     supplied = game is not None
     notes: tuple[str, ...] = ()
+    derived = DerivedSettings()
     if game is None:
-        plan, game, notes = _build_game(plan, read)
+        plan, game, derived, notes = _build_game(plan, read)
     elif isinstance(game, Game):
         game = with_exchange(game, plan.play.exchange)
     metric_names(game)
@@ -160,26 +164,28 @@ def _prepare(plan: Experiment, read: SpecReader | None, game: Game | FleetGame |
         *contact_notes(plan, timeline.contacts),
     )
     if isinstance(game, FleetGame) or not examined:
-        return Prepared(plan, game, engine, Measurements(plan.play.measure), None, ignored, notes, timing)
+        return Prepared(plan, game, engine, Measurements(plan.play.measure), None, ignored, notes, timing, derived)
     measurements = build_measurements(plan, game.players)
-    return Prepared(plan, game, engine, measurements, build_examiner(plan, game), ignored, notes, timing)
+    return Prepared(plan, game, engine, measurements, build_examiner(plan, game), ignored, notes, timing, derived)
 
 
-def _build_game(plan: Experiment, read: SpecReader | None) -> tuple[Experiment, Game | FleetGame, tuple[str, ...]]:
-    """Returns the experiment with which players read their rows, its game, and the notes on its data.
+def _build_game(
+    plan: Experiment, read: SpecReader | None
+) -> tuple[Experiment, Game | FleetGame, DerivedSettings, tuple[str, ...]]:
+    """Returns the experiment as it is played, its game, its derived settings, and the notes on its data.
 
     The players have copies of their rows, so the whole data set is freed on return, before test rows are loaded.
     """
     if plan.data.where == "driver":
-        game, parts = game_and_parts(plan)
-        return plan, game, data_notes(plan, game.players, parts)
+        game, parts, derived = game_and_parts(plan)
+        return derived.applied_to(plan), game, derived, data_notes(plan, game.players, parts)
     if read is None:
         raise ExperimentError(
             "data.where is 'players', but no process was given to read the players' data; call build_lean_game "
             "with a `SpecReader`, or set data.where=driver"
         )
-    plan, game = lean_plan_and_game(plan, read)
-    return plan, game, ()
+    plan, game, derived = lean_plan_and_game(plan, read)
+    return plan, game, derived, ()
 
 
 def _require_playable(game: Game | FleetGame, engine: BaseEngine) -> None:

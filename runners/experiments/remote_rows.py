@@ -6,14 +6,15 @@ With `data.where: players`, rows are read where the players run, and the driver 
 from collections.abc import Callable, Hashable, Sequence
 from functools import lru_cache, partial
 from threading import Lock
-from typing import TypeAlias
+from typing import Any, TypeAlias
 
 from ...agents.releases import release_of
 from ...games import Game, PlayerSpec
 from ...games.player_spec import with_release, without_rows
 from ...topology.graph import first_names
-from .building import game_of
+from .building import derived_game, game_of
 from .conditions import require_game
+from .derived.choice import DerivedSettings
 from .experiment import Experiment, ExperimentError, releases_folder
 from .files.loading import parse_experiment, reloadable_content
 from .files.plain_yaml import dump_yaml
@@ -41,6 +42,8 @@ _READING = Lock()
 def build_lean_game(experiment: Experiment, read: SpecReader) -> Game:
     """Builds a game from summary statistics instead of rows, for an experiment that sets `data.where: players`.
 
+    Unlike `prepare`, it derives no settings, because the players that `spec_sources` loads would lack them.
+
     Arguments:
         read: a function that reads the data in other processes. If `data.players` defines several data sets, the
             function receives the list of players, and reads the data of each player separately. Otherwise one process
@@ -50,11 +53,19 @@ def build_lean_game(experiment: Experiment, read: SpecReader) -> Game:
         ExperimentError: the experiment cannot be played unless the driver has the rows.
         ValueError: reading the data failed, or `games.Game` rejects the game.
     """
-    return lean_plan_and_game(experiment, read)[1]
+    return lean_game(*_read_summaries(experiment, read))
 
 
-def lean_plan_and_game(experiment: Experiment, read: SpecReader) -> tuple[Experiment, Game]:
-    """Builds a game as `build_lean_game` does, and also returns the experiment with which players read their rows.
+def lean_plan_and_game(experiment: Experiment, read: SpecReader) -> tuple[Experiment, Game, DerivedSettings]:
+    """Returns the experiment with which players read their rows, its game of summaries, and its derived settings."""
+    experiment, specs = _read_summaries(experiment, read)
+    graph = topology_graph(experiment)
+    game, derived = derived_game(experiment, graph, _by_player(graph, specs))
+    return derived.applied_to(experiment), game, derived
+
+
+def _read_summaries(experiment: Experiment, read: SpecReader) -> tuple[Experiment, list[PlayerSpec]]:
+    """Returns the experiment with which players read their rows, and their specifications without rows.
 
     If the players' files have different classes, or some have no labels, that experiment lists all classes in
     `data.classes`. The driver learns only the names of the classes.
@@ -73,7 +84,7 @@ def lean_plan_and_game(experiment: Experiment, read: SpecReader) -> tuple[Experi
         specs = read(dump_yaml(reloadable_content(experiment)), several, **({"draws": draws} if secret else {}))
     if reads_separately(experiment):
         require_summaries_agree(experiment, dict(zip(players, specs, strict=False)))
-    return experiment, lean_game(experiment, specs)
+    return experiment, specs
 
 
 def lean_game(experiment: Experiment, specs: Sequence[PlayerSpec]) -> Game:
@@ -88,12 +99,16 @@ def lean_game(experiment: Experiment, specs: Sequence[PlayerSpec]) -> Game:
         ValueError: `topology` or `games` rejects a setting.
     """
     graph = topology_graph(experiment)
+    return game_of(experiment, graph, _by_player(graph, specs))
+
+
+def _by_player(graph: Any, specs: Sequence[PlayerSpec]) -> dict[Hashable, PlayerSpec]:
     if len(specs) != len(graph):
         raise ExperimentError(f"got summaries of {len(specs)} players, expected one for each of {len(graph)}")
     holding = [str(p) for p, s in zip(graph, specs, strict=True) if s.data is not None or s.holdout is not None]
     if holding:
         raise ExperimentError(f"got rows of player {first_names(holding, 10)}, expected specifications without rows")
-    return game_of(experiment, graph, dict(zip(graph, specs, strict=True)))
+    return dict(zip(graph, specs, strict=True))
 
 
 def answer_here(experiment_yaml: str, players: list[Hashable] | None, draws: bool = True) -> list[PlayerSpec]:

@@ -11,11 +11,12 @@ from ..experiments.sections.model.devices import device_notes
 from ..experiments.sections.topology.graph import graph_notes
 from ..experiments.sections.topology.overlays import designed_graph
 from ..storage.paths import RunPath
+from .leak_notice import leak_notes
 from .progress import Progress
 
 
 def introduce(ready: Prepared, path: RunPath, progress: Progress) -> None:
-    """Prints the name and description of an experiment, and notes on how its graph and data were interpreted."""
+    """Prints the name and description of an experiment, and notes on its graph, its data and its settings."""
     plan = ready.plan
     description = plan.description or f"players: {len(ready.game.players):,}"
     progress.say(f"{plan.name}: {description}")
@@ -25,6 +26,11 @@ def introduce(ready: Prepared, path: RunPath, progress: Progress) -> None:
         progress.say(warning, warning=True)
     for line in data_lines(ready.game, ready.notes, f"nashgossip data {path}"):
         progress.say(line)
+    for note in ready.derived.notes():
+        progress.say(note)
+    if isinstance(ready.game, Game):
+        for note in leak_notes(plan, ready.game):
+            progress.say(note)
     for warning in _label_warnings(ready):
         progress.say(warning, warning=True)
 

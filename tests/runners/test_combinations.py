@@ -123,7 +123,14 @@ def task(tmp_path, monkeypatch):
         "topology": {"generator": "ring", "arguments": {"n": 4}},
         "data": {"source": "npz", "file": str(tmp_path / "rows.npz"), "label": "y", "test_share": 0.25, "split": split},
         "model": {"family": "class-conditional-gaussian", "smoothing": 0.01},
-        "play": {"runner": "virtual", "mode": "synchronous", "moves": 16, "measure": 0, "baseline": False},
+        "play": {
+            "runner": "virtual",
+            "mode": "synchronous",
+            "moves": 16,
+            "samples": 100,
+            "measure": 0,
+            "baseline": False,
+        },
     }
 
 

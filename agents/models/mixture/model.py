@@ -89,7 +89,7 @@ class LowRankMixtureModel:
     (2, 4)
     """
 
-    model_tags = ModelTags(label=True, privacy="release", multimodal=True, needs_informed_rows=True)
+    model_tags = ModelTags(label=True, privacy="release", multimodal=True, needs_informed_rows=True, few_exchanges=True)
 
     def __init__(
         self,

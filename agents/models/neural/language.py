@@ -40,6 +40,9 @@ _ALIKE = 8
 _MOST_LOGITS = 2**24
 """The maximum number of logits per forward pass when texts are scored on a CPU."""
 
+FINE_TUNING_RATE = 5e-5
+"""The learning rate at which an experiment trains all weights of a pretrained model, unless it gives another."""
+
 _CHANGED = 0.02
 """The largest fraction of private texts that may change in a round trip through the tokenizer."""
 
@@ -141,6 +144,13 @@ class LanguageModel(TorchModel[nn.Module]):
         """Builds the model from the options of an experiment, in which `model` may name a `tiny_language_model`."""
         tiny = tiny_language_model(model) if isinstance(model, str) else None
         return cls(space, model=tiny or model, **options)
+
+    @staticmethod
+    def _fine_tuning_rate(options: Mapping[str, Any]) -> float | None:
+        """Returns the learning rate for an experiment's options, or None for new weights, adapters and `tiny`."""
+        model = options.get("model")
+        is_pretrained = isinstance(model, str) and _tiny_name(model) is None
+        return FINE_TUNING_RATE if is_pretrained and options.get("lora") is None else None
 
     def losses(self, minibatch: Sequence[SourceRows], stream: torch.Generator) -> Iterator[RowLosses]:
         """Yields the negative log-likelihood of each text."""
@@ -585,8 +595,8 @@ def tiny_language_model(name: str) -> Path | None:
 
     A model is trained on first use, which takes a few minutes, and is kept in the user's cache.
     """
-    match = re.fullmatch(r"tiny(?:-(\d{1,9}))?(-sevens)?", name)
-    if match is None or (Path(name) / "config.json").exists():  # a local model of that name takes precedence
+    match = _tiny_name(name)
+    if match is None:
         return None
     import pooch
     from filelock import FileLock
@@ -627,3 +637,9 @@ def _texts_of_base() -> Batch:
 
 def _batch(texts: list[str]) -> Batch:
     return Space((text_variable(_LENGTH),)).batch({"text": encode_texts(texts, _LENGTH)})
+
+
+def _tiny_name(name: str) -> re.Match[str] | None:
+    """Parses the name of a built-in model. A local model of that name takes precedence."""
+    match = re.fullmatch(r"tiny(?:-(\d{1,9}))?(-sevens)?", name)
+    return None if match is None or (Path(name) / "config.json").exists() else match

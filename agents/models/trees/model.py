@@ -61,7 +61,7 @@ class TreeModel:
     [('Oslo', 'NO'), ('Rome', 'IT')]
     """
 
-    model_tags = ModelTags(label=True, gaps=True, privacy="release", refits=True)
+    model_tags = ModelTags(label=True, gaps=True, privacy="release", refits=True, few_exchanges=True)
     stratifies = True
 
     def __init__(

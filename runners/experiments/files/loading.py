@@ -17,7 +17,8 @@ from ..._compat.stored_settings import as_run_was_stored
 from ...engines.capabilities import ENGINE_KEYS, runner_uses
 from ...storage.directory import format_of, has_consent, require_readable
 from ...storage.paths import RunPath, run_path
-from ..experiment import Experiment, ExperimentError, bound_to_run, inputs_of
+from ..experiment import Experiment, ExperimentError, bound_to_run, inputs_of, left_out
+from ..left_out import without_keys
 from ..sections.cluster import ClusterSection
 from ..sections.observe import ObserveSection
 from .built_in import built_in_list, built_in_names, built_in_text
@@ -171,7 +172,10 @@ def experiment_of(
 
 
 def dump_experiment(experiment: Experiment) -> str:
-    """Returns the experiment as YAML, with all defaults included and with input paths as the user wrote them."""
+    """Returns the experiment as YAML, with all defaults included and with input paths as the user wrote them.
+
+    Derived settings are known only after `prepare`. Before it, their keys are written with the general defaults.
+    """
     return dump_yaml(written_content(experiment))
 
 
@@ -180,13 +184,18 @@ def written_content(experiment: Experiment) -> dict[str, Any]:
     return inputs_of(experiment).restored(experiment.model_dump(mode="json"))
 
 
+def open_content(experiment: Experiment) -> dict[str, Any]:
+    """Returns `written_content` without the keys that the user left out and that may still be derived."""
+    return without_keys(written_content(experiment), left_out(experiment))
+
+
 def reloadable_content(experiment: Experiment) -> dict[str, Any]:
     """Returns the experiment as a mapping that also lists the folders in which its input files are searched.
 
     Given this mapping, `experiment_of` finds the same input files again, even in another process.
     """
     search = inputs_of(experiment).search
-    return written_content(experiment) | {SEARCH: {"folders": list(search.folders), "pinned": dict(search.pinned)}}
+    return open_content(experiment) | {SEARCH: {"folders": list(search.folders), "pinned": dict(search.pinned)}}
 
 
 def as_written(experiment: Experiment) -> Experiment:

@@ -21,8 +21,20 @@ class PlaySection(Section):
     """The engine and its settings."""
 
     runner: str = key("rounds", "The [engine](experiments.md#engines).", label="engine")
-    moves: int = key(200, "The length of the run in units of [`time`](runs.md#clocks).", ge=1)
-    samples: int = key(100, "Rows per message.", label="message size (rows)", ge=1, le=MAX_ROWS)
+    moves: int = key(
+        200,
+        "The length of the run in units of [`time`](runs.md#clocks). For the mixture and trees it is "
+        "[derived](experiments.md#derived-settings).",
+        ge=1,
+    )
+    samples: int = key(
+        100,
+        "Rows per message. For the mixture and trees they are [derived](experiments.md#derived-settings), "
+        "together with `gossip.balanced` and `gossip.encoding`.",
+        label="message size (rows)",
+        ge=1,
+        le=MAX_ROWS,
+    )
     mode: Mode = key(
         "asynchronous",
         "`asynchronous` or `synchronous` on `virtual`, `ray` and `fleet`; also [`neighbours`](asynchrony.md) on "

@@ -17,11 +17,11 @@ from ...engines.clocks import Axis
 from ...experiments.experiment import Experiment
 from ...experiments.files.built_in import built_in_names, built_in_text
 from ...experiments.files.loading import (
-    dump_experiment,
     experiment_names,
     experiment_of,
     file_name,
     load_experiment,
+    open_content,
 )
 from ...experiments.files.plain_yaml import YamlError, dump_yaml, read_yaml
 from ...experiments.files.python_values import Settings, setting_texts
@@ -268,13 +268,15 @@ class StudyFile(Section):
     def base(self) -> dict[str, Any]:
         """Returns the experiment as a mapping, including the variants of the study.
 
+        All keys are written out, except those that are left for each trial to derive.
+
         Raises:
             ValueError: the experiment cannot be loaded or is invalid; see `load_experiment`.
         """
         content = self._written_out()
         content["variants"] = {**content["variants"], **self.variants}
         changes = repr([self.model_dump(exclude={"experiment", "name", "description", "budget"}), content["variants"]])
-        if content["model"]["kind"] == "trees" and "exchange" in changes:
+        if content["model"].get("kind") == "trees" and "exchange" in changes:
             # The study may exchange parameters, which trees do not have. All trials share one model, so a default model
             # is replaced by the default for parameter averaging.
             content["model"] = self._written_out("play.runner=rounds", "play.exchange=parameters")["model"]
@@ -285,7 +287,7 @@ class StudyFile(Section):
             experiment = load_experiment(self.experiment, list(settings), to_play=False)
         else:
             experiment = experiment_of(self.experiment, f"the experiment of study {self.name}", settings)
-        return dict(yaml.safe_load(dump_experiment(experiment)))
+        return dict(yaml.safe_load(dump_yaml(open_content(experiment))))
 
     def whole(self) -> "StudyFile":
         """Returns a copy of the study that contains its complete experiment, instead of a name or a file path."""

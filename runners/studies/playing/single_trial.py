@@ -124,8 +124,9 @@ def _play(base: Mapping[str, Any], trial: Trial, *, keep_messages: bool = False)
     The result also holds the players' mean parameters over the last quarter of the run, if these have the same shape
     for all players.
     """
-    plan = experiment_of(dict(base), settings=trial.settings)
-    ready, published = prepare(plan), None
+    ready = prepare(experiment_of(dict(base), settings=trial.settings))
+    plan = ready.plan
+    published = None
     if keep_messages and isinstance(ready.game, Game):
         published = PublishedBatches.of(ready.game, KEPT_MESSAGES, keep_first=True)
         ready = replace(ready, engine=ready.engine.with_outputs(published))

@@ -13,7 +13,7 @@ from ....topology._support.json_text import load_json
 from ..._compat.mislabelled_trials import REORDERED
 from ...experiments.experiment import DESCRIPTIVE_KEYS
 from ...experiments.files.inputs import SEARCH
-from ...experiments.files.loading import experiment_of, written_content
+from ...experiments.files.loading import experiment_of, open_content, written_content
 from ...plain_values import finite
 from ...storage.credentials import without_credentials
 from ...storage.paths import RunPath
@@ -178,7 +178,9 @@ def _experiments(base: Mapping[str, Any], trials: Sequence[Trial]) -> dict[int, 
     """Returns a hash of the effective experiment of each point, without the seed."""
     hashes = {}
     for point, trial in {trial.point: trial for trial in trials}.items():
-        content = written_content(experiment_of(dict(base), settings=trial.settings))
+        plan = experiment_of(dict(base), settings=trial.settings)
+        # For a black-box model, leaving a key out can differ from giving its default.
+        content = written_content(plan) if plan.model.family else open_content(plan)
         effective = without_credentials({key: one for key, one in content.items() if key not in (*_LABELS, "seed")})
         hashes[point] = hashlib.sha256(json.dumps(_with_sorted_options(effective)).encode()).hexdigest()
     return hashes

@@ -33,7 +33,7 @@ def continued(study: StudyFile, out: RunPath | str | None) -> StudyFile:
     stored = load_study(run_path(out) / "study.yaml")
     begun = study.model_copy(update={"experiment": as_begun(study.base(), stored.base())})
     if without_credentials(begun.base()["data"]) == without_credentials(stored.base()["data"]):
-        study = begun
+        study = begun.whole()  # A study that was begun without derived settings has all keys written out.
     if stored.seed_streams is None or study.seed_streams not in (None, stored.seed_streams):
         return study
     same = study.model_copy(update={"seed_streams": stored.seed_streams})

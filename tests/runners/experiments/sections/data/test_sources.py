@@ -159,7 +159,7 @@ def test_numbered_classes_need_a_list_to_meet_named_ones():
 
 def test_players_that_read_their_own_rows_agree_on_the_classes():
     plan = content(where="players") | {"play": {"runner": "ray"}}
-    agreed, game = lean_plan_and_game(experiment_of(plan), answer_here)
+    agreed, game, _ = lean_plan_and_game(experiment_of(plan), answer_here)
     assert all(spec.data is None for spec in game.specs.values())
     for player, spec in specs().items():
         remote = spec_sources(agreed)(player)()

@@ -1,0 +1,121 @@
+"""Derives the settings that an experiment leaves out. docs/experiments.md states the rules."""
+
+from collections.abc import Hashable, Mapping
+from dataclasses import dataclass, field, replace
+from functools import partial
+from typing import Any
+
+from ....agents import GeneratorWithClassifier
+from ....games import PlayerSpec
+from ....games.data.reading_rules import DataRule
+from ....games.model_traits import ModelFactory
+from ....topology.formats.assembly import plain_name
+from ..experiment import Experiment, left_out, with_all_given
+from ..sections.model.lookup import tags_in
+from .messages import can_balance, message_encoding, message_rows
+from .model_options import model_options
+from .moves import moves_needed
+from .reach import Reach
+
+_ENGINES = ("rounds", "virtual", "ray")
+"""The engines that play black-box models with a known timing."""
+
+
+@dataclass(frozen=True)
+class DerivedSettings:
+    """The values that were chosen for the keys that an experiment leaves out.
+
+    Arguments:
+        play, gossip: keys of these sections, with their values.
+        options: options of all players' models.
+        player_options: options of single players' models, by player name.
+    """
+
+    play: Mapping[str, Any] = field(default_factory=dict)
+    gossip: Mapping[str, Any] = field(default_factory=dict)
+    options: Mapping[str, Any] = field(default_factory=dict)
+    player_options: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
+
+    def notes(self) -> list[str]:
+        """Returns a list with the line that reports the settings in the syntax of `--set`, if there are any."""
+        sections = {"play": self.play, "gossip": self.gossip, "model.options": self.options}
+        sections |= {f"model.players.{name}.options": own for name, own in self.player_options.items()}
+        settings = [
+            f"{section}.{key}={str(value).lower()}" for section, keys in sections.items() for key, value in keys.items()
+        ]
+        if not settings:
+            return []
+        return [f"derived settings: {', '.join(settings)}"]
+
+    def applied_to(self, experiment: Experiment) -> Experiment:
+        """Returns the experiment with these settings. Nothing more is derived for the result."""
+        model = experiment.model
+        players = dict(model.players)
+        spellings = {plain_name(name): name for name in players}
+        for player, options in self.player_options.items():
+            name = spellings.get(plain_name(player), player)
+            entry = players.get(name, {})
+            players[name] = {**entry, "options": {**entry.get("options", {}), **options}}
+        sections = {
+            "play": experiment.play.model_copy(update=self.play),
+            "gossip": replace(experiment.gossip, **self.gossip),
+            "model": model.model_copy(update={"options": {**model.options, **self.options}, "players": players}),
+        }
+        return with_all_given(experiment.model_copy(update=sections))
+
+    def applied_to_player(self, player: Hashable, spec: PlayerSpec) -> PlayerSpec:
+        """Returns a player's specification with these settings, without reading its rows again."""
+        if "samples" in self.play:
+            spec = replace(spec, samples=self.play["samples"], gossip=replace(spec.gossip, **self.gossip))
+        options = self.player_options.get(str(player), self.options)
+        if options and isinstance(old := spec.model, ModelFactory):
+            factory = ModelFactory(partial(old.make, **options), old.traits, device=old.device, source=old.source)
+            spec = replace(spec, model=factory)
+        return spec
+
+
+def derive_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable, PlayerSpec]) -> DerivedSettings:
+    """Chooses the settings that an experiment leaves out.
+
+    Arguments:
+        graph: the graph with its weights α.
+        specs: the players, built with the general defaults. They may have summaries in place of their rows.
+    """
+    if DataRule.DERIVED_SETTINGS not in experiment.data.rules or not all(map(_has_one_black_box, specs.values())):
+        return DerivedSettings()
+    options, player_options = model_options(experiment, specs)
+    play: dict[str, Any] = {}
+    gossip: dict[str, Any] = {}
+    open_keys = left_out(experiment)
+    if open_keys & {"play.moves", "play.samples"} and _needs_few_exchanges(experiment):
+        reach = Reach.of(graph)
+        players = list(specs.values())
+        if "play.moves" in open_keys and (moves := moves_needed(experiment, reach, players)):
+            play["moves"] = moves
+        if "play.samples" in open_keys and (rows := message_rows(experiment, reach, players)):
+            play["samples"] = rows
+            gossip = _message_format(experiment, players, rows)
+    return DerivedSettings(play, gossip, options, player_options)
+
+
+def _has_one_black_box(spec: PlayerSpec) -> bool:
+    return spec.traits is not None and not issubclass(spec.traits.model_class, GeneratorWithClassifier)
+
+
+def _needs_few_exchanges(experiment: Experiment) -> bool:
+    if experiment.play.exchange != "data" or experiment.play.runner not in _ENGINES:
+        return False
+    all_tags = tags_in(experiment)
+    built_for_default_length = experiment.data.distil or any(tags.privacy == "steps" for tags in all_tags)
+    return all(tags.few_exchanges for tags in all_tags) and not built_for_default_length
+
+
+def _message_format(experiment: Experiment, players: list[PlayerSpec], rows: int) -> dict[str, Any]:
+    """Returns the keys of `gossip` that go with a derived message size."""
+    open_keys = left_out(experiment)
+    gossip: dict[str, Any] = {}
+    if "gossip.balanced" in open_keys and can_balance(players, rows):
+        gossip["balanced"] = True
+    if "gossip.encoding" in open_keys:
+        gossip["encoding"] = message_encoding(experiment, players)
+    return gossip

@@ -1,0 +1,115 @@
+"""The size, the balancing and the encoding of messages between models that need only a few exchanges."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ....games import PlayerSpec
+from ....games.balancing import ignores_weights
+from ....games.messages.encoding import Encoding
+from ....games.rounding_warning import is_distorted
+from ..experiment import Experiment
+from .moves import waits_for_messages
+from .reach import Reach
+
+USUAL_ROWS = 3000
+"""The rows of a message, unless there are many classes, many private rows or many senders."""
+
+ROWS_PER_CLASS = 100
+"""The rows that a message should have of each class."""
+
+MOST_ROWS = 12_000
+"""The limit to which many classes or private rows raise the size of a message."""
+
+INBOX_ROWS = 60_000
+"""The limit on the received rows on which a player trains."""
+
+INBOX_BYTES = 256_000_000
+"""The limit on the size of these rows before encoding."""
+
+FEWEST_BALANCED_ROWS = 2
+"""The rows of each class below which a balanced message would show no class's variance."""
+
+_LARGEST_ROUNDED = 1e30
+"""Larger private values are sent exactly, because generated values might exceed the range of 32 bits."""
+
+_INSPECTED_ROWS = 200
+"""The rows of each batch by which images of bytes are recognised."""
+
+
+def message_rows(experiment: Experiment, reach: Reach, players: Sequence[PlayerSpec]) -> int | None:
+    """Returns the number of rows in a message, or None to keep the default."""
+    window = experiment.gossip.keeps.window
+    size_sets_weights = experiment.gossip.weights == "rows" or experiment.commons
+    if not reach.senders or window is None or size_sets_weights or _size_delays_learning(experiment):
+        return None
+    wanted = max(USUAL_ROWS, ROWS_PER_CLASS * max(map(_classes, players)))
+    if not experiment.privacy.has_budget:
+        wanted = max(wanted, *(spec.rows for spec in players))
+    row_bytes = max(spec.variables.row_bytes for spec in players)
+    fitting = min(INBOX_ROWS, INBOX_BYTES // row_bytes) // (reach.senders * window)
+    return max(experiment.play.samples, min(wanted, MOST_ROWS, fitting))
+
+
+def can_balance(players: Sequence[PlayerSpec], rows: int) -> bool:
+    """Returns whether each player could send balanced messages to each other one, as a changing graph may require."""
+    if len({spec.label for spec in players}) > 1 or any(map(ignores_weights, players)):
+        return False
+    return all(_can_send_balanced(spec, rows) for spec in players)
+
+
+def message_encoding(experiment: Experiment, players: Sequence[PlayerSpec]) -> Encoding:
+    """Returns a compact encoding. It rounds only if the private rows show that this does no harm."""
+    may_read_rows = experiment.data.where == "driver" and not experiment.privacy.has_budget
+    has_attackers = any(spec.conduct is not None for spec in players)  # Their values may have any size.
+    if not may_read_rows or has_attackers:
+        return "compact"
+    arrays = [part[v.name] for spec in players for part in spec.parts for v in part.space if v.kind == "real"]
+    if not arrays or any(values.ndim == 1 for values in arrays):  # The columns of a table keep their exact values.
+        return "compact"
+    if all(map(_are_byte_images, arrays)) and _is_harmless("compact-8", players):
+        return "compact-8"
+    largest = max(max(float(values.max()), -float(values.min())) for values in arrays)
+    if largest < _LARGEST_ROUNDED and _is_harmless("compact-32", players):
+        return "compact-32"
+    return "compact"
+
+
+def _size_delays_learning(experiment: Experiment) -> bool:
+    """Returns whether larger messages could arrive too late to be used."""
+    network = experiment.network
+    limits = [network.bandwidth, network.uplink, network.downlink, network.sites.capacity]
+    limits += [edge.bandwidth for edge in network.edges]
+    if all(limit is None for limit in limits):
+        return False
+    return not waits_for_messages(experiment) or experiment.play.time_limit is not None
+
+
+def _classes(spec: PlayerSpec) -> int:
+    if spec.label is None or spec.label not in spec.variables:
+        return 1
+    return spec.variables[spec.label].categories or 1
+
+
+def _can_send_balanced(spec: PlayerSpec, rows: int) -> bool:
+    if spec.traits is None or spec.label is None or spec.traits.class_variable != spec.label:
+        return False
+    has_room = rows >= FEWEST_BALANCED_ROWS * _classes(spec)
+    return has_room and spec.variables[spec.label].publish and spec.gossip.sampling == "independent"
+
+
+def _are_byte_images(values: NDArray[Any]) -> bool:
+    """Returns whether rows have several axes, and the values 0, …, 255 or these divided by 255."""
+    if values.ndim < 3 or values.min() < 0 or values.max() > 255:
+        return False
+    levels = values[:_INSPECTED_ROWS].astype(np.float64)
+    if values.max() <= 1:
+        levels *= 255
+    return np.allclose(levels, np.rint(levels))
+
+
+def _is_harmless(encoding: Encoding, players: Sequence[PlayerSpec]) -> bool:
+    return not any(is_distorted(replace(spec, gossip=replace(spec.gossip, encoding=encoding))) for spec in players)

@@ -1,0 +1,47 @@
+"""The derived options of models: the covariance of the default mixture, and the learning rate of pretrained weights."""
+
+from collections.abc import Hashable, Iterable, Mapping
+from typing import Any, TypeAlias
+
+from ....games import PlayerSpec
+from ....games.model_traits import ModelFactory, members_below
+from ..experiment import Experiment, left_out
+
+Options: TypeAlias = dict[str, Any]
+
+
+def model_options(experiment: Experiment, specs: Mapping[Hashable, PlayerSpec]) -> tuple[Options, dict[str, Options]]:
+    """Returns the derived options of all players' models, and those of single players by name."""
+    if _leaves_covariance_open(experiment) and _have_one_array(specs.values()):
+        return {"covariance": "shared"}, {}
+    rates = {str(player): _fine_tuning_rate(spec) for player, spec in specs.items()}
+    by_player = {name: {"rate": rate} for name, rate in rates.items() if rate is not None}
+    if by_player and not experiment.model.players:
+        return next(iter(by_player.values())), {}
+    return {}, by_player
+
+
+def _leaves_covariance_open(experiment: Experiment) -> bool:
+    model = experiment.model
+    if "model.kind" not in left_out(experiment) or "covariance" in model.options or experiment.privacy.has_budget:
+        return False
+    return not any("kind" in own or "covariance" in own.get("options", {}) for own in model.players.values())
+
+
+def _have_one_array(players: Iterable[PlayerSpec]) -> bool:
+    """Returns whether all players model the same array, and nothing else but the label."""
+    variables = {(v.name, v.shape) for spec in players for v in spec.variables if v.name not in spec.variables.labels}
+    return len(variables) == 1 and all(shape for _, shape in variables)
+
+
+def _fine_tuning_rate(spec: PlayerSpec) -> float | None:
+    """Returns the learning rate that a player's model class recommends for its options, unless these have one."""
+    assert isinstance(spec.model, ModelFactory)  # Only black-box models have derived settings.
+    model_class = spec.model.source
+    options = getattr(spec.model.make, "keywords", {})
+    if "rate" in options or not hasattr(model_class, "_fine_tuning_rate"):
+        return None
+    if {"__init__", "from_options"} & members_below(model_class, "_fine_tuning_rate"):  # It may set its own rate.
+        return None
+    rate: float | None = model_class._fine_tuning_rate(options)
+    return rate

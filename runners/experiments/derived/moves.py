@@ -1,0 +1,89 @@
+"""The length of a run whose models need only a few exchanges."""
+
+import math
+from collections.abc import Sequence
+
+from ....games import PlayerSpec
+from ....games.peer_sampling import SAMPLERS
+from ..experiment import Experiment
+from ..sections.section import given
+from .reach import Reach
+
+SPARE_MOVES = 1
+"""The moves that follow the arrival of the most distant player's classes."""
+
+ASYNCHRONOUS_SLOWDOWN = 2
+"""The factor by which a hop may take longer without rounds, because a message can just miss its receiver's move."""
+
+ASYNCHRONOUS_SPARE_MOVES = 4
+"""Further moves without rounds, for the players whose clocks are late."""
+
+SPARE_DEVIATIONS = 4
+"""The margin for a fan-out and for message loss, in standard deviations of the number of exchanges."""
+
+_PREDICTABLE = frozenset(
+    {"compute", "example_time", "latency", "loss", "duplication", "ordered", "read_at", "in_seconds", "message_size"}
+)
+"""The keys of `network` that have no effect on the number of moves, or whose effect is estimated here."""
+
+_DELAYS = frozenset({"speed", "bandwidth", "uplink", "downlink", "sites"})
+"""The keys of `network` that only make a round longer."""
+
+
+def moves_needed(experiment: Experiment, reach: Reach, players: Sequence[PlayerSpec]) -> int | None:
+    """Returns the moves after which every player's classes have crossed the graph, or None to keep the default."""
+    play = experiment.play
+    if _has_timetable(experiment) or not _has_predictable_delivery(experiment):
+        return None
+    if not experiment.alpha.anchored or any(map(_evolves, players)):
+        return None
+    for_records = max(play.measurements - 1, math.ceil(play.every or 1))
+    moves = max(math.ceil(_crossing_time(experiment, reach)) + SPARE_MOVES, for_records)
+    limit = max(play.moves, reach.hops + SPARE_MOVES)
+    return min(moves, limit)
+
+
+def waits_for_messages(experiment: Experiment) -> bool:
+    """Returns whether the players move in rounds that wait for all messages."""
+    play = experiment.play
+    has_rounds = play.runner == "rounds" or play.mode != "asynchronous"
+    return has_rounds and play.deadline is None
+
+
+def _crossing_time(experiment: Experiment, reach: Reach) -> float:
+    """Returns the number of moves in which rows travel along the longest path, with a margin for chance."""
+    gossip = experiment.gossip
+    network = experiment.network
+    hops = min(reach.hops, 1) if gossip.every is None else reach.hops
+    trips = 1 if gossip.pushes else 2  # A pull needs a request and a reply.
+    delivery = (1 - network.loss) ** trips
+    if gossip.fan_out is not None:
+        delivery *= gossip.fan_out / max(reach.senders, reach.receivers, gossip.fan_out)
+    # The number of exchanges until `hops` of them have succeeded has a negative binomial distribution.
+    exchanges = (hops + SPARE_DEVIATIONS * math.sqrt(hops * (1 - delivery))) / delivery
+    moves = trips * exchanges * (gossip.every or 1)
+    if waits_for_messages(experiment):
+        return moves
+    in_transit = trips * hops * network.latency.mean / network.compute.mean
+    return ASYNCHRONOUS_SLOWDOWN * (moves + in_transit) + ASYNCHRONOUS_SPARE_MOVES
+
+
+def _has_timetable(experiment: Experiment) -> bool:
+    return experiment.changes.kind != "none" or experiment.play.time_limit is not None
+
+
+def _has_predictable_delivery(experiment: Experiment) -> bool:
+    network = experiment.network
+    has_own_sampler = experiment.gossip.order not in list(SAMPLERS)
+    if has_own_sampler or experiment.play.deadline is not None or not 0 <= network.loss < 1:
+        return False
+    if waits_for_messages(experiment):
+        return given(network).keys() <= _PREDICTABLE | _DELAYS
+    has_light_tails = {network.compute.kind, network.latency.kind} <= {"constant", "exponential"}
+    return given(network).keys() <= _PREDICTABLE and has_light_tails and network.compute.mean > 0
+
+
+def _evolves(spec: PlayerSpec) -> bool:
+    """Returns whether a player's training rows or weights can keep changing after all classes have arrived."""
+    adapts = any(part is not None for part in (spec.stream, spec.conduct, spec.weighting, spec.verifier))
+    return adapts or spec.gossip.echo > 0 or spec.gossip.keeps.window != 1

@@ -1,0 +1,39 @@
+"""The properties of a graph on which derived settings depend."""
+
+import math
+from dataclasses import dataclass
+from typing import Any
+
+import networkx as nx
+
+_MOST_SOURCES = 200
+"""In a graph with more players than this, distances are measured only from an evenly spaced sample of them."""
+
+
+@dataclass(frozen=True)
+class Reach:
+    """How far and how widely messages travel along the edges with a positive weight.
+
+    Arguments:
+        hops: the longest finite distance between two players, which is the diameter of a connected graph.
+        senders: the largest number of players from which one player receives.
+        receivers: the largest number of players to which one player sends.
+    """
+
+    hops: int
+    senders: int
+    receivers: int
+
+    @staticmethod
+    def of(graph: Any) -> "Reach":
+        """Measures a graph with weights α."""
+        used: nx.DiGraph[Any] = nx.DiGraph()
+        used.add_edges_from((j, i) for j, i, alpha in graph.edges(data="alpha") if j != i and alpha > 0)
+        if not used:
+            return Reach(hops=0, senders=0, receivers=0)
+        sources = list(used)[:: math.ceil(len(used) / _MOST_SOURCES)]
+        return Reach(
+            hops=max(max(nx.single_source_shortest_path_length(used, source).values()) for source in sources),
+            senders=max(map(len, used.pred.values())),
+            receivers=max(map(len, used.succ.values())),
+        )

@@ -1,0 +1,38 @@
+"""The notice that the numbers of private rows make a large leak likely."""
+
+from collections.abc import Hashable
+
+from ...games import Game
+from ..experiments.experiment import Experiment
+
+FEWEST_ROWS_PER_VALUE = 1
+"""With fewer private rows than this for each value of a row, even their mean tends to identify them."""
+
+
+def leak_notes(experiment: Experiment, game: Game) -> list[str]:
+    """Returns a list with one line if senders without a privacy budget have fewer private rows than values in a row."""
+    data = experiment.data
+    has_private_rows = data.source != "synthetic" and not (data.pool or data.distil)
+    if not has_private_rows or game.exchange is not None:
+        return []
+    exposed = [player for player in game.players if _is_exposed(game, player)]
+    if not exposed:
+        return []
+    smallest = min(exposed, key=lambda player: game.specs[player].rows)
+    return [
+        f"a large leak is likely for {len(exposed):,} of {len(game.players):,} players (player {smallest} has only "
+        f"{game.specs[smallest].rows:,} rows of {_sent_values(game, smallest):,} values); measure it with "
+        "audit.batches=20 and `nashgossip audit`, or bound it with privacy.epsilon"
+    ]
+
+
+def _is_exposed(game: Game, player: Hashable) -> bool:
+    spec = game.specs[player]
+    if spec.private is not None or spec.commons:
+        return False
+    has_few_rows = 0 < spec.rows < FEWEST_ROWS_PER_VALUE * _sent_values(game, player)
+    return has_few_rows and any(i != player and edge["alpha"] > 0 for i, edge in game.graph.succ[player].items())
+
+
+def _sent_values(game: Game, player: Hashable) -> int:
+    return sum(variable.size for variable in game.space(player) if variable.publish and variable.gap_of is None)

@@ -98,3 +98,8 @@ class Personal:
         if isinstance(self.kind, ModelFactory):
             return self.kind.sampling[0]
         return self.kind if isinstance(self.kind, str) else plugin_name(self.kind).partition(":")[2].rpartition(".")[2]
+
+
+def standardises_arrays(personal: object) -> bool:
+    """Returns whether a personal model has the option `standardise`, for which an exchange needs pooled moments."""
+    return isinstance(personal, Personal) and bool(personal.options.get("standardise"))

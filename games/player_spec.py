@@ -20,7 +20,7 @@ from .gossip import Gossip
 from .learned_weights import NOT_PRIVATE, LearnedWeights
 from .messages.encoding import is_lossy
 from .model_traits import ModelFactory, ModelTraits, Tabulated
-from .personal import Personal
+from .personal import Personal, standardises_arrays
 from .privacy import Privacy, PrivacyError, released_mean
 from .releases.kept import Query, Release
 from .space import Batch, Space, require_count
@@ -576,7 +576,9 @@ def _labelled_rows(spec: PlayerSpec) -> LabelledRows | None:
         return None
     label = personal_label(spec)
     held = {variable.name: variable for part in spec.parts for variable in part.space}
-    return None if label is None else LabelledRows.of(spec.parts, list(held.values()), label)
+    if label is None:
+        return None
+    return LabelledRows.of(spec.parts, list(held.values()), label, standardise=standardises_arrays(spec.personal))
 
 
 def _loaded_metrics(metrics: Any) -> dict[str, Callable[..., Any]]:

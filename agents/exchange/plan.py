@@ -10,7 +10,7 @@ from ...games import Game, PlayerSpec, Space
 from ...games.exchange.moments import LabelledRows, Moments, pooled_moments
 from ...games.exchange.settings import SERVER, Exchange, ExchangeError
 from ...games.model_traits import building_on_cpu
-from ...games.personal import Personal
+from ...games.personal import Personal, standardises_arrays
 from ...games.privacy import PrivacyError
 from ...topology._support.ignored import warn_caller
 from ..models.protocol import HasParameters
@@ -175,7 +175,8 @@ def _require_equal_shapes(first: Hashable, expected: _Shapes, player: Hashable, 
 def _labelled_rows(spec: PlayerSpec, network: SharedNetwork) -> LabelledRows | None:
     """Summarises the rows on which a player trains a network. Returns None if it has only a summary that lacks this."""
     if spec.summary is None:
-        return LabelledRows.of(spec.parts, list(network.space), str(network.label))
+        standardise = standardises_arrays(network.personal)
+        return LabelledRows.of(spec.parts, list(network.space), str(network.label), standardise=standardise)
     labelled = spec.summary.labelled
     if labelled is not None and labelled.label == network.label:
         return labelled

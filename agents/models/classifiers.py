@@ -36,6 +36,7 @@ class Inputs:
     Arguments:
         space: the variables, including the label.
         label: the name of the class variable.
+        standardise: whether a single array is standardised too. The pixels of one channel share their scale.
 
     Attributes:
         shape: the shape of one encoded row.
@@ -45,7 +46,7 @@ class Inputs:
         SpaceError: the label is not a scalar categorical variable of `space`, or there is no other variable.
     """
 
-    def __init__(self, space: Space, label: str | None) -> None:
+    def __init__(self, space: Space, label: str | None, *, standardise: bool = False) -> None:
         self._variables = tuple(v for v in space if v.name != label and v.gap_of is None)
         if label is None or label not in space.labels or not self._variables:
             raise SpaceError(
@@ -62,7 +63,8 @@ class Inputs:
         elif self._array and self._channels_last:
             self.shape = (first.shape[2], *first.shape[:2])
         self._numbers = np.repeat([v.kind in ("real", "count") for v in self._variables], widths)
-        width = 0 if self._array else len(self._numbers)
+        self._unscaled = self._array and not standardise
+        width = 0 if self._unscaled else len(self._numbers)
         self._mean, self._scale = np.zeros(width), np.ones(width)
 
     def fit(self, sources: Sequence[Source]) -> Examples:
@@ -82,8 +84,11 @@ class Inputs:
         return [s for s in sources if s.weight > 0 and s.batch and self.label in s.batch.space and self._has(s.batch)]
 
     def fit_scaling(self, labelled: Sequence[Source]) -> None:
-        """Sets the means and scales of a table from labelled sources. An array is not scaled."""
+        """Sets the means and scales from labelled sources."""
+        if self._unscaled:
+            return
         if self._array:
+            self._set_scaling(*_array_moments(labelled, self._variables[0].name))
             return
         inputs = self._raw([s.batch for s in labelled])
         known = _row_weights(labelled)[:, None] * ~np.isnan(inputs)
@@ -92,8 +97,8 @@ class Inputs:
         self._set_scaling(mean, np.nansum(known * (inputs - mean) ** 2, axis=0))
 
     def use_moments(self, moments: Mapping[str, Moments]) -> None:
-        """Sets the means and scales of a table from the moments of its variables. One without any is not scaled."""
-        if self._array:
+        """Sets the means and scales from the moments of the variables. One without any is not scaled."""
+        if self._unscaled:
             return
         columns = []
         for variable in self._variables:
@@ -121,6 +126,10 @@ class Inputs:
         self._mean, self._scale = np.array(state["mean"], np.float64), np.array(state["scale"], np.float64)
 
     def _set_scaling(self, mean: Array, variance: Array) -> None:
+        if len(self.shape) > 1:
+            mean = self._as_input(mean).ravel()
+            by_channel = self._as_input(variance).reshape(self.shape[0], -1)
+            variance = np.repeat(by_channel.mean(axis=1), by_channel.shape[1])
         spread = np.sqrt(variance)
         self._mean = mean
         self._scale = np.where(self._numbers & (spread > 1e-12 * np.abs(mean)), spread, 1.0)
@@ -133,13 +142,35 @@ class Inputs:
         if not self._array:
             return np.concatenate([np.hstack([_columns(v, rows) for v in self._variables]) for rows in batches])
         values = np.concatenate([rows[self._variables[0].name] for rows in batches], dtype=np.float32)
-        return values.transpose(0, 3, 1, 2) if self._channels_last else values.reshape(-1, *self.shape)
+        return self._as_input(values)
+
+    def _as_input(self, values: NDArray[Any]) -> NDArray[Any]:
+        """Returns values of the array variable in the shape `[n, *shape]`."""
+        if self._channels_last:
+            return values.reshape(-1, *self._variables[0].shape).transpose(0, 3, 1, 2)
+        return values.reshape(-1, *self.shape)
 
     def _standardised(self, raw: NDArray[Any]) -> NDArray[np.float32]:
+        if self._unscaled:
+            return raw
         if self._array:
+            raw -= self._mean.reshape(self.shape).astype(np.float32)
+            raw /= self._scale.reshape(self.shape).astype(np.float32)
             return raw
         filled = np.where(np.isnan(raw), self._mean, raw)
         return np.asarray((filled - self._mean * self._numbers) / self._scale, np.float32)
+
+
+def _array_moments(sources: Sequence[Source], name: str) -> tuple[Array, Array]:
+    """Returns the mean and the variance of each value of an array.
+
+    Every row counts equally, because the classes of distant players have almost no weight, but must be scaled too.
+    """
+    arrays = [source.batch[name].reshape(len(source.batch), -1) for source in sources]
+    chunks = [x[start : start + _CHUNK] for x in arrays for start in range(0, len(x), _CHUNK)]
+    rows = sum(map(len, chunks))
+    mean = np.sum([x.sum(axis=0, dtype=np.float64) for x in chunks], axis=0) / rows
+    return mean, np.sum([((x - mean) ** 2).sum(axis=0) for x in chunks], axis=0) / rows
 
 
 def _row_weights(sources: Sequence[Source]) -> Array:

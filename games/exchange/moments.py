@@ -25,7 +25,7 @@ class LabelledRows:
     Arguments:
         label: the name of the class variable.
         rows: the number of these rows.
-        moments: the moments of the other variables, by name. A single array has none, because it is not standardised.
+        moments: the moments of the other variables, by name. A single array has them only if it is standardised.
     """
 
     label: str
@@ -33,12 +33,14 @@ class LabelledRows:
     moments: Mapping[str, Moments]
 
     @staticmethod
-    def of(parts: Sequence[Batch], variables: Sequence[Variable], label: str) -> "LabelledRows":
+    def of(
+        parts: Sequence[Batch], variables: Sequence[Variable], label: str, *, standardise: bool = False
+    ) -> "LabelledRows":
         """Summarises a player's private rows for a classifier over `variables`."""
         inputs = [v for v in variables if v.name != label and v.gap_of is None]
         labelled = [part for part in parts if label in part.space and any(v.name in part.space for v in inputs)]
         rows = sum(map(len, labelled))
-        if len(inputs) == 1 and inputs[0].shape:
+        if len(inputs) == 1 and inputs[0].shape and not standardise:
             return LabelledRows(label, rows, {})
         moments = {}
         for variable in inputs:

@@ -85,6 +85,7 @@ class Mixture:
                 components.append(component)
                 if scatter is not None:
                     scatter.add(component.residuals(x, weights / rows.total), rng)
+            del rows  # The next class needs the memory.
         if not components:
             raise TooFewRowsError(_TOO_FEW_ROWS)
         known = {name: np.unique(np.concatenate(parts)) for name, parts in prints.items()}

@@ -16,7 +16,7 @@ _MOST_EXACT_COLUMNS = 1024
 _MOST_FACTORS = 256
 """The rank to which the covariance of more columns is reduced."""
 
-_MOST_ROWS = 4096
+_MOST_ROWS = 3072
 """The number of rows from which these factors are computed."""
 
 

@@ -48,6 +48,7 @@ class TorchClassifier:
         rate: the largest learning rate of the cycle.
         weight_decay: the weight decay of AdamW.
         label_smoothing: the probability mass that the targets spread over all classes.
+        standardise: whether an array is centred and scaled by its training rows, as the columns of a table always are.
         device: `cpu`, `cuda`, or `auto` for a CUDA device if there is one.
 
     Raises:
@@ -67,6 +68,7 @@ class TorchClassifier:
         rate: float = 6e-3,
         weight_decay: float = 0.05,
         label_smoothing: float = 0.1,
+        standardise: bool = False,
         device: str = "cpu",
     ) -> None:
         require_count("steps is", steps)
@@ -76,7 +78,9 @@ class TorchClassifier:
                 f"rate, weight_decay and label_smoothing are {rate}, {weight_decay} and {label_smoothing}, expected "
                 "a positive number, a number of at least 0, and a number in [0, 1)"
             )
-        self.space, self.inputs, self._label = space, Inputs(space, label), label
+        self.space = space
+        self.inputs = Inputs(space, label, standardise=standardise)
+        self._label = label
         self._steps, self._batch, self._rate = steps, batch, rate
         self._weight_decay, self._label_smoothing = weight_decay, label_smoothing
         self._device = choose_device(device)

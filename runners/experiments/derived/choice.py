@@ -9,11 +9,12 @@ from ....agents import GeneratorWithClassifier
 from ....games import PlayerSpec
 from ....games.data.reading_rules import DataRule
 from ....games.model_traits import ModelFactory
+from ....games.personal import Personal
 from ....topology.formats.assembly import plain_name
 from ..experiment import Experiment, left_out, with_all_given
 from ..sections.model.lookup import tags_in
-from .messages import can_balance, message_encoding, message_rows
-from .model_options import model_options
+from .messages import LONG_RUN_ROWS, can_balance, message_encoding, message_rows
+from .model_options import model_options, personal_options
 from .moves import moves_needed
 from .reach import Reach
 
@@ -29,17 +30,20 @@ class DerivedSettings:
         play, gossip: keys of these sections, with their values.
         options: options of all players' models.
         player_options: options of single players' models, by player name.
+        personal_options: options of all personal models.
     """
 
     play: Mapping[str, Any] = field(default_factory=dict)
     gossip: Mapping[str, Any] = field(default_factory=dict)
     options: Mapping[str, Any] = field(default_factory=dict)
     player_options: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
+    personal_options: Mapping[str, Any] = field(default_factory=dict)
 
     def notes(self) -> list[str]:
         """Returns a list with the line that reports the settings in the syntax of `--set`, if there are any."""
         sections = {"play": self.play, "gossip": self.gossip, "model.options": self.options}
         sections |= {f"model.players.{name}.options": own for name, own in self.player_options.items()}
+        sections["model.personal.options"] = self.personal_options
         settings = [
             f"{section}.{key}={str(value).lower()}" for section, keys in sections.items() for key, value in keys.items()
         ]
@@ -56,10 +60,13 @@ class DerivedSettings:
             name = spellings.get(plain_name(player), player)
             entry = players.get(name, {})
             players[name] = {**entry, "options": {**entry.get("options", {}), **options}}
+        personal = model.personal.model_copy(update={"options": {**model.personal.options, **self.personal_options}})
         sections = {
             "play": experiment.play.model_copy(update=self.play),
             "gossip": replace(experiment.gossip, **self.gossip),
-            "model": model.model_copy(update={"options": {**model.options, **self.options}, "players": players}),
+            "model": model.model_copy(
+                update={"options": {**model.options, **self.options}, "players": players, "personal": personal}
+            ),
         }
         return with_all_given(experiment.model_copy(update=sections))
 
@@ -71,6 +78,8 @@ class DerivedSettings:
         if options and isinstance(old := spec.model, ModelFactory):
             factory = ModelFactory(partial(old.make, **options), old.traits, device=old.device, source=old.source)
             spec = replace(spec, model=factory)
+        if self.personal_options and isinstance(personal := spec.personal, Personal):
+            spec = replace(spec, personal=replace(personal, options={**personal.options, **self.personal_options}))
         return spec
 
 
@@ -93,9 +102,11 @@ def derive_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable,
         if "play.moves" in open_keys and (moves := moves_needed(experiment, reach, players)):
             play["moves"] = moves
         if "play.samples" in open_keys and (rows := message_rows(experiment, reach, players)):
+            if "play.moves" in open_keys and "moves" not in play:
+                rows = min(rows, LONG_RUN_ROWS)
             play["samples"] = rows
             gossip = _message_format(experiment, players, rows)
-    return DerivedSettings(play, gossip, options, player_options)
+    return DerivedSettings(play, gossip, options, player_options, personal_options(experiment, options))
 
 
 def _has_one_black_box(spec: PlayerSpec) -> bool:

@@ -18,6 +18,9 @@ from .reach import Reach
 USUAL_ROWS = 3000
 """The rows of a message, unless there are many classes, many private rows or many senders."""
 
+LONG_RUN_ROWS = 500
+"""The limit on the rows of a message if a run keeps the general default of 200 moves."""
+
 ROWS_PER_CLASS = 100
 """The rows that a message should have of each class."""
 

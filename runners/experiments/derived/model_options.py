@@ -1,10 +1,11 @@
-"""The derived options of models: the covariance of the default mixture, and the learning rate of pretrained weights."""
+"""The derived options of models: the mixture's covariance, the scaling of inputs, and the fine-tuning rate."""
 
 from collections.abc import Hashable, Iterable, Mapping
 from typing import Any, TypeAlias
 
 from ....games import PlayerSpec
 from ....games.model_traits import ModelFactory, members_below
+from ....games.personal import NETWORKS
 from ..experiment import Experiment, left_out
 
 Options: TypeAlias = dict[str, Any]
@@ -19,6 +20,21 @@ def model_options(experiment: Experiment, specs: Mapping[Hashable, PlayerSpec]) 
     if by_player and not experiment.model.players:
         return next(iter(by_player.values())), {}
     return {}, by_player
+
+
+def personal_options(experiment: Experiment, generator_options: Options) -> Options:
+    """Returns the derived options of the built-in personal networks, given those that were derived for the generator.
+
+    Inputs are standardised only with a shared covariance, because scaling amplifies the grain of independent residuals.
+    """
+    personal = experiment.model.personal
+    if personal.kind not in NETWORKS or "standardise" in personal.options or "covariance" not in generator_options:
+        return {}
+    if any(own.get("personal") for own in experiment.model.players.values()):
+        return {}
+    if experiment.data.where != "driver" and experiment.play.exchange != "data":
+        return {}  # The players have already summarised their rows, without the moments that an exchange needs.
+    return {"standardise": True}
 
 
 def _leaves_covariance_open(experiment: Experiment) -> bool:

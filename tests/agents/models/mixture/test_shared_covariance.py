@@ -152,5 +152,5 @@ def test_the_collected_scatter_is_that_of_the_rows(exact_columns, monkeypatch):
         scatter.add(part, rng)
     factors = scatter.covariance(len(x), rng).factors.astype(float)
     expected = x.T @ x / len(x)
-    error = np.sqrt(2 * np.outer(expected.diagonal(), expected.diagonal()) / 4096)
+    error = np.sqrt(2 * np.outer(expected.diagonal(), expected.diagonal()) / 3072)
     assert (abs(factors.T @ factors - expected) < 4 * error).all()

@@ -20,10 +20,15 @@ from .clustering import principal_factors
 from .columns import Indices, Matrix
 from .mixture import Mixture
 
-_SHRINKAGE = 0.1
-"""The ridge of the linear discriminant, relative to the mean of a column's variance and that of all columns."""
+_SHRINKAGE = 0.2
+"""The ridge of the linear discriminant for as many real rows as columns. It is proportional to the columns per row.
 
-_KERNEL_SHRINKAGE = 0.03
+It is relative to the mean of a column's variance and that of all columns.
+"""
+
+_SHRINKAGE_RANGE = (0.02, 0.8)
+
+_KERNEL_SHRINKAGE = 0.01
 """The ridge of the kernel features, relative to their mean variance."""
 
 _AXIS_RIDGE = 0.01
@@ -32,7 +37,7 @@ _AXIS_RIDGE = 0.01
 _FLOOR = 1e-4
 """A variance that keeps a covariance invertible even if nothing varies within the classes."""
 
-_PRINCIPAL_AXES = 64
+_PRINCIPAL_AXES = 32
 _CENTRES = 500
 """The number of samples around which the Gaussian kernels are centred."""
 
@@ -121,7 +126,8 @@ def _moments(mixture: Mixture, class_of: Indices, within_class: Array, seen: NDA
     factors = np.concatenate(parts).compress(seen, axis=1)
     independent = mixture.shared.independent[seen]
     variances = np.einsum("rd,rd->d", factors, factors) + independent
-    ridge = independent + _SHRINKAGE * (variances + variances.mean()) / 2 + _FLOOR
+    shrinkage = float(np.clip(_SHRINKAGE * seen.sum() / mixture.shared.rows, *_SHRINKAGE_RANGE))
+    ridge = independent + shrinkage * (variances + variances.mean()) / 2 + _FLOOR
     centre = means[:, seen].mean(axis=0)
     return _Moments(centre, means[:, seen] - centre, factors, ridge)
 

@@ -90,7 +90,8 @@ class Mixture:
             raise TooFewRowsError(_TOO_FEW_ROWS)
         known = {name: np.unique(np.concatenate(parts)) for name, parts in prints.items()}
         classes = len({component.label for component in components})
-        shared = None if scatter is None else scatter.covariance(classes, rng)
+        real_rows = sum(len(source.batch) for source in sources if source.own) or sum(map(len, labels))
+        shared = None if scatter is None else scatter.covariance(classes, real_rows, rng)
         return Mixture(columns, tuple(components), known, shared)
 
     @staticmethod

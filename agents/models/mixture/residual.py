@@ -27,10 +27,12 @@ class SharedResidual:
     Arguments:
         factors: V, `[rank, d]`.
         independent: `[d]`.
+        rows: the number of private training rows, or of all training rows if none is private.
     """
 
     factors: NDArray[np.float16]
     independent: Matrix
+    rows: int
 
     def draw(self, n: int, rng: np.random.Generator) -> Matrix:
         """Draws Gaussian rows `[n, d]` with these correlations and unit variances."""
@@ -68,7 +70,7 @@ class ResidualScatter:
             self._sums[self._rows % len(self._sums)] += sign * row
             self._rows += 1
 
-    def covariance(self, total_weight: float, rng: np.random.Generator) -> SharedResidual:
+    def covariance(self, total_weight: float, real_rows: int, rng: np.random.Generator) -> SharedResidual:
         """Returns the covariance. Its rank is below half the number of rows, so that its factors do not span them."""
         if self._is_exact:
             squares = self._sums.diagonal().astype(np.float64)
@@ -80,4 +82,4 @@ class ResidualScatter:
             factors = principal_factors(rows, min((len(rows) - 1) // 2, _MOST_FACTORS), rng, iterations=1)
         independent = (squares - np.einsum("rd,rd->d", factors, factors)).clip(min=1e-12) / total_weight
         scaled = np.ascontiguousarray(factors / total_weight**0.5, np.float16)
-        return SharedResidual(scaled, independent.astype(np.float32))
+        return SharedResidual(scaled, independent.astype(np.float32), real_rows)

@@ -15,7 +15,7 @@ from ..experiment import Experiment
 from .moves import waits_for_messages
 from .reach import Reach
 
-USUAL_ROWS = 3000
+USUAL_ROWS = 2000
 """The rows of a message, unless there are many classes, many private rows or many senders."""
 
 LONG_RUN_ROWS = 500

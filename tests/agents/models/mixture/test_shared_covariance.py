@@ -150,7 +150,7 @@ def test_the_collected_scatter_is_that_of_the_rows(exact_columns, monkeypatch):
     scatter = ResidualScatter(*x.shape)
     for part in np.split(x, [3, 6000]):
         scatter.add(part, rng)
-    factors = scatter.covariance(len(x), rng).factors.astype(float)
+    factors = scatter.covariance(len(x), len(x), rng).factors.astype(float)
     expected = x.T @ x / len(x)
     error = np.sqrt(2 * np.outer(expected.diagonal(), expected.diagonal()) / 3072)
     assert (abs(factors.T @ factors - expected) < 4 * error).all()

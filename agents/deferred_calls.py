@@ -126,8 +126,8 @@ class DeferredCalls:
             stage = self._next_stage.get(id(model), 0)
             for source in () if generates else request.what:
                 origin = source.batch.promise
-                if type(origin) is _Call and origin.calls is self and origin.error is None:
-                    stage = max(stage, origin.stage + 1)
+                if type(origin) is _Call and origin.calls is self and origin.error is None and origin.stage >= stage:
+                    stage = origin.stage + 1
             if stage == len(self._stages):
                 self._stages.append([])
             call = _Call(request, self, self._added, stage)

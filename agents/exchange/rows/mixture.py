@@ -1,6 +1,7 @@
 """The training mixture of a player, which consists of its private rows and the received rows, with their weights."""
 
 from collections.abc import Hashable, Mapping, Sequence
+from operator import itemgetter
 from typing import TypeAlias
 
 from ....games import Batch
@@ -19,6 +20,8 @@ _Weighted: TypeAlias = Mapping[Hashable, tuple[float, Sequence[Received]]]
 
 _new_tuple = tuple.__new__
 """Creates a named tuple from all its fields, in half the time of its constructor. It is used once per message."""
+
+_weight_of = itemgetter(1)
 
 
 def training_mixture(player: Participant, exchanger: Exchanger, *, commit: bool) -> list[Source]:
@@ -58,9 +61,9 @@ def mixture_sources(player: Participant, own: float, weighted: _Weighted, *, com
     sources = [*private, *received]
     if private and player.spec.privacy is not None:
         # The last bits of a sum over the private sources would show how missing values divide the private rows.
-        total = sum([weight for _, weight, _ in received], own)
+        total = sum(map(_weight_of, received), own)
     else:
-        total = sum([weight for _, weight, _ in sources])
+        total = sum(map(_weight_of, sources))
     if not total > 0:
         return []
     return [_new_tuple(Source, (batch, weight / total, is_own)) for batch, weight, is_own in sources]

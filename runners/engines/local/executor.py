@@ -29,6 +29,7 @@ class LocalExecutor:
     def __init__(self, game: Game, seed: int, edges: int, *, each: Callable[..., Iterable[Any]], alone: bool) -> None:
         self._each = each
         self._alone = alone
+        self._has_attackers = any(spec.conduct is not None for spec in game.specs.values())
         self._allocating: Callable[[], AbstractContextManager[None]]
         if all(spec.model is None for spec in game.specs.values()):
             # The models of families create no reference cycles, and gain nothing from large batches.
@@ -71,6 +72,8 @@ class LocalExecutor:
         list(self._each(partial(self._learn, first), players))
         if len(players) == 1:
             return [self._publish(first, players[0])]
+        if not self._has_attackers:
+            return list(self._each(partial(self._publish, first), players))
         # Attackers come last: an attack may read its rows, which flushes all deferred calls.
         honest_first = sorted(players, key=lambda player: player.spec.conduct is not None)
         moves = dict(self._each(partial(self._publish, first), honest_first))

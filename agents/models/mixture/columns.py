@@ -8,7 +8,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, Variable
-from ..protocol import Array
+from ..protocol import Array, State
+from .tails import Tails
 
 Matrix: TypeAlias = NDArray[np.float32]
 Indices: TypeAlias = NDArray[np.int64]
@@ -33,6 +34,8 @@ class Scale:
         levels: the sorted values of a discrete variable, such as the 256 grey levels; empty for a continuous one.
         grid: the sorted values to which the generated values of a continuous variable are rounded, if there are any.
         whole: the positions of its values that are rounded to integers.
+        non_negative: the positions of its values that are never negative.
+        tails: the map of its heavy-tailed values, which precedes the standardisation, or None.
     """
 
     centre: float | Array
@@ -40,6 +43,8 @@ class Scale:
     levels: Array
     grid: Array = field(default_factory=lambda: np.empty(0))
     whole: Indices = field(default_factory=lambda: np.empty(0, np.int64))
+    non_negative: Indices = field(default_factory=lambda: np.empty(0, np.int64))
+    tails: Tails | None = None
 
     @staticmethod
     def of(variable: Variable, batches: Sequence[Batch], *, by_value: bool = False) -> "Scale":
@@ -75,22 +80,40 @@ class Scale:
         sample = _inspected(arrays)
         low = np.min([a.min(axis=0) for a in arrays], axis=0).astype(np.float64).clip(-1e100, 1e100)
         high = np.max([a.max(axis=0) for a in arrays], axis=0).astype(np.float64).clip(-1e100, 1e100)
+        seen = np.vstack([sample, low, high])
+        whole = np.flatnonzero((seen == np.rint(seen)).all(axis=0))
+        non_negative = np.flatnonzero(low >= 0)
+        grid = np.unique(seen)
+        is_discrete = len(grid) <= min(CODES, sample.size // 4)
+        is_vector_of_integers = len(whole) == variable.size and len(variable.shape) < 2
+        if is_vector_of_integers or not is_discrete:
+            grid = np.empty(0)
+        tails = None if len(grid) else Tails.of(sample, high - low)
+        if tails is not None:
+            sample = tails.compressed(sample)
+            low, high = tails.compressed(np.stack([low, high]))
         varies = high > low
         centre = np.where(varies, sample.mean(axis=0), low)
         spread = np.where(varies, np.maximum(sample.std(axis=0), (high - low) / 8), 1.0)
-        seen = np.vstack([sample, low, high])
-        whole = np.flatnonzero((seen == np.rint(seen)).all(axis=0))
-        grid = np.unique(seen)
-        if (len(whole) == variable.size and len(variable.shape) < 2) or len(grid) > min(CODES, sample.size // 4):
-            grid = np.empty(0)
-        return Scale(centre, spread, np.empty(0), grid, whole)
+        return Scale(centre, spread, np.empty(0), grid, whole, non_negative, tails)
+
+    @staticmethod
+    def load(state: State) -> "Scale":
+        """Returns the scale that a result of `dataclasses.asdict` describes."""
+        fields = dict(state)
+        if fields.get("tails") is not None:
+            fields["tails"] = Tails(**fields["tails"])
+        return Scale(**fields)
 
     def restored(self, standardised: Matrix) -> Array:
         """Returns the values `[n, size]` of a continuous variable in their own units, rounded like the real ones."""
         values: Array = standardised.astype(np.float64) * self.spread + self.centre
-        values[:, self.whole] = np.rint(values[:, self.whole])
+        if self.tails is not None:
+            self.tails.expand(values)
         if len(self.grid):
             return self.grid.take(_nearest(self.grid, values))
+        values[:, self.non_negative] = values[:, self.non_negative].clip(min=0)
+        values[:, self.whole] = np.rint(values[:, self.whole])
         return values
 
     @property
@@ -125,6 +148,16 @@ class Columns:
         """Returns which columns belong to the named variables, `[d]`."""
         return np.repeat([v.name in names for v in self.variables], [v.size for v in self.variables])
 
+    def log_jacobian(self, batch: Batch) -> Array:
+        """Returns the logarithm of the determinant of the standardisation at each row, `[n]`."""
+        logs = np.zeros(len(batch))
+        for variable, scale, _ in self:
+            if variable.name in batch.space:
+                logs -= variable.size * np.log(scale.spread).mean()
+                if scale.tails is not None:
+                    logs += scale.tails.log_jacobian(batch[variable.name].reshape(len(batch), variable.size))
+        return logs
+
     def stacked(self, batches: Sequence[Batch], chosen: Sequence[Indices]) -> Matrix:
         """Returns the chosen rows of all batches as one standardised matrix, converted in blocks to save memory."""
         x = np.empty((sum(map(len, chosen)), self.size), np.float32)
@@ -140,7 +173,10 @@ class Columns:
         x = np.zeros((len(np.arange(len(batch))[rows]), self.size), np.float32)
         for variable, scale, at in self:
             if variable.name in batch.space:
-                values = batch[variable.name][rows].reshape(len(x), variable.size) - scale.centre
+                values = batch[variable.name][rows].reshape(len(x), variable.size)
+                if scale.tails is not None:
+                    values = scale.tails.compressed(values)
+                values = values - scale.centre
                 values /= scale.spread
                 np.clip(values, -_LARGEST, _LARGEST, out=x[:, at], casting="same_kind")
         return x

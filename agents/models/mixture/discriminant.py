@@ -28,7 +28,7 @@ It is relative to the mean of a column's variance and that of all columns.
 
 _SHRINKAGE_RANGE = (0.02, 0.8)
 
-_KERNEL_SHRINKAGE = 0.01
+_KERNEL_SHRINKAGE = 0.03
 """The ridge of the kernel features, relative to their mean variance."""
 
 _AXIS_RIDGE = 0.01

@@ -7,15 +7,12 @@ import numpy as np
 from ....games.player_spec import class_histogram
 from ..protocol import Array, Source
 
-_LARGEST_DISTANCE = 0.3
+_LARGEST_DISTANCE = 0.2
 """The largest total variation distance between the two sets of class shares that does not count as skew."""
-
-_EXPECTED_ROWS = 5
-"""A class is not missing from the private rows by chance if its share would give it this many of them."""
 
 
 def has_label_skew(sources: Sequence[Source], label: str) -> bool:
-    """Returns whether the private rows lack a class of the received rows, or have very different class shares."""
+    """Returns whether the private rows have clearly different class shares than the received rows."""
     labelled = [source for source in sources if label in source.batch.space]
     private = [source for source in labelled if source.own]
     received = [source for source in labelled if not source.own]
@@ -23,8 +20,7 @@ def has_label_skew(sources: Sequence[Source], label: str) -> bool:
         return False
     own = _class_shares(private, label)
     others = _class_shares(received, label)
-    expected_but_missing = others[own == 0].sum() * sum(len(source.batch) for source in private)
-    return bool(expected_but_missing >= _EXPECTED_ROWS or np.abs(own - others).sum() / 2 > _LARGEST_DISTANCE)
+    return bool(np.abs(own - others).sum() / 2 > _LARGEST_DISTANCE)
 
 
 def _class_shares(sources: Sequence[Source], label: str) -> Array:

@@ -195,7 +195,7 @@ class Mixture:
     def load(variables: tuple[Variable, ...], state: State) -> "Mixture":
         """Returns the mixture over these variables that a result of `state()` describes."""
         saved = copy.deepcopy(state)
-        columns = Columns(variables, tuple(Scale(**scale) for scale in saved["scales"]))
+        columns = Columns(variables, tuple(Scale.load(scale) for scale in saved["scales"]))
         shared = SharedResidual(**saved["shared"]) if "shared" in saved else None
         return Mixture(columns, tuple(Component(**c) for c in saved["components"]), dict(saved["known"]), shared)
 

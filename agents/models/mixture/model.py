@@ -200,8 +200,8 @@ class LowRankMixtureModel:
         x = mixture.columns.standardised(batch)
         x -= mixture.shares.astype(np.float32) @ np.stack([c.mean for c in mixture.components])
         background = guess - 0.5 * (np.einsum("nd,nd,d->n", x, x, seen) + seen.sum() * np.log(2 * np.pi))
-        jacobian = sum(v.size * np.log(scale.spread).mean() for v, scale, _ in mixture.columns if v.name in batch.space)
-        return np.asarray(np.logaddexp(np.log1p(-_BACKGROUND) + density, np.log(_BACKGROUND) + background) - jacobian)
+        standardised = np.logaddexp(np.log1p(-_BACKGROUND) + density, np.log(_BACKGROUND) + background)
+        return np.asarray(standardised + mixture.columns.log_jacobian(batch))
 
     def state(self) -> State:
         """Returns the parameters. Factors and quantiles take one byte per number.

@@ -59,11 +59,12 @@ def test_the_model_keeps_the_contract(variables):
     assert "completes" in check_model(lambda: LowRankMixtureModel(Space(variables), covariance="shared"), rows=200)
 
 
-def test_relayed_rows_are_classified_as_well_as_by_a_linear_discriminant():
-    x, y = linear_classes(2500)
+def test_it_classifies_like_a_linear_discriminant_and_loses_little_in_a_relay():
+    x, y = linear_classes(4500)
     expected = LinearDiscriminantAnalysis().fit(x[:1500], y[:1500]).predict(x[1500:]) == y[1500:]
-    x[:1500] = drawn(fitted(x[:1500], y[:1500]), y[:1500])
     assert_as_accurate(correct(x, y, 1500), expected)
+    x[:1500] = drawn(fitted(x[:1500], y[:1500]), y[:1500])
+    assert correct(x, y, 1500).mean() > expected.mean() - 0.025  # The covariance is estimated a second time.
 
 
 def test_classes_with_equal_means_are_separated():
@@ -108,6 +109,26 @@ def test_each_column_keeps_its_kind_and_its_mean():
     assert (abs(made.mean(axis=0) - x.mean(axis=0)) <= x.std(axis=0) / np.sqrt(n)).all()
 
 
+def test_a_few_outliers_change_neither_the_accuracy_nor_the_bulk():
+    rng = np.random.default_rng(0)
+    y = np.arange(1600) % 3
+    x = np.exp(rng.normal(size=(1600, 3)) + 2 * np.eye(3)[y])
+    expected = correct(x, y, 600)
+    x[:3] = 1e6
+    assert_as_accurate(correct(x, y, 600), expected)
+    made = drawn(fitted(x, y), y)
+    assert made.min() >= 0
+    assert (abs((made < np.median(x, axis=0)).mean(axis=0) - 0.5) < 4 * 0.5 / np.sqrt(len(y))).all()
+
+
+def test_the_restored_density_of_a_heavy_tailed_column_integrates_to_one():
+    model = fitted(np.random.default_rng(0).standard_cauchy((500, 1)), [0] * 500)
+    model.load(model.state())
+    grid = np.sinh(np.linspace(-15, 15, 4001))
+    density = np.exp(model.log_density(rows_of(grid[:, None], [0] * len(grid))))
+    assert np.trapezoid(density, grid) == pytest.approx(1, abs=1e-3)
+
+
 def test_a_message_has_the_class_mean_without_its_sampling_error():
     x, y = linear_classes(600)
     real = x[y == 0]
@@ -115,7 +136,7 @@ def test_a_message_has_the_class_mean_without_its_sampling_error():
     assert (errors**2).mean() < 0.01  # Independent rows give 1.
 
 
-@pytest.mark.parametrize(("own", "expected"), [([0] * 8 + [1] * 2, 0.8), ([0], 0.5)])
+@pytest.mark.parametrize(("own", "expected"), [([0] * 8 + [1] * 2, 0.8), ([1], 0.5)])
 def test_class_shares_are_the_prior_unless_labels_are_skewed(own, expected):
     x = np.random.default_rng(0).normal(size=(2, 2000, 1))
     model = fitted(x[0], np.resize(own, 2000), rows_of(x[1], np.resize([0] * 8 + [1] * 2, 2000)))

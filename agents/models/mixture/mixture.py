@@ -22,6 +22,9 @@ from .residual import ResidualScatter, SharedResidual
 ANY_CLASS = -1
 """The label of rows whose class is not given, and of components that were fitted to such rows."""
 
+FEWEST_SHARING = 4
+"""The fewest rows of a class of short vectors with a shared covariance. Nothing checks such samples for copies."""
+
 _FEWEST_VARYING = 8
 """The number of values of an image that must vary within a component. With fewer, its samples would be copies."""
 
@@ -75,6 +78,8 @@ class Mixture:
         scatter = ResidualScatter(sum(map(len, labels)), columns.size) if share_residual else None
         for label in np.unique(np.concatenate(labels)).tolist():
             rows = ClassRows.of(columns, sources, [np.flatnonzero(y == label) for y in labels], prints)
+            if share_residual and not prints and len(rows.x) < FEWEST_SHARING:
+                continue
             factors = rows.rank(rank)
             for inside in rows.clusters(rows_per_cluster, rng):
                 x = rows.x[inside]

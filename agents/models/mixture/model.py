@@ -1,6 +1,7 @@
 """The model `low-rank-mixture`."""
 
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import Any, Literal
 
@@ -12,18 +13,15 @@ from ....games import Batch, Privacy, Space, SpaceError, Variable
 from ....games.model_traits import ModelTags
 from ....games.space import require_count
 from ..accounting import PrivacyPlan
-from ..protocol import Array, Source, State, not_learned, require_at_least, require_choice
+from ..protocol import Array, Source, State, TooFewRowsError, not_learned, require_at_least, require_choice
 from .columns import Columns, Indices, Scale
 from .discriminant import Discriminant
 from .label_skew import has_label_skew
-from .mixture import ANY_CLASS, Mixture, no_variables
+from .mixture import ANY_CLASS, FEWEST_SHARING, Mixture, no_variables
 from .private_rows import PrivateRows
 
 _IMPUTATIONS = 3
 """The number of times that missing variables are drawn from the model before it is refitted (stochastic EM)."""
-
-_FEWEST_SHARING = 4
-"""The number of rows per class below which `shared` pools, because a class has too few rows for quantile maps."""
 
 _BACKGROUND = 1e-6
 """The weight in `log_density` of a broad Gaussian, which keeps the density of an unknown class finite."""
@@ -224,19 +222,39 @@ class LowRankMixtureModel:
             self._private.load(state["privacy"])
 
     def _fit(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
+        covariance = self._chosen_covariance(sources)
+        if covariance == "shared" and not self._are_images(sources):
+            self._mixture = self._shared_or_pooled(sources, rng)
+        else:
+            self._mixture = self._mixture_with(covariance, sources, rng)
+        is_shared = self._mixture.shared is not None
+        self._equal_priors = is_shared and self._label is not None and has_label_skew(sources, self._label.name)
+
+    def _shared_or_pooled(self, sources: Sequence[Source], rng: np.random.Generator) -> Mixture:
+        """Fits clusters, or pools if a class varies in so few values that its clusters would copy its rows."""
+        labels = np.concatenate([self._labels(source.batch) for source in sources])
+        classes, counts = np.unique(labels[labels != ANY_CLASS], return_counts=True)
+        with suppress(TooFewRowsError):
+            mixture = self._mixture_with("shared", sources, rng)
+            if np.isin(classes[counts >= FEWEST_SHARING], mixture.labels).all():
+                return mixture
+        return self._mixture_with("pooled", sources, rng)
+
+    def _are_alike(self, sources: Sequence[Source]) -> bool:
+        return len({frozenset(self.space.names) & frozenset(s.batch.space.names) for s in sources}) == 1
+
+    def _are_images(self, sources: Sequence[Source]) -> bool:
+        return self._are_alike(sources) and len(self._values) == 1 and len(self._values[0].shape) > 1
+
+    def _mixture_with(self, covariance: str, sources: Sequence[Source], rng: np.random.Generator) -> Mixture:
         labels = [self._labels(s.batch) for s in sources]
-        alike = len({frozenset(self.space.names) & frozenset(s.batch.space.names) for s in sources}) == 1
-        images = alike and len(self._values) == 1 and len(self._values[0].shape) > 1
-        covariance = self._chosen_covariance(sources, images=images)
         pooled = covariance == "pooled"
         shared = covariance == "shared"
-        self._equal_priors = shared and self._label is not None and has_label_skew(sources, self._label.name)
-        scale_of = Scale.by_column if shared else partial(Scale.of, by_value=not images)
+        scale_of = Scale.by_column if shared else partial(Scale.of, by_value=not self._are_images(sources))
         columns = Columns(self._values, tuple(scale_of(v, [s.batch for s in sources]) for v in self._values))
         fit = partial(Mixture.fit, columns, rng=rng, share_residual=shared, **self._options)
-        if alike and not pooled:
-            self._mixture = fit(sources, labels)
-            return
+        if self._are_alike(sources) and not pooled:
+            return fit(sources, labels)
         mixture = Mixture.fit_pooled(columns, sources, labels, rng)
         observed = [v for v in self._values if any(v.name in s.batch.space for s in sources)]
         for _ in range(0 if pooled else _IMPUTATIONS):
@@ -250,7 +268,7 @@ class LowRankMixtureModel:
                     filled.append(Source(whole, source.weight * len(rows) / len(y), source.own))
                     guessed.append(drawn)
             mixture = fit(filled, guessed)
-        self._mixture = mixture
+        return mixture
 
     @property
     def _fitted(self) -> Mixture:
@@ -299,13 +317,14 @@ class LowRankMixtureModel:
             array.flags.writeable = False  # spares the batch a copy
         return _joined(self.space.variables, {**given.arrays, **values})
 
-    def _chosen_covariance(self, sources: Sequence[Source], *, images: bool) -> str:
+    def _chosen_covariance(self, sources: Sequence[Source]) -> str:
         """Returns `pooled`, `separate` or `shared` for one fit. Images are pooled only on request."""
+        images = self._are_images(sources)
         if self._covariance == "auto":
             private = [source for source in sources if source.own]
             few = self._rows_per_class(private or sources) < self._options["rows_per_cluster"]
             return "pooled" if few and not images else "separate"
-        if self._covariance == "shared" and not images and self._rows_per_class(sources) < _FEWEST_SHARING:
+        if self._covariance == "shared" and not images and self._rows_per_class(sources) < FEWEST_SHARING:
             return "pooled"
         return self._covariance
 

@@ -129,6 +129,18 @@ def test_the_restored_density_of_a_heavy_tailed_column_integrates_to_one():
     assert np.trapezoid(density, grid) == pytest.approx(1, abs=1e-3)
 
 
+@pytest.mark.parametrize("varying", [6, 100])
+def test_a_class_that_varies_in_few_columns_is_kept(varying):
+    y = np.arange(200) % 2
+    x = np.random.default_rng(0).normal(size=(200, 100)) * (np.arange(100) < np.where(y, 6, varying)[:, None])
+    assert fitted(x, y).class_shares() == pytest.approx([0.5, 0.5, 0])
+
+
+def test_a_class_of_two_short_rows_is_not_published():
+    x = np.random.default_rng(0).integers(5, size=(100, 10))
+    assert fitted(x, [0] * 98 + [1] * 2).class_shares() == pytest.approx([1, 0, 0])
+
+
 def test_a_message_has_the_class_mean_without_its_sampling_error():
     x, y = linear_classes(600)
     real = x[y == 0]

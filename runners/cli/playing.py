@@ -106,6 +106,8 @@ def _play_or_exit(session: "Session", directory: "Run", term: Terminal) -> "Outc
     except ModelError as error:
         for note in getattr(error, "__notes__", ()):
             term.say(without_credentials(note), "dim")
+        if not directory.resumable:
+            term.fail(f"{error}; the run ended before its first record", 1)
         term.fail(f"{error}{_how_to_resume(directory)}", 1)
     except (TooLargeError, CheckpointError, RecordsError) as error:  # first: a shortage is a `StartError` too
         term.fail(str(error), 2)

@@ -5,12 +5,12 @@ from collections.abc import Hashable
 from ...games import Game
 from ..experiments.experiment import Experiment
 
-FEWEST_ROWS_PER_VALUE = 1
-"""With fewer private rows than this for each value of a row, even their mean tends to identify them."""
+FEWEST_ROWS_PER_VALUE = 2
+"""With fewer private rows than this for each value of a row, their covariance tends to identify them."""
 
 
 def leak_notes(experiment: Experiment, game: Game) -> list[str]:
-    """Returns a list with one line if senders without a privacy budget have fewer private rows than values in a row."""
+    """Returns a list with one line if senders without a privacy budget have few private rows for the size of a row."""
     data = experiment.data
     has_private_rows = data.source != "synthetic" and not (data.pool or data.distil)
     if not has_private_rows or game.exchange is not None:

@@ -243,7 +243,7 @@ class Playthrough:
             return
         # Only this loop holds the generator, so leaving the loop stops the engine.
         for observed in self._observe():
-            require_learner(self._game, observed.players)
+            require_learner(self._game, observed._views)
             if self._last is None and observed.time == 0:
                 self._before = observed.samples
             self._last = observed

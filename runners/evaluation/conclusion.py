@@ -59,7 +59,7 @@ def conclude(
     copying = copying_of(game, last.samples, before)
     if copying is not None:
         diagnosis = replace(diagnosis, signatures=(*copying.signatures, *diagnosis.signatures))
-    diagnosis = replace(diagnosis, signatures=(*diagnosis.signatures, *small_player_signatures(game, last.players)))
+    diagnosis = replace(diagnosis, signatures=(*diagnosis.signatures, *small_player_signatures(game, last._views)))
     prediction, rate = _fitted_rates(prediction, diagnosis)
     if isinstance(game, Game):
         examiner = examiner or Examiner(game)

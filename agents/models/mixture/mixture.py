@@ -74,11 +74,12 @@ class Mixture:
             ValueError: no class has two rows that differ enough.
         """
         prints = _fingerprints_of(columns, sources)
+        are_short_vectors = not prints and all(len(v.shape) < 2 for v in columns.variables)
         components: list[Component] = []
         scatter = ResidualScatter(sum(map(len, labels)), columns.size) if share_residual else None
         for label in np.unique(np.concatenate(labels)).tolist():
             rows = ClassRows.of(columns, sources, [np.flatnonzero(y == label) for y in labels], prints)
-            if share_residual and not prints and len(rows.x) < FEWEST_SHARING:
+            if share_residual and are_short_vectors and len(rows.x) < FEWEST_SHARING:
                 continue
             factors = rows.rank(rank)
             for inside in rows.clusters(rows_per_cluster, rng):

@@ -102,7 +102,7 @@ def _launcher(plans: Plans, measures: Mapping[str, Any], definitions: Mapping[st
         with using_definitions(received):
             return play_trial(*arguments, **options)
 
-    task: Any = ray.remote(max_retries=0)(trusting(play_remote_trial))
+    task: Any = ray.remote(max_retries=0, name="play_trial")(trusting(play_remote_trial))
     sent_definitions = ray.put(definitions)
     sent_base = ray.put(dict(plans.base))
     sent_measures = ray.put(dict(measures))

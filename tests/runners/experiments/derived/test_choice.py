@@ -119,7 +119,7 @@ def test_messages_grow_with_private_rows_and_shrink_with_senders():
 
 
 def test_only_the_default_mixture_of_one_array_shares_its_covariance():
-    assert prepared().plan.model.options == {"covariance": "shared"}
+    assert prepared().plan.model.options == {"covariance": "shared", "rows_per_cluster": 60}
     assert prepared("model.options.covariance=auto").plan.model.options == {"covariance": "auto"}
     assert prepared("model.kind=low-rank-mixture").plan.model.options == {}
     assert prepared(*BUDGET).plan.model.options == {}
@@ -169,7 +169,7 @@ def test_stored_study_derives_for_each_trial():
     base = file.base()
     plans = [prepare(experiment_of(base, settings=trial.settings)).plan for trial in plan_trials(file, base)]
     assert [plan.play.moves for plan in plans] == [SHORT, SHORT - 1]
-    assert plans[0].model.options == {"covariance": "shared"}
+    assert plans[0].model.options == {"covariance": "shared", "rows_per_cluster": 60}
     assert prepare(experiment_of(base, settings=["model.kind=low-rank-mixture"])).plan.model.options == {}
 
 

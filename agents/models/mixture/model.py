@@ -109,7 +109,9 @@ class LowRankMixtureModel:
                 f"a low-rank mixture is over {', '.join(f'{v.name} ({v.kind})' for v in space)}, expected real or "
                 "binary variables and at most one scalar categorical one; select them with the option `variables`"
             )
-        self.space, self._options = space, {"rows_per_cluster": rows_per_cluster, "rank": rank}
+        self.space = space
+        self._rows_per_cluster = rows_per_cluster
+        self._rank = rank
         self._values = tuple(v for v in space if v.kind != "categorical")
         self._label = next((v for v in space if v.kind == "categorical"), None)
         self._covariance = covariance
@@ -252,9 +254,9 @@ class LowRankMixtureModel:
         shared = covariance == "shared"
         scale_of = Scale.by_column if shared else partial(Scale.of, by_value=not self._are_images(sources))
         columns = Columns(self._values, tuple(scale_of(v, [s.batch for s in sources]) for v in self._values))
-        fit = partial(Mixture.fit, columns, rng=rng, share_residual=shared, **self._options)
+        fit = partial(Mixture.fit, share_residual=shared, rows_per_cluster=self._rows_per_cluster, rank=self._rank)
         if self._are_alike(sources) and not pooled:
-            return fit(sources, labels)
+            return fit(columns, sources, labels, rng)
         mixture = Mixture.fit_pooled(columns, sources, labels, rng)
         observed = [v for v in self._values if any(v.name in s.batch.space for s in sources)]
         for _ in range(0 if pooled else _IMPUTATIONS):
@@ -267,7 +269,7 @@ class LowRankMixtureModel:
                     whole = _joined(observed, {**batch.arrays, **values})
                     filled.append(Source(whole, source.weight * len(rows) / len(y), source.own))
                     guessed.append(drawn)
-            mixture = fit(filled, guessed)
+            mixture = fit(columns, filled, guessed, rng)
         return mixture
 
     @property
@@ -322,7 +324,7 @@ class LowRankMixtureModel:
         images = self._are_images(sources)
         if self._covariance == "auto":
             private = [source for source in sources if source.own]
-            few = self._rows_per_class(private or sources) < self._options["rows_per_cluster"]
+            few = self._rows_per_class(private or sources) < self._rows_per_cluster
             return "pooled" if few and not images else "separate"
         if self._covariance == "shared" and not images and self._rows_per_class(sources) < FEWEST_SHARING:
             return "pooled"

@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass
 from functools import cached_property
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -72,6 +73,7 @@ class ResidualScatter:
 
     def covariance(self, total_weight: float, real_rows: int, rng: np.random.Generator) -> SharedResidual:
         """Returns the covariance. Its rank is below half the number of rows, so that its factors do not span them."""
+        factors: NDArray[np.floating[Any]]
         if self._is_exact:
             squares = self._sums.diagonal().astype(np.float64)
             ridge = np.diag(1e-3 * squares + 1e-12)  # The scatter may be singular.

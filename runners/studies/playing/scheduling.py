@@ -102,14 +102,14 @@ def _launcher(plans: Plans, measures: Mapping[str, Any], definitions: Mapping[st
         with using_definitions(received):
             return play_trial(*arguments, **options)
 
-    task: Any = ray.remote(max_retries=0, name="play_trial")(trusting(play_remote_trial))
+    task: Any = ray.remote(max_retries=0)(trusting(play_remote_trial))
     sent_definitions = ray.put(definitions)
     sent_base = ray.put(dict(plans.base))
     sent_measures = ray.put(dict(measures))
     folder = os.getcwd()
 
     def launch(trial: Trial, needs: Needs) -> Any:
-        sized = task.options(num_cpus=needs.cpus, num_gpus=needs.gpus)
+        sized = task.options(name="play_trial", num_cpus=needs.cpus, num_gpus=needs.gpus)
         return sized.remote(sent_definitions, sent_base, trial, sent_measures, curves=plans.file.curves, folder=folder)
 
     return launch

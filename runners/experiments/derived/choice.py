@@ -110,7 +110,11 @@ def derive_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable,
 
 
 def _has_one_black_box(spec: PlayerSpec) -> bool:
-    return spec.traits is not None and not issubclass(spec.traits.model_class, GeneratorWithClassifier)
+    try:
+        traits = spec.traits
+    except Exception:  # The model cannot be built. `Game` raises this error with the name of the player.
+        return False
+    return traits is not None and not issubclass(traits.model_class, GeneratorWithClassifier)
 
 
 def _needs_few_exchanges(experiment: Experiment) -> bool:

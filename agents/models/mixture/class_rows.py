@@ -14,8 +14,8 @@ from .copies import Fingerprints
 _RECEIVED_ROWS_PER_CLUSTER, _RECEIVED_RANK = 125, 32
 """The least capacity of a class without private rows. A finer fit than the sender's loses less of what it relays."""
 
-_MOST_CLUSTERS = 64
-"""The largest number of clusters of one class."""
+MAX_CLUSTERS = 64
+"""The default limit on the number of clusters of one class."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -51,7 +51,7 @@ class ClassRows:
         """Returns the number of factors of a cluster."""
         return requested if self.own.any() else max(requested, _RECEIVED_RANK)
 
-    def clusters(self, rows_per_cluster: int, rng: np.random.Generator) -> list[Indices]:
+    def clusters(self, rows_per_cluster: int, max_clusters: int, rng: np.random.Generator) -> list[Indices]:
         """Returns the positions of the rows of each cluster. A single row gets no cluster."""
         if len(self.x) < 2:
             return []
@@ -59,5 +59,5 @@ class ClassRows:
         count = rows / min(rows_per_cluster, _RECEIVED_ROWS_PER_CLUSTER)
         if self.own.any():
             count = min(count, min(rows, self.total / self.weights[self.own].max()) / rows_per_cluster)
-        k = int(np.clip(round(count), 1, _MOST_CLUSTERS))
+        k = int(np.clip(round(count), 1, max_clusters))
         return partition(self.x, self.weights, k, max(rows / k / 4, 5), rng)

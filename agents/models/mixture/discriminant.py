@@ -2,7 +2,8 @@
 
 Bayes' rule on the components classifies poorly in many dimensions, because each has its own noisy factors. Instead, the
 score of a class is the mean of two regularised discriminants. A linear one follows from the mixture's moments, and a
-kernel discriminant, which can follow curved boundaries, is fitted to the mixture's samples.
+kernel discriminant, which can follow curved boundaries, is fitted to the mixture's samples. For images and long
+vectors, this score is averaged with that of a quadratic discriminant along a few axes.
 
 Sources: Friedman, *Regularized Discriminant Analysis*, 1989; Mika et al., *Fisher Discriminant Analysis with Kernels*,
 1999.
@@ -17,7 +18,7 @@ from scipy.linalg import cho_factor, cho_solve
 from ....games import Batch
 from ..protocol import Array
 from .clustering import principal_factors
-from .columns import Indices, Matrix
+from .columns import Columns, Indices, Matrix
 from .mixture import Mixture
 
 _SHRINKAGE = 0.2
@@ -40,6 +41,18 @@ _FLOOR = 1e-4
 _PRINCIPAL_AXES = 32
 _CENTRES = 500
 """The number of samples around which the Gaussian kernels are centred."""
+
+_FEWEST_QUADRATIC = 256
+"""The number of graded columns from which on their projections are Gaussian enough for the quadratic discriminant."""
+
+_COARSE = 2.0
+"""The standard deviation up to which a column of integers does not count as graded."""
+
+_POOLING = 0.2
+"""The weight of the mean covariance of all classes in the covariance of each, in the quadratic discriminant."""
+
+_QUADRATIC_RIDGE = 0.02
+"""The ridge of these covariances, relative to the mean variance along each axis."""
 
 _SAMPLES = 4000
 _FEWEST_SAMPLES_PER_CLASS = 40
@@ -74,12 +87,21 @@ class Discriminant:
         samples = np.concatenate([self._centred(x) @ self._axes for x in drawn])
         self._widths = _kernel_widths(samples, self._separating)
         self._centres = rng.permutation(samples)[:_CENTRES] / self._widths
-        self._kernel = _kernel_rule(self._features(samples), np.repeat(class_of, counts))
+        labels = np.repeat(class_of, counts)
+        self._kernel = _kernel_rule(self._features(samples), labels)
+        self._quadratic = None
+        has_enough_samples = per_class >= 2 * samples.shape[1]
+        if has_enough_samples and _graded(mixture.columns)[seen].sum() >= _FEWEST_QUADRATIC:
+            self._quadratic = _QuadraticRule.of(samples, labels)
 
     def scores(self, batch: Batch) -> Array:
         """Returns log p(row | class), `[n, classes]`, up to a constant for each row."""
         x = self._centred(self._columns.standardised(batch))
-        return (self._linear.scores(x) + self._kernel.scores(self._features(x @ self._axes))) / 2
+        projected = x @ self._axes
+        scores = (self._linear.scores(x) + self._kernel.scores(self._features(projected))) / 2
+        if self._quadratic is None:
+            return scores
+        return (scores + self._quadratic.scores(projected)) / 2
 
     def _centred(self, standardised: Matrix) -> Matrix:
         return np.asarray(standardised.compress(self._seen, axis=1) - self._centre)
@@ -112,6 +134,39 @@ class _LinearRule(NamedTuple):
 
     def scores(self, x: Matrix) -> Array:
         return np.asarray(x @ self.weights.astype(np.float32) + self.offsets)
+
+
+class _QuadraticRule(NamedTuple):
+    """The discriminant of Gaussians with `means`, `[classes, k]`, and Cholesky factors `roots`, `[classes, k, k]`."""
+
+    means: Array
+    roots: Array
+
+    @staticmethod
+    def of(samples: Matrix, labels: Indices) -> "_QuadraticRule":
+        groups = [samples[labels == c].astype(np.float64) for c in range(labels.max() + 1)]
+        covariances = np.stack([np.cov(group.T) for group in groups])
+        common = covariances.mean(axis=0)
+        prior = _POOLING * common + np.diag(_QUADRATIC_RIDGE * common.diagonal() + _FLOOR)
+        roots = np.linalg.cholesky((1 - _POOLING) * covariances + prior)
+        return _QuadraticRule(np.stack([group.mean(axis=0) for group in groups]), roots)
+
+    def scores(self, x: Matrix) -> Array:
+        scores = np.empty((len(x), len(self.means)))
+        for c, (mean, root) in enumerate(zip(self.means, self.roots, strict=True)):
+            whitened = (x - mean) @ np.linalg.inv(root).T
+            scores[:, c] = -(whitened**2).sum(axis=1) / 2 - np.log(root.diagonal()).sum()
+        return scores
+
+
+def _graded(columns: Columns) -> NDArray[np.bool_]:
+    """Returns the mask of all columns but the flags and small counts of vectors, `[d]`."""
+    graded = np.ones(columns.size, bool)
+    for variable, scale, at in columns:
+        if len(variable.shape) < 2:
+            spreads = np.broadcast_to(scale.spread, variable.size)
+            graded[at][scale.whole] = spreads[scale.whole] > _COARSE
+    return graded
 
 
 def _moments(mixture: Mixture, class_of: Indices, within_class: Array, seen: NDArray[np.bool_]) -> _Moments:

@@ -12,7 +12,7 @@ from scipy.special import softmax
 from ....games import Batch, Space, Variable
 from ....games.space import with_integers
 from ..protocol import Array, Source, State, TooFewRowsError
-from .class_rows import ClassRows
+from .class_rows import MAX_CLUSTERS, ClassRows
 from .columns import Columns, Indices, Matrix, Scale
 from .component import Component
 from .copies import Fingerprints, fingerprints, identifying
@@ -64,6 +64,7 @@ class Mixture:
         *,
         rows_per_cluster: int,
         rank: int,
+        max_clusters: int = MAX_CLUSTERS,
         share_residual: bool = False,
     ) -> "Mixture":
         """Fits a mixture to sources that have the given labels. A variable that they all lack is constant.
@@ -82,7 +83,7 @@ class Mixture:
             if share_residual and are_short_vectors and len(rows.x) < FEWEST_SHARING:
                 continue
             factors = rows.rank(rank)
-            for inside in rows.clusters(rows_per_cluster, rng):
+            for inside in rows.clusters(rows_per_cluster, max_clusters, rng):
                 x = rows.x[inside]
                 weights = rows.weights[inside]
                 component = Component.fit(label, x, weights, columns, factors, bool(rows.own[inside].any()), rng)

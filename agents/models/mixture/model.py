@@ -14,6 +14,7 @@ from ....games.model_traits import ModelTags
 from ....games.space import require_count
 from ..accounting import PrivacyPlan
 from ..protocol import Array, Source, State, TooFewRowsError, not_learned, require_at_least, require_choice
+from .class_rows import MAX_CLUSTERS
 from .columns import Columns, Indices, Scale
 from .discriminant import Discriminant
 from .label_skew import has_label_skew
@@ -58,6 +59,7 @@ class LowRankMixtureModel:
         rows_per_cluster: the effective number of rows per cluster in a class with private rows. Fewer rows give better
             samples, and reveal more about the private rows. A class that is known only from received rows has at most
             125 rows per cluster.
+        max_clusters: the largest number of clusters of one class. A cluster takes about 100 bytes per value of a row.
         rank: the largest rank of W. A class that is known only from received rows may always have rank 32.
         covariance: `separate` fits the clusters, and `pooled` one Gaussian per class. `auto` pools if there are fewer
             than `rows_per_cluster` private rows per class, except for complete rows of one variable with several axes,
@@ -71,8 +73,8 @@ class LowRankMixtureModel:
     Raises:
         PrivacyError: there is a budget, and a real variable has neither bounds nor `privacy.clip`.
         SpaceError: the space has other variables.
-        ValueError: `rank` is not a positive integer, `rows_per_cluster` is not an integer of at least 10, or
-            `covariance` is unknown.
+        ValueError: `rank` or `max_clusters` is not a positive integer, `rows_per_cluster` is not an integer of at least
+            10, or `covariance` is unknown.
 
     Sources: Ghahramani & Hinton, *The EM Algorithm for Mixtures of Factor Analyzers*, 1996; Liu, Lafferty & Wasserman,
     *The Nonparanormal*, 2009.
@@ -94,6 +96,7 @@ class LowRankMixtureModel:
         space: Space,
         *,
         rows_per_cluster: int = 300,
+        max_clusters: int = MAX_CLUSTERS,
         rank: int = 20,
         covariance: Literal["auto", "pooled", "separate", "shared"] = "auto",
         privacy: Privacy | None = None,
@@ -102,6 +105,7 @@ class LowRankMixtureModel:
     ) -> None:
         require_choice("covariance", covariance, ("auto", "pooled", "separate", "shared"))
         require_count("rows_per_cluster is", rows_per_cluster)
+        require_count("max_clusters is", max_clusters)
         require_count("rank is", rank)
         require_at_least(10, rows_per_cluster=rows_per_cluster)
         if not self.supports(space):
@@ -111,6 +115,7 @@ class LowRankMixtureModel:
             )
         self.space = space
         self._rows_per_cluster = rows_per_cluster
+        self._max_clusters = max_clusters
         self._rank = rank
         self._values = tuple(v for v in space if v.kind != "categorical")
         self._label = next((v for v in space if v.kind == "categorical"), None)
@@ -254,7 +259,13 @@ class LowRankMixtureModel:
         shared = covariance == "shared"
         scale_of = Scale.by_column if shared else partial(Scale.of, by_value=not self._are_images(sources))
         columns = Columns(self._values, tuple(scale_of(v, [s.batch for s in sources]) for v in self._values))
-        fit = partial(Mixture.fit, share_residual=shared, rows_per_cluster=self._rows_per_cluster, rank=self._rank)
+        fit = partial(
+            Mixture.fit,
+            share_residual=shared,
+            rows_per_cluster=self._rows_per_cluster,
+            max_clusters=self._max_clusters,
+            rank=self._rank,
+        )
         if self._are_alike(sources) and not pooled:
             return fit(columns, sources, labels, rng)
         mixture = Mixture.fit_pooled(columns, sources, labels, rng)

@@ -14,7 +14,9 @@ variants:
     speech: {data.file: runs/defaults/speech.npz}
     mixed-units: {data.file: runs/defaults/mixed-units.npz}
     one-hot: {data.file: runs/defaults/one-hot.npz}
-vary: {arrays: [mnist, fashion, x-rays, speech, mixed-units, one-hot]}
+    blood-cells: {data.file: runs/defaults/blood-cells.npz}
+    office-features: {data.file: runs/defaults/office-features.npz}
+vary: {arrays: [mnist, fashion, x-rays, speech, mixed-units, one-hot, blood-cells, office-features]}
 seeds: 3
 curves: false
 measure: [membership]

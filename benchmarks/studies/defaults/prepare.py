@@ -1,9 +1,10 @@
-"""Writes the files of the study arrays.yaml into runs/defaults, and prints the accuracy of a linear model on each.
+"""Writes the files of arrays.yaml and asynchronous.yaml into runs/defaults, and scores a linear model on each.
 
     python -m benchmarks.studies.defaults.prepare
 
 Each file has classes of equal size, at most 3,000 training rows and a third as many test rows. Two neighbours on a ring
-of six own each class, or three if there are only two classes. $NASHGOSSIP_DATA must hold the files that are named here.
+of six own each class, or three if there are only two classes. In NAME-30.npz, the rows of each owner are divided among
+five players. $NASHGOSSIP_DATA must hold the files that are named here.
 """
 
 import os
@@ -20,12 +21,15 @@ from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import StandardScaler
 
 from nashgossip.games import load_dataset
+from nashgossip.runners import load_experiment
+from nashgossip.runners.experiments.sections.data.loading import load_data
 
 from ..tables.public import adult
 
 Labelled: TypeAlias = tuple[NDArray[Any], NDArray[Any]]
 
 PLAYERS = 6
+PARTS = 5
 MOST_ROWS = 4000
 
 
@@ -36,6 +40,9 @@ def main() -> None:
     for name, load in SETS.items():
         arrays = skewed_split(*load(), np.random.default_rng(2026))
         np.savez(folder / f"{name}.npz", **arrays)
+        owners = arrays["owner_train"]
+        divided = PARTS * owners + np.arange(len(owners)) % PARTS
+        np.savez(folder / f"{name}-30.npz", **arrays | {"owner_train": divided})
         print(f"{name}: {100 * linear_accuracy(arrays):.1f}", flush=True)
 
 
@@ -73,6 +80,15 @@ def _archive(file: str, label: str, *names: str) -> Labelled:
         return np.concatenate([arrays[name] for name in names], axis=1), arrays[label].ravel()
 
 
+def _parquet_images(folder: str, **settings: Any) -> Labelled:
+    file = Path(os.environ["NASHGOSSIP_DATA"]) / folder / "train.parquet"
+    data = {"source": "images", "file": str(file), "label": "label", **settings}
+    rows = load_data(
+        load_experiment({"topology": {"generator": "ring", "arguments": {"n": PLAYERS}}, "data": data})
+    ).batch
+    return rows["x"], rows["label"]
+
+
 def _one_hot_adult() -> Labelled:
     rows = adult().rows
     return pd.get_dummies(rows.drop(columns=["fnlwgt", "income"])).to_numpy(np.int32), rows["income"].to_numpy(str)
@@ -85,6 +101,8 @@ SETS: dict[str, Callable[[], Labelled]] = {
     "speech": lambda: _archive("fsdd/fsdd.npz", "label", "audio"),
     "mixed-units": lambda: _archive("mfeat/mfeat.npz", "label", "fac", "kar", "mor"),
     "one-hot": _one_hot_adult,
+    "blood-cells": lambda: _parquet_images("blood-cells"),
+    "office-features": lambda: _parquet_images("office-caltech10", encoders={"x": "patches"}),
 }
 
 if __name__ == "__main__":

@@ -49,7 +49,7 @@ def message_rows(experiment: Experiment, reach: Reach, players: Sequence[PlayerS
     size_sets_weights = experiment.gossip.weights == "rows" or experiment.commons
     if not reach.senders or window is None or size_sets_weights or _size_delays_learning(experiment):
         return None
-    wanted = max(USUAL_ROWS, ROWS_PER_CLASS * max(map(_classes, players)))
+    wanted = max(USUAL_ROWS, ROWS_PER_CLASS * max(map(class_count, players)))
     if not experiment.privacy.has_budget:
         wanted = max(wanted, *(spec.rows for spec in players))
     row_bytes = max(spec.variables.row_bytes for spec in players)
@@ -81,6 +81,13 @@ def message_encoding(experiment: Experiment, players: Sequence[PlayerSpec]) -> E
     return "compact"
 
 
+def class_count(spec: PlayerSpec) -> int:
+    """Returns the number of classes of a player's label, or 1 if it has none."""
+    if spec.label is None or spec.label not in spec.variables:
+        return 1
+    return spec.variables[spec.label].categories or 1
+
+
 def _size_delays_learning(experiment: Experiment) -> bool:
     """Returns whether larger messages could arrive too late to be used."""
     network = experiment.network
@@ -91,16 +98,10 @@ def _size_delays_learning(experiment: Experiment) -> bool:
     return not waits_for_messages(experiment) or experiment.play.time_limit is not None
 
 
-def _classes(spec: PlayerSpec) -> int:
-    if spec.label is None or spec.label not in spec.variables:
-        return 1
-    return spec.variables[spec.label].categories or 1
-
-
 def _can_send_balanced(spec: PlayerSpec, rows: int) -> bool:
     if spec.traits is None or spec.label is None or spec.traits.class_variable != spec.label:
         return False
-    has_room = rows >= FEWEST_BALANCED_ROWS * _classes(spec)
+    has_room = rows >= FEWEST_BALANCED_ROWS * class_count(spec)
     return has_room and spec.variables[spec.label].publish and spec.gossip.sampling == "independent"
 
 

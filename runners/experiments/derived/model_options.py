@@ -7,20 +7,19 @@ from ....games import PlayerSpec
 from ....games.model_traits import ModelFactory, members_below
 from ....games.personal import NETWORKS
 from ..experiment import Experiment, left_out
+from .capacity import capacity, has_too_many_clusters
 
 Options: TypeAlias = dict[str, Any]
-
-_CLUSTERS = 10
-"""The number of clusters that the private rows of the largest player should fill."""
-
-_FEWEST_ROWS_PER_CLUSTER = 60
-_MOST_ROWS_PER_CLUSTER = 300
 
 
 def model_options(experiment: Experiment, specs: Mapping[Hashable, PlayerSpec]) -> tuple[Options, dict[str, Options]]:
     """Returns the derived options of all players' models, and those of single players by name."""
-    if _leaves_covariance_open(experiment) and _have_one_array(specs.values()):
-        return {"covariance": "shared", **_capacity(experiment, specs.values())}, {}
+    players = list(specs.values())
+    if _have_one_array(players):
+        if _leaves_covariance_open(experiment):
+            return {"covariance": "shared", **capacity(experiment, players)}, {}
+        if has_too_many_clusters(experiment, players):
+            return capacity(experiment, players), {}
     rates = {str(player): _fine_tuning_rate(spec) for player, spec in specs.items()}
     by_player = {name: {"rate": rate} for name, rate in rates.items() if rate is not None}
     if by_player and not experiment.model.players:
@@ -48,16 +47,6 @@ def _leaves_covariance_open(experiment: Experiment) -> bool:
     if "model.kind" not in left_out(experiment) or "covariance" in model.options or experiment.privacy.has_budget:
         return False
     return not any("kind" in own or "covariance" in own.get("options", {}) for own in model.players.values())
-
-
-def _capacity(experiment: Experiment, players: Iterable[PlayerSpec]) -> Options:
-    """Returns the option `rows_per_cluster`, unless it is given. Small players would otherwise have single clusters."""
-    model = experiment.model
-    given = [model.options, *(own.get("options", {}) for own in model.players.values())]
-    if any("rows_per_cluster" in options for options in given):
-        return {}
-    rows = max(spec.rows for spec in players) // _CLUSTERS
-    return {"rows_per_cluster": min(max(rows, _FEWEST_ROWS_PER_CLUSTER), _MOST_ROWS_PER_CLUSTER)}
 
 
 def _have_one_array(players: Iterable[PlayerSpec]) -> bool:

@@ -64,8 +64,18 @@ def _crossing_time(experiment: Experiment, reach: Reach) -> float:
     moves = trips * exchanges * (gossip.every or 1)
     if waits_for_messages(experiment):
         return moves
-    in_transit = trips * hops * network.latency.mean / network.compute.mean
-    return ASYNCHRONOUS_SLOWDOWN * (moves + in_transit) + ASYNCHRONOUS_SPARE_MOVES
+    delay = network.latency.mean / network.compute.mean
+    if _has_regular_clocks(experiment):
+        return moves + trips * hops * math.ceil(delay)
+    return ASYNCHRONOUS_SLOWDOWN * (moves + trips * hops * delay) + ASYNCHRONOUS_SPARE_MOVES
+
+
+def _has_regular_clocks(experiment: Experiment) -> bool:
+    """Returns whether a receiver has always learned from a message one move after its arrival."""
+    network = experiment.network
+    if experiment.play.runner != "virtual" or network.read_at != "end" or network.example_time is not None:
+        return False
+    return network.compute.kind == network.latency.kind == "constant"
 
 
 def _has_timetable(experiment: Experiment) -> bool:

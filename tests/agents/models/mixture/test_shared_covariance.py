@@ -187,3 +187,22 @@ def test_the_collected_scatter_is_that_of_the_rows(exact_columns, monkeypatch):
     expected = x.T @ x / len(x)
     error = np.sqrt(2 * np.outer(expected.diagonal(), expected.diagonal()) / 3072)
     assert (abs(factors.T @ factors - expected) < 4 * error).all()
+
+
+def test_long_vectors_are_classified_by_their_covariances():
+    rng = np.random.default_rng(0)
+    y = np.arange(900) % 3
+    subspaces = rng.normal(size=(3, 8, 256))
+    x = np.einsum("nk,nkd->nd", rng.normal(size=(900, 8)), subspaces[y]) + rng.normal(size=(900, 256))
+    projections = [np.linalg.norm(x[600:] @ np.linalg.qr(basis.T).Q, axis=1) for basis in subspaces]
+    assert_as_accurate(correct(x, y, 600), np.argmax(projections, axis=0) == y[600:])
+
+
+def test_max_clusters_limits_private_and_received_classes():
+    x = np.random.default_rng(0).normal(size=(1000, 4))
+    sources = [Source(rows_of(x + c, np.full(1000, c)), 1.0, own=c == 0) for c in range(2)]
+    model = LowRankMixtureModel(sources[0].batch.space, covariance="shared", rows_per_cluster=50, max_clusters=2)
+    model.learn(sources, np.random.default_rng(0))
+    assert [component["label"] for component in model.state()["mixture"]["components"]] == [0, 0, 1, 1]
+    with pytest.raises(ValueError, match="max_clusters is 0"):
+        LowRankMixtureModel(model.space, max_clusters=0)

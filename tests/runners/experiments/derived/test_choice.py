@@ -35,6 +35,7 @@ SHORT = 2 + moves.SPARE_MOVES
 ROWS = messages.USUAL_ROWS
 GENERAL = (200, 100, False, "plain")
 VIRTUAL = "play.runner=virtual"
+LONG_PATH = ("topology.generator=path_graph", "alpha.self_weight=0.3")
 BUDGET = ("privacy.epsilon=5", "privacy.clip=10")
 NOISE = np.random.default_rng(0).normal(size=(120, 3))
 BYTES = np.random.default_rng(0).integers(0, 256, (120, 8, 8), np.uint8)
@@ -127,6 +128,14 @@ def test_only_the_default_mixture_of_one_array_shares_its_covariance():
     assert prepared().plan.model.options == {}
 
 
+def test_many_players_get_fewer_clusters_even_if_the_kind_is_named():
+    save(np.random.default_rng(0).normal(size=(200, 50, 50)))
+    many = ("topology.arguments.n=20", "data.split={kind: iid}", "model.kind=low-rank-mixture")
+    assert prepared(*many).plan.model.options == {"rows_per_cluster": 60, "max_clusters": 34}
+    assert prepared(*many, "model.options.rows_per_cluster=20").plan.model.options == {"rows_per_cluster": 20}
+    assert prepared(*many, "topology.arguments.n=10").plan.model.options == {}
+
+
 def test_copies_of_an_experiment_remember_what_was_given():
     plan = load_experiment(load_experiment(RING), ["seed=3"])
     assert described(build_game(plan).specs[0]) == described(prepared().game.specs[0])
@@ -148,6 +157,8 @@ def test_players_that_read_their_own_rows_get_the_derived_settings():
         ("gossip.style=pull",),
         ("gossip.fan_out=1",),
         ("gossip.every=3",),
+        (VIRTUAL, *LONG_PATH),
+        (VIRTUAL, *LONG_PATH, "network.latency=1.2", "gossip.style=pull"),
         (VIRTUAL, "network={compute: {kind: exponential}, latency: 2, loss: 0.2}"),
     ],
     ids=str,

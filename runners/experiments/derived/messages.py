@@ -18,6 +18,9 @@ from .reach import Reach
 USUAL_ROWS = 2000
 """The rows of a message, unless there are many classes, many private rows or many senders."""
 
+DENSE_SENDERS = 4
+"""The number of senders from which on half as many rows suffice, because an inbox has several messages of a class."""
+
 LONG_RUN_ROWS = 500
 """The limit on the rows of a message if a run keeps the general default of 200 moves."""
 
@@ -49,7 +52,8 @@ def message_rows(experiment: Experiment, reach: Reach, players: Sequence[PlayerS
     size_sets_weights = experiment.gossip.weights == "rows" or experiment.commons
     if not reach.senders or window is None or size_sets_weights or _size_delays_learning(experiment):
         return None
-    wanted = max(USUAL_ROWS, ROWS_PER_CLASS * max(map(class_count, players)))
+    usual = USUAL_ROWS if reach.usual_senders < DENSE_SENDERS else USUAL_ROWS // 2
+    wanted = max(usual, ROWS_PER_CLASS * max(map(class_count, players)))
     if not experiment.privacy.has_budget:
         wanted = max(wanted, *(spec.rows for spec in players))
     row_bytes = max(spec.variables.row_bytes for spec in players)

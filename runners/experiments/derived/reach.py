@@ -2,6 +2,7 @@
 
 import math
 from dataclasses import dataclass
+from statistics import median_low
 from typing import Any
 
 import networkx as nx
@@ -18,11 +19,13 @@ class Reach:
         hops: the longest finite distance between two players, which is the diameter of a connected graph.
         senders: the largest number of players from which one player receives.
         receivers: the largest number of players to which one player sends.
+        usual_senders: the median number of players from which a receiver receives.
     """
 
     hops: int
     senders: int
     receivers: int
+    usual_senders: int
 
     @staticmethod
     def of(graph: Any) -> "Reach":
@@ -30,10 +33,11 @@ class Reach:
         used: nx.DiGraph[Any] = nx.DiGraph()
         used.add_edges_from((j, i) for j, i, alpha in graph.edges(data="alpha") if j != i and alpha > 0)
         if not used:
-            return Reach(hops=0, senders=0, receivers=0)
+            return Reach(hops=0, senders=0, receivers=0, usual_senders=0)
         sources = list(used)[:: math.ceil(len(used) / _MOST_SOURCES)]
         return Reach(
             hops=max(max(nx.single_source_shortest_path_length(used, source).values()) for source in sources),
             senders=max(map(len, used.pred.values())),
             receivers=max(map(len, used.succ.values())),
+            usual_senders=median_low(len(senders) for senders in used.pred.values() if senders),
         )

@@ -65,6 +65,7 @@ def chosen(plan):
     [
         ((), (SHORT, ROWS, True, "compact-32")),
         (("topology.generator=complete",), (SHORT - 1, ROWS, True, "compact-32")),
+        (("topology={generator: complete, arguments: {n: 8}}",), (SHORT - 1, ROWS // 2, True, "compact-32")),
         (("gossip.every=null",), (SHORT - 1, ROWS, True, "compact-32")),
         (("play.measurements=21",), (20, ROWS, True, "compact-32")),
         (("alpha.self_weight=1",), (1, 100, False, "plain")),

@@ -51,7 +51,7 @@ class Scores:
 
 
 def score(player: Player, test: Batch | Sequence[Batch], label: str) -> Scores | None:
-    """Evaluates a player on labelled test rows. Returns None while its model is not ready.
+    """Evaluates a player on test rows. Returns None while its model is not ready.
 
     The model sees the variables that occur in the player's private rows, or all its variables if there are no such
     rows.
@@ -86,7 +86,7 @@ def score_model(
         model: the player's model.
         test: the test rows, with one batch for each pattern of missing variables. To classify a row, the model uses the
             variables that it shares with the row, except the label.
-        label: the name of the class variable; empty for unlabelled texts.
+        label: the name of the class variable; empty for unlabelled rows.
         held: the names of the variables that the model may see, which are usually the variables of the player's private
             rows. If None, the model may see all of its variables.
     """
@@ -94,14 +94,13 @@ def score_model(
     texts = [v for v in model.space if is_text(v)]
     if len(texts) == len(model.space.names) == 1 and isinstance(model, HasByteDensity):
         return _score_on_texts(model, Batch.concatenate([part.restrict(Space((texts[0],))) for part in parts]))
-    return _score_on_labelled_rows(model, parts, label, held)
+    return _score_on_rows(model, parts, label, held)
 
 
-def _score_on_labelled_rows(
-    model: GenerativeModel, parts: Sequence[Batch], label: str, held: Collection[str] | None
-) -> Scores:
+def _score_on_rows(model: GenerativeModel, parts: Sequence[Batch], label: str, held: Collection[str] | None) -> Scores:
     has_label = label in model.space
     total = max(1, sum(map(len, parts)))
+    sizes = []
     truth = []
     predictions = []
     densities = []
@@ -112,12 +111,13 @@ def _score_on_labelled_rows(
         rows = part.restrict(Space(shown))
         dense = part.restrict(Space((part.space[label], *shown))) if has_label else rows
         densities.append(mean_log_density(model, _evenly_spaced(dense, _MOST_DENSITIES * len(dense) / total)))
-        truth.append(part[label])
+        sizes.append(len(part))
         if has_label and isinstance(model, HasClasses) and own_label(model) in (None, label):
+            truth.append(part[label])
             predictions.append(model.class_probabilities(rows))
-    if not truth:
+    if not sizes:
         return Scores()
-    log_density = _pooled_mean(densities, [len(part) for part in truth])
+    log_density = _pooled_mean(densities, sizes)
     if not predictions:
         return Scores(log_density=log_density)
     return _classification_scores(np.concatenate(predictions), truth, log_density)

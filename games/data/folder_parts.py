@@ -38,7 +38,7 @@ def warn_of_parts(folder: Path) -> None:
 def _remedy(training: list[Path], held_out: list[Path]) -> str:
     remedy = f"set `file` to {training[0]}"
     if held_out:
-        remedy += f"; test rows are read only from data.test={{file: {held_out[0]}}} (for texts, see data.players)"
+        remedy += f"; test rows are read only from data.test={{file: {held_out[0]}}}"
     return remedy
 
 

@@ -62,6 +62,8 @@ class DataRule(StrEnum):
     """Classes are matched by name if sources number them differently."""
     MATCHED_SCALES = auto()
     """The pixels of all sources are brought to one scale."""
+    COMMON_TEST_ROWS = auto()
+    """Players with separate files are all tested on the rows that `data.test_share` takes from these files."""
 
     # From the data to the models
     BOUNDS_IN_FILE_UNITS = auto()

@@ -292,7 +292,7 @@ def owners_of(dataset: Dataset, players: Sequence[str]) -> list[str]:
                 f"{len(players)} ({name_some(players)}); give the graph the same names, or as many players, as with "
                 f"topology.arguments.n={len(owners)}"
             )
-        return sorted(owners, key=_by_number)
+        return sorted(owners, key=natural_key)
     lacking = [player for player, owner in zip(players, matches, strict=True) if owner is None]
     if lacking:
         others = [owner for owner in owners if owner not in matches]
@@ -322,14 +322,14 @@ def owner_notes(dataset: Dataset, players: Sequence[str]) -> list[str]:
         notes.append(
             f"the players' names do not occur in {dataset.name}, so owners are assigned in order: {name_some(pairs)}"
         )
-    others = sorted(set(counts) - set(owners), key=_by_number)
+    others = sorted(set(counts) - set(owners), key=natural_key)
     if others:
         rows = sum(counts[owner] for owner in others)
         notes.append(f"{rows:,} rows of {name_some(others)} are left out, as no player has that name")
     return notes
 
 
-def _by_number(name: str) -> list[tuple[int, int, str]]:
+def natural_key(name: str) -> list[tuple[int, int, str]]:
     """Returns a key for natural sorting, in which clinic 9 comes before clinic 10."""
     return [(0, int(part), "") if part.isdecimal() else (1, 0, part) for part in re.split(r"(\d+)", name) if part]
 
@@ -657,7 +657,7 @@ def _lists_in_order(where: str, lists: Any, names: Sequence[str]) -> list[Any]:
     if keys.keys() & set(wanted) and not all(map(str.isdecimal, keys)):
         lacking = [name for name in names if key_of(name) not in keys]
         raise SplitError(f"{where} has no list for {name_some(lacking)}; spell the names as in the graph")
-    return [lists[key] for key in sorted(lists, key=lambda key: _by_number(str(key)))]
+    return [lists[key] for key in sorted(lists, key=lambda key: natural_key(str(key)))]
 
 
 def _checked_indices(whose: str, listed: Any, n: int) -> Rows:

@@ -19,7 +19,6 @@ from ...agents.metrics.scores import Scores, score
 from ...agents.metrics.view_table import ViewTable
 from ...agents.metrics.views import PlayerView as PlayerView
 from ...games import Batch
-from ...games.space import is_text
 
 
 @dataclass(frozen=True, eq=False)
@@ -284,7 +283,7 @@ class Measurements:
         tests = [] if self.test is None else [self.test] if isinstance(self.test, Batch) else self.test.values()
         for rows in tests:
             for part in [rows] if isinstance(rows, Batch) else rows:
-                if self.label not in part.space and (self.label or not any(map(is_text, part.space))):
+                if self.label and self.label not in part.space:
                     raise ValueError(
                         f"the test rows have no variable {self.label!r}; they hold {', '.join(part.space.names)}"
                     )

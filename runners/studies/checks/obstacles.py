@@ -92,12 +92,7 @@ def _no_test_rows(plan: Experiment) -> str:
     data = plan.data
     if data.tested:
         return ""
-    if data.source in ("table", "text"):
-        key = "data.test_share=0.2"
-    elif data.split.kind == "indices":
-        key = "data.test"
-    else:
-        key = "data.test_share=0.2, or data.test"
+    key = "data.test" if data.split.kind == "indices" else "data.test_share=0.2, or data.test"
     if data.source == "synthetic":
         return f"there are no test rows; choose a data set as data.source, and set {key}"
     return f"there are no test rows; set {key}"

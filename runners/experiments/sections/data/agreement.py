@@ -82,7 +82,8 @@ def tests_like(experiment: Experiment, tests: Dataset, private: Dataset | None) 
     `private` is None if the private rows stay with their players.
     """
     label = label_name(experiment)
-    if tests.label is None:
+    has_label = private.label is not None if private is not None else experiment.data.classes != 0
+    if tests.label is None and has_label:
         raise ExperimentError(f"the test rows of {tests.name} have no {label}; give them labels")
     tests = scaled_like(experiment, numbered_like(experiment, tests, private), private)
     if private is None:
@@ -93,11 +94,12 @@ def tests_like(experiment: Experiment, tests: Dataset, private: Dataset | None) 
             )
         classes = experiment.data.classes
         return with_classes(tests, label, classes) if classes else tests
-    if private.label is None:
+    if private.label is not None:
+        tests = with_classes(tests, label, class_names(private.columns, private.batch.space[label]))
+    elif tests.label is not None:
         raise ExperimentError(f"{tests.name} has labels for tests, but no player has any; give one of them labels")
-    tests = with_classes(tests, label, class_names(private.columns, private.batch.space[label]))
     shared = [name for name in private.batch.space.names if name in tests.batch.space]
-    if shared == [label]:
+    if set(shared) <= {label}:
         raise ExperimentError(
             f"the test rows of {tests.name} have {', '.join(tests.batch.space.names)}, but {private.name} has "
             f"{', '.join(private.batch.space.names)}; name the variables alike"

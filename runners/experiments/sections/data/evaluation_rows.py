@@ -3,30 +3,38 @@
 import logging
 from collections.abc import Hashable, Sequence
 from dataclasses import replace
-from pathlib import Path
 from typing import Any
 
 import numpy as np
 
 from .....games import Dataset
+from .....games.data.classes import without_label
 from .....games.data.matching import coded_like
-from .....games.space import is_text
+from .....games.data.tables.known_columns import load_table_like
 from ...experiment import Experiment, ExperimentError
 from .agreement import custom_tests_like, tests_like
 from .class_numbers import classes_in, warn_of_untrained_classes
+from .common_tests import common_tests, shares_test_rows
+from .evaluation_entries import entry_of_tests, require_other_rows
 from .imputation import OWN_MEDIAN, ROW_MEAN, cells_to_impute, imputation_notes, uses_medians
 from .keys import OWN_FILES
-from .loading import ARRAY_SOURCES, groups_of, load_data, load_groups, read_group, reads_separately
+from .loading import (
+    groups_of,
+    load_data,
+    load_groups,
+    naming_options,
+    read_group,
+    reads_separately,
+    with_noise,
+)
 from .parts import parts_of, split_off_tests
 from .pixel_scales import scaled_like
-from .sources import is_table, options_of, source_of
+from .sources import file_options, is_table
 
 _LOG = logging.getLogger(__name__)
 
-_OVERLAPPING_PARTS = [
-    pair for piece in ("fit", "validation") for pair in (("train", piece), (piece, "train"), (piece, "all"))
-]
-"""The pairs of the players' part and the test part that share rows, because `fit` and `validation` divide `train`."""
+_Groups = Sequence[dict[str, Any]]
+"""The entry in `data.players` of each group of players."""
 
 
 def load_tests(experiment: Experiment, players: Sequence[Hashable]) -> Sequence[Dataset | None] | None:
@@ -42,11 +50,14 @@ def load_tests(experiment: Experiment, players: Sequence[Hashable]) -> Sequence[
         return None
     groups = groups_of(experiment, players)
     entries = [own for own, _ in groups]
-    if reads_separately(experiment) or (section.test is not None and _some_lack_labels(experiment, entries)):
+    if reads_separately(experiment):
         found = _separate_tests(experiment, entries)
+    elif section.test is None:
+        found = _split_tests(experiment, entries, load_groups(experiment, entries))
     else:
-        datasets = _datasets_with_tests(experiment, entries)
-        found = [_tests_in(experiment, dataset, optional=len(groups) > 1) for dataset in datasets]
+        found = _given_tests(experiment, entries, section.test)
+    if section.test_share and all(tests is None for tests in found):
+        raise ExperimentError("data.test_share leaves no labelled row to test on; raise it, or label more rows")
     by_position: dict[int, Dataset | None] = {}
     for tests, (_, members) in zip(found, groups, strict=True):
         by_position |= dict.fromkeys(members, tests)
@@ -70,146 +81,110 @@ def _imputed(experiment: Experiment, players: Sequence[Hashable], tests: list[Da
     return imputed
 
 
-def _datasets_with_tests(experiment: Experiment, groups: Sequence[dict[str, Any]]) -> list[Dataset]:
-    """Loads the data set that contains each group's test rows. Without `data.test`, it has the private rows too."""
-    section = experiment.data
-    if section.test is None:
-        return load_groups(experiment, groups)
-    for own in groups:
-        _require_other_rows(experiment, own, section.test)
-    if section.source in ARRAY_SOURCES:
-        return _tests_in_files(experiment, groups, section.test)
-    if ":" in section.source:
-        return _tests_of_loader(experiment, groups, section.test)
-    return load_groups(experiment, [{**own, **section.test} for own in groups])
-
-
-def _tests_in(experiment: Experiment, dataset: Dataset, *, optional: bool) -> Dataset | None:
-    """Returns the test rows of a data set, except those whose label is missing.
-
-    If none remain and test rows are `optional`, because other groups may have some, the result is None.
-    """
-    is_test_set = experiment.data.test is not None
-    if dataset.label is None and not any(map(is_text, dataset.batch.space)):
-        key = "data.test" if is_test_set else "data.test_share"
-        raise ExperimentError(f"{key} needs labels, but data set {dataset.name!r} has none")
-    if optional and _misses_all_labels(dataset):
-        return None
-    tests = dataset
-    if not is_test_set:
-        _, tests = split_off_tests(experiment, dataset)
-    if tests.gaps is not None:
-        tests = tests.select(np.flatnonzero(tests.classed))
-    if optional and not len(tests):
-        return None
-    return tests
-
-
-def _misses_all_labels(dataset: Dataset) -> bool:
-    return dataset.label is not None and not dataset.classed.any()
-
-
-def _some_lack_labels(experiment: Experiment, groups: Sequence[dict[str, Any]]) -> bool:
-    """Returns whether the file of some group has no labels, although the game has a label."""
-    if len(groups) < 2 or experiment.data.source not in ARRAY_SOURCES:
-        return False
-    return any(map(_misses_all_labels, load_groups(experiment, groups)))
-
-
-def _separate_tests(experiment: Experiment, groups: Sequence[dict[str, Any]]) -> list[Dataset | None]:
-    """Returns the labelled test rows of each group whose data is read on its own, or None if it has none."""
-    section = experiment.data
-    private = load_groups(experiment, groups) if section.where == "driver" else [None] * len(groups)
-    found: list[Dataset | None] = []
-    for own, like in zip(groups, private, strict=True):
-        if (test := own.get("test", section.test)) is not None:
-            tests = read_group(experiment, _test_options(experiment, own, test))
-            tests = tests_like(experiment, tests, None if like is None else like.select(np.arange(0)))
-        elif like is not None and section.test_share and like.classed.any():
-            tests = split_off_tests(experiment, like)[1]
-            if not tests.classed.any():  # An unstratified split can miss a few labelled rows.
-                found.append(None)
-                continue
-        else:
-            found.append(None)
-            continue
-        found.append(tests.select(np.flatnonzero(tests.classed)))
-    if section.test_share and all(tests is None for tests in found):
-        raise ExperimentError("data.test_share needs labels, but no player's rows have any")
+def _split_tests(experiment: Experiment, groups: _Groups, private: Sequence[Dataset]) -> Sequence[Dataset | None]:
+    """Returns the test rows that `data.test_share` gives each group, or None if it has none."""
+    found = [_or_none(_scorable(split_off_tests(experiment, dataset)[1])) for dataset in private]
+    if shares_test_rows(experiment, groups):
+        return common_tests(private, [tests for tests in found if tests is not None])
     return found
 
 
-def _test_options(experiment: Experiment, own: dict[str, Any], test: Any) -> dict[str, Any]:
-    """Returns the entry that loads a group's test rows, after checking that they are not its private rows."""
-    if not isinstance(test, dict):
-        raise ExperimentError(f"`test` in data.players is {test!r}, expected options such as {{file: test.npz}}")
-    source = source_of(experiment, own)
-    if test.get("source", source) != source:
-        kept = ("encoders", "variable") if test["source"] not in ("table", "npz") else ("encoders",)
-        pixels = ("size", "binarize", "colour") if {source, test["source"]} == {"images", "table"} else ()
-        return {**{key: own[key] for key in (*kept, *pixels) if key in own}, **test}
-    private = {"file": experiment.data.file, **options_of(experiment, own)}
-    other_file = "file" in test and Path(str(test["file"])).resolve() != Path(str(private["file"])).resolve()
-    if source in OWN_FILES and not other_file and experiment.data.where == "players":
-        raise ExperimentError(
-            "the driver reads the test rows, so with data.where=players they need a `file` of their own"
-        )
-    if not other_file:
-        _require_other_rows(experiment, own, test)
-    options = {key: value for key, value in own.items() if key != "test" and (key != "label" or value is not None)}
-    has_owners = other_file and (experiment.data.player or private.get("player")) and source not in ("audio", "images")
-    return {**options, **({"player": None} if has_owners else {}), **test}
+def _given_tests(experiment: Experiment, groups: _Groups, test: dict[str, Any]) -> Sequence[Dataset | None]:
+    """Returns the test rows that `data.test` selects for each group, or None if only other groups have some."""
+    source = experiment.data.source
+    for own in groups:
+        require_other_rows(experiment, own, test)
+    if source in OWN_FILES:
+        private = load_groups(experiment, groups)
+        if all(is_table(experiment, own) for own in groups) and not any(map(_has_arrays, private)):
+            datasets = _tests_in_tables(experiment, groups, private, test)
+        elif any(map(_misses_all_labels, private)):
+            return _separate_tests(experiment, groups)
+        else:
+            datasets = _tests_in_files(experiment, groups, private, test)
+    elif ":" in source:
+        datasets = _tests_of_loader(experiment, groups, test)
+    else:
+        datasets = load_groups(experiment, [{**own, **test} for own in groups])
+    if len(groups) == 1:
+        return [_scorable(datasets[0])]
+    return [_or_none(_scorable(tests)) for tests in datasets]
 
 
-def _tests_in_files(experiment: Experiment, groups: Sequence[dict[str, Any]], test: dict[str, Any]) -> list[Dataset]:
-    """Loads the test rows of each group from a user's files, with the categories of the group's private rows."""
-    no_rows = np.arange(0)
-    private = load_groups(experiment, groups)
-    known = set[int]().union(*map(classes_in, private))
-    private = [dataset.select(no_rows) for dataset in private]
+def _separate_tests(experiment: Experiment, groups: _Groups) -> Sequence[Dataset | None]:
+    """Returns the test rows of each group whose data is read on its own, or None if it has none."""
+    section = experiment.data
+    private = load_groups(experiment, groups) if section.where == "driver" else []
+    found: list[Dataset | None] = [None] * len(groups)
+    if section.test_share and private:
+        found = list(_split_tests(experiment, groups, private))
+    for k, own in enumerate(groups):
+        if (test := own.get("test", section.test)) is not None:
+            tests = read_group(experiment, entry_of_tests(experiment, own, test))
+            like = private[k].select(np.arange(0)) if private else None
+            found[k] = _scorable(tests_like(experiment, tests, like))
+    return found
+
+
+def _tests_in_tables(
+    experiment: Experiment, groups: _Groups, private: Sequence[Dataset], test: dict[str, Any]
+) -> list[Dataset]:
+    """Loads the test rows of each group from a table, with the columns of the group's private rows."""
     tests: dict[str, Dataset] = {}
-    keys = []
+    found = []
+    for own, like in zip(groups, private, strict=True):
+        of_own_file = ("label", "header", "encoding", "sheet") if "file" in test else ()
+        options = {key: value for key, value in own.items() if key not in of_own_file} | test
+        key = repr((sorted(options.items()), like.columns))
+        if key not in tests:
+            with naming_options("data.test"):
+                rows = load_table_like(like, **file_options(experiment, options)[1])
+            tests[key] = with_noise(experiment, rows, options)
+        found.append(tests[key])
+    return found
+
+
+def _tests_in_files(
+    experiment: Experiment, groups: _Groups, private: Sequence[Dataset], test: dict[str, Any]
+) -> list[Dataset]:
+    """Loads the test rows of each group from arrays, images or texts, with the categories of its private rows."""
+    known = set[int]().union(*map(classes_in, private))
+    tests: dict[str, Dataset] = {}
+    found = []
     for own, like in zip(groups, private, strict=True):
         options = {**own, **({"player": None} if "file" in test and like.owners is not None else {}), **test}
-        keys.append(repr((sorted(options.items()), like.batch.space)))
-        if keys[-1] not in tests:
-            tests[keys[-1]] = coded_like(scaled_like(experiment, load_data(experiment, **options), like), like)
-            warn_of_untrained_classes(tests[keys[-1]], known)
-    return [tests[key] for key in keys]
+        key = repr((sorted(options.items()), like.batch.space))
+        if key not in tests:
+            rows = load_data(experiment, **options)
+            if like.label is None:
+                rows = without_label(rows)
+            tests[key] = coded_like(scaled_like(experiment, rows, like), like.select(np.arange(0)))
+            warn_of_untrained_classes(tests[key], known)
+        found.append(tests[key])
+    return found
 
 
-def _tests_of_loader(experiment: Experiment, groups: Sequence[dict[str, Any]], test: dict[str, Any]) -> list[Dataset]:
+def _tests_of_loader(experiment: Experiment, groups: _Groups, test: dict[str, Any]) -> list[Dataset]:
     """Loads the test rows of each group with a user's loader, and matches them to the group's private rows."""
     private = [dataset.select(np.arange(0)) for dataset in load_groups(experiment, groups)]
     tests = load_groups(experiment, [{**own, **test} for own in groups])
     return [custom_tests_like(experiment, rows, like) for rows, like in zip(tests, private, strict=True)]
 
 
-def _require_other_rows(experiment: Experiment, own: dict[str, Any], test: dict[str, Any]) -> None:
-    """Raises `ExperimentError` if `test` selects rows that also belong to the players with the options `own`."""
-    section = experiment.data
-    source = own.get("source", section.source)
-    private = options_of(experiment, own)
-    overlapping = _OVERLAPPING_PARTS
-    if source in OWN_FILES:
-        if is_table(experiment, own) and not reads_separately(experiment):
-            raise ExperimentError("data.test means nothing with a table; use data.test_share")
-        private = {"file": section.file, "part": "train", **private}
-        overlapping = []
-        if "file" in test and Path(str(test["file"])).resolve() != Path(str(private["file"])).resolve():
-            return
-        test = {key: value for key, value in test.items() if key != "file"}
-    elif ":" in source or source == "sib200":  # their validation rows are not among the training rows
-        overlapping = []
-    part = private.get("part", "train" if source in ("fsdd", "sib200") else "all")
-    if "part" in test and (part in ("all", test["part"]) or (part, test["part"]) in overlapping):
-        raise ExperimentError(
-            f"data.test is part {test['part']!r}, which is among the private rows (part {part!r}); "
-            "set data.options.part"
-        )
-    selectors = ("part", "file", "root", "seed")
-    compared = test if ":" in source else selectors  # any option of a user's loader may select rows
-    if all(test.get(key, private.get(key)) == private.get(key) for key in compared):
-        raise ExperimentError(
-            f"data.test chooses the same rows as data.options; change one of {', '.join(selectors)}, or use test_share"
-        )
+def _scorable(tests: Dataset) -> Dataset:
+    """Returns the test rows that have a label, or all rows if the game has no label."""
+    if tests.label is None or tests.classed.all():
+        return tests
+    return tests.select(np.flatnonzero(tests.classed))
+
+
+def _or_none(tests: Dataset) -> Dataset | None:
+    return tests if len(tests) else None
+
+
+def _misses_all_labels(dataset: Dataset) -> bool:
+    return dataset.label is not None and not dataset.classed.any()
+
+
+def _has_arrays(dataset: Dataset) -> bool:
+    return any(variable.shape for variable in dataset.batch.space)

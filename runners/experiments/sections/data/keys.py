@@ -269,11 +269,8 @@ class DataSection(_WithSchema):
     )
     test: dict[str, Any] | None = key(
         None,
-        "For black boxes: the options that load a test set, such as `part: test` or `file: test.npz`.",
+        "The options that load [test rows](data.md#test-rows), such as `part: test` or `file: test.csv`.",
         replace(_NEEDS_DRIVER, when=lambda s, e: s.where == "players" and not s.separate),
-        Conflict(
-            lambda s, e: s.source in ("table", "text") and not s.separate, means_nothing("data.source {s.source}")
-        ),
     )
     test_share: float = key(
         0.0,

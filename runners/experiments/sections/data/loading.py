@@ -177,16 +177,16 @@ def _load_alike(experiment: Experiment, groups: Sequence[dict[str, Any]]) -> lis
         )
     with naming_options("data.players"):
         datasets = load_tables([file_options(experiment, options)[1] for options in groups])
-    return [_noisy(experiment, dataset, options) for dataset, options in zip(datasets, groups, strict=True)]
+    return [with_noise(experiment, dataset, options) for dataset, options in zip(datasets, groups, strict=True)]
 
 
 def _for_models(experiment: Experiment, dataset: Dataset, options: dict[str, Any]) -> Dataset:
     """Applies the steps between a loader and the split, each of which treats a row on its own."""
     dataset = with_real_integers(experiment, dataset)
-    return _noisy(experiment, dataset, options)
+    return with_noise(experiment, dataset, options)
 
 
-def _noisy(experiment: Experiment, dataset: Dataset, options: dict[str, Any]) -> Dataset:
+def with_noise(experiment: Experiment, dataset: Dataset, options: dict[str, Any]) -> Dataset:
     """Adds independent Gaussian noise to real-valued variables and removes their bounds, so that they have a density.
 
     Rows that are loaded with different `options`, such as the test rows or the rows of one player, get different noise.

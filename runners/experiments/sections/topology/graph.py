@@ -12,6 +12,7 @@ from .....topology.data_graphs import MOST_PLAYERS
 from .....topology.generators import generator_parameters
 from .....topology.graph import isolated_players, name_some, names_of
 from ...experiment import Experiment, ExperimentError
+from ..data.site_names import with_site_names
 from ..player_names import by_player, players_named
 from ..section import require_unused
 from .file_roles import topology_roles
@@ -24,7 +25,7 @@ NETWORK_INPUTS = ("delays", "time_to_error")
 
 def topology_graph(experiment: Experiment) -> Any:
     """Returns the `bare_graph` of the section `topology`, whose file may be played as a contact list."""
-    return bare_graph(experiment.topology, roles=topology_roles(experiment))
+    return with_site_names(experiment, bare_graph(experiment.topology, roles=topology_roles(experiment)))
 
 
 def bare_graph(
@@ -80,7 +81,8 @@ def _graph_from_data(section: TopologySection, specs: Specs, of_network: Mapping
     arguments = {
         key: value for key, value in section.arguments.items() if key != "n" or key in generator_parameters(name)
     }
-    ordered = {player: specs[player] for player in players}
+    are_numbered = all(player in specs for player in players)
+    ordered = {player: specs[player] for player in players} if are_numbered else specs
     inputs = {key: of_network[key] if key in of_network else GRAPH_INPUTS[key](ordered) for key in data_inputs(section)}
     graph = generate_graph(name, seed=section.seed, **arguments, **inputs)
     if list(graph) != list(players):

@@ -13,6 +13,7 @@ from .....games.families.base import Array
 from .....games.theory.equilibrium import ClosedForm, NoClosedFormError
 from .....games.theory.prediction import predict
 from ...experiment import Experiment, ExperimentError
+from ..data.site_names import with_site_names
 from ..network.building import build_network
 from .graph import NETWORK_INPUTS, bare_graph, data_inputs, graph_with_alpha
 from .graph_inputs import Specs
@@ -27,7 +28,8 @@ def designed_graph(experiment: Experiment, specs: Specs) -> Any:
     """
     needed = [name for name in data_inputs(experiment.topology) if name in NETWORK_INPUTS]
     inputs = _Inputs(experiment, specs) if needed else None
-    return bare_graph(experiment.topology, specs, {name: getattr(inputs, name) for name in needed})
+    graph = bare_graph(experiment.topology, specs, {name: getattr(inputs, name) for name in needed})
+    return with_site_names(experiment, graph)
 
 
 @final
@@ -38,7 +40,9 @@ class _Inputs:
     """
 
     def __init__(self, experiment: Experiment, specs: Specs) -> None:
-        self._experiment, self._specs, self._players = experiment, specs, list[Hashable](range(len(specs)))
+        self._experiment = experiment
+        self._specs = specs
+        self._players = list[Hashable](with_site_names(experiment, nx.empty_graph(len(specs))))
         self._network = network = build_network(experiment, self._players)
         name = experiment.topology.generator
         if network.routes is None:
@@ -65,6 +69,7 @@ class _Inputs:
         compute time and d_ji is the delivery time from player j. This is a recursion in max-plus algebra.
         """
         experiment, sizes = self._experiment, {player: spec.rows for player, spec in self._specs.items()}
+        graph = with_site_names(experiment, graph)
         game = Game(graph_with_alpha(graph, experiment.alpha, sizes), self._specs, anchored=experiment.alpha.anchored)
         try:
             closed_form = ClosedForm.of(game)
@@ -106,6 +111,8 @@ class _Inputs:
         assert network.routes is not None
         latency, bandwidth = np.empty((n, n)), np.empty((n, n))
         for pair in np.ndindex(n, n):
-            link, (fixed, limit) = network.links.get((pair[0], pair[1]), network.link), network.routes.between(*pair)
+            ends = (self._players[pair[0]], self._players[pair[1]])
+            link = network.links.get(ends, network.link)
+            fixed, limit = network.routes.between(*ends)
             latency[pair], bandwidth[pair] = fixed + link.latency.average, min(limit, link.bandwidth or math.inf)
         return latency, bandwidth

@@ -1,0 +1,82 @@
+"""Joins the test rows that `data.test_share` takes from the players' separate files."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from .....games import Dataset, Space, Variable
+from .....games.data.dataset import values_of
+from .....games.data.reading_rules import DataRule
+from .....games.data.values import Values, batch_with_gaps
+from ...experiment import Experiment
+from .keys import OWN_FILES
+from .loading import unbounded
+from .sources import options_of
+
+
+def shares_test_rows(experiment: Experiment, groups: Sequence[Mapping[str, Any]]) -> bool:
+    """Returns whether the groups with these entries in `data.players` are tested on each other's test rows.
+
+    Groups that read one file in different ways are not, because one may train on the test rows of another.
+    """
+    section = experiment.data
+    if DataRule.COMMON_TEST_ROWS not in section.rules or not section.sources.issubset(OWN_FILES):
+        return False
+    places = set()
+    for own in groups:
+        options = {"file": section.file, **options_of(experiment, own)}
+        places.add((Path(str(options["file"])).resolve(), str(options.get("sheet"))))
+    return len(places) == len(groups) > 1
+
+
+def common_tests(private: Sequence[Dataset], tests: Sequence[Dataset]) -> list[Dataset | None]:
+    """Returns for each private data set the rows of all `tests` that have its variables, or None if there are none."""
+    by_space: dict[Space, Dataset | None] = {}
+    for like in private:
+        space = like.batch.space
+        if space not in by_space:
+            suitable = [rows for rows in tests if all(_has(rows, v) for v in space if v.gap_of is None)]
+            by_space[space] = _joined(suitable, like) if suitable else None
+    return [by_space[like.batch.space] for like in private]
+
+
+def _has(dataset: Dataset, variable: Variable) -> bool:
+    if variable.name not in dataset.batch.space:
+        return False
+    own = dataset.batch.space[variable.name]
+    return (own.kind, own.shape, own.categories) == (variable.kind, variable.shape, variable.categories)
+
+
+def _joined(tests: Sequence[Dataset], like: Dataset) -> Dataset:
+    """Concatenates test sets over the variables of `like`."""
+    space = unbounded(like.batch.space)
+    parts = []
+    for pieces in zip(*(_values_over(space, rows) for rows in tests), strict=True):
+        values = np.concatenate([piece.values for piece in pieces])
+        missing = np.concatenate([piece.missing for piece in pieces])
+        parts.append(Values(pieces[0].variable, values, missing))
+    batch, gaps = batch_with_gaps(parts)
+    incomplete = [name for name in space.names if any(name in rows.missing_cells for rows in tests)]
+    cells = {name: np.concatenate([_missing_cells(rows, name) for rows in tests]) for name in incomplete}
+    title = ", ".join(dict.fromkeys(rows.name for rows in tests))
+    return replace(like, name=title, batch=batch, gaps=gaps, owners=None, missing_cells=cells)
+
+
+def _values_over(space: Space, dataset: Dataset) -> list[Values]:
+    """Returns the data of each variable. A gap variable that the data set lacks is missing in all rows."""
+    own = {part.variable.name: part for part in values_of(dataset)}
+    parts = []
+    for variable in space:
+        if _has(dataset, variable):
+            parts.append(own[variable.name]._replace(variable=variable))
+        else:
+            parts.append(Values(variable, np.zeros(len(dataset), variable.dtype), np.ones(len(dataset), bool)))
+    return parts
+
+
+def _missing_cells(dataset: Dataset, name: str) -> NDArray[np.bool_]:
+    return dataset.missing_cells.get(name, np.zeros(dataset.batch[name].shape, bool))

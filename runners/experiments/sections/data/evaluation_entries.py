@@ -1,0 +1,70 @@
+"""The options that load a group's test rows, and the check that they do not select its private rows."""
+
+from pathlib import Path
+from typing import Any
+
+from ...experiment import Experiment, ExperimentError
+from .keys import OWN_FILES
+from .sources import is_table, options_of, source_of
+
+_OVERLAPPING_PARTS = [
+    pair for piece in ("fit", "validation") for pair in (("train", piece), (piece, "train"), (piece, "all"))
+]
+"""The pairs of the players' part and the test part that share rows, because `fit` and `validation` divide `train`."""
+
+
+def entry_of_tests(experiment: Experiment, own: dict[str, Any], test: Any) -> dict[str, Any]:
+    """Returns the entry that loads a group's test rows, after checking that they are not its private rows."""
+    if not isinstance(test, dict):
+        raise ExperimentError(f"`test` in data.players is {test!r}, expected options such as {{file: test.npz}}")
+    source = source_of(experiment, own)
+    if test.get("source", source) != source:
+        kept = ("encoders", "variable") if test["source"] not in ("table", "npz") else ("encoders",)
+        pixels = ("size", "binarize", "colour") if {source, test["source"]} == {"images", "table"} else ()
+        return {**{key: own[key] for key in (*kept, *pixels) if key in own}, **test}
+    private = {"file": experiment.data.file, **options_of(experiment, own)}
+    other_file = "file" in test and Path(str(test["file"])).resolve() != Path(str(private["file"])).resolve()
+    if source in OWN_FILES and not other_file and experiment.data.where == "players":
+        raise ExperimentError(
+            "the driver reads the test rows, so with data.where=players they need a `file` of their own"
+        )
+    if not other_file:
+        require_other_rows(experiment, own, test)
+    options = {key: value for key, value in own.items() if key != "test" and (key != "label" or value is not None)}
+    has_owners = other_file and (experiment.data.player or private.get("player")) and source not in ("audio", "images")
+    return {**options, **({"player": None} if has_owners else {}), **test}
+
+
+def require_other_rows(experiment: Experiment, own: dict[str, Any], test: dict[str, Any]) -> None:
+    """Raises `ExperimentError` if `test` selects rows that also belong to the players with the options `own`."""
+    section = experiment.data
+    source = own.get("source", section.source)
+    private = options_of(experiment, own)
+    overlapping = _OVERLAPPING_PARTS
+    if source in OWN_FILES:
+        private = {"file": section.file, "part": "train", **private}
+        overlapping = []
+        if "file" in test and Path(str(test["file"])).resolve() != Path(str(private["file"])).resolve():
+            return
+        if any(key in private and test.get(key, private[key]) != private[key] for key in ("sheet", "hub")):
+            return
+        if "part" in test and (source != "npz" or is_table(experiment, own)):
+            raise ExperimentError(
+                "data.test names a part, but only .npz files and built-in data sets have parts; name another `file`, "
+                "or use data.test_share"
+            )
+        test = {key: value for key, value in test.items() if key != "file"}
+    elif ":" in source or source == "sib200":  # their validation rows are not among the training rows
+        overlapping = []
+    part = private.get("part", "train" if source in ("fsdd", "sib200") else "all")
+    if "part" in test and (part in ("all", test["part"]) or (part, test["part"]) in overlapping):
+        raise ExperimentError(
+            f"data.test is part {test['part']!r}, which is among the private rows (part {part!r}); "
+            "set data.options.part"
+        )
+    selectors = ("part", "file", "root", "seed")
+    compared = test if ":" in source else selectors  # any option of a user's loader may select rows
+    if all(test.get(key, private.get(key)) == private.get(key) for key in compared):
+        raise ExperimentError(
+            f"data.test chooses the same rows as data.options; change one of {', '.join(selectors)}, or use test_share"
+        )

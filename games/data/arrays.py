@@ -10,9 +10,10 @@ from numpy.typing import NDArray
 
 from ...topology import require_name
 from ..space import INTEGERS, WHITE, Batch, BatchError, Variable, holds_integers
+from .classes import integer_codes, with_integer_names
 from .coding import Coding, Scale
 from .dataset import Dataset, owner_names
-from .errors import DatasetCorrupt, DatasetOptionError, is_whole, numbered, require_option
+from .errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, is_whole, numbered, require_option
 from .images import check_binarize
 from .origin import Origin
 from .tables.columns import Column, alike
@@ -40,6 +41,7 @@ def dataset_of_arrays(
     channels_first: bool = True,
     rows: slice = _ALL,
     signed: bool = True,
+    signed_labels: bool = False,
 ) -> Dataset:
     """Converts arrays, `[n, *shape]` each, to a data set; see `load_npz` for the rules and the options.
 
@@ -53,8 +55,11 @@ def dataset_of_arrays(
     arrays = _with_flat_roles(path, arrays, label, player)
     arrays, owners = _without_owners(path, arrays, label, player)
     origins = {name: _origin_of(array, binarized=binarize is not None) for name, array in arrays.items()}
+    label_values: list[int] = []
     if label is not None:
         origins[label] = Origin(optional=origins[label].optional, inferred=classes is None)
+        if signed_labels and classes is None:
+            arrays, label_values = _without_negative_labels(arrays, label)
     stored_shapes = {name: array.shape[1:] for name, array in arrays.items()}
     if channels_first:
         arrays = {name: _channels_first(array) for name, array in arrays.items()}
@@ -75,6 +80,8 @@ def dataset_of_arrays(
     notes, columns = _described(encoded, batch, stored_shapes)
     coding = _coding_of(encoded, batch)
     dataset = Dataset(path.stem, batch, label, gaps, owners, notes, columns, coding=coding, origins=origins)
+    if label_values:
+        dataset = with_integer_names(dataset, label_values)
     return dataset if gaps is None else replace(dataset, missing_cells=_missing_cells(arrays, rows))
 
 
@@ -128,6 +135,17 @@ def _without_owners(
     return variables, owners
 
 
+def _without_negative_labels(arrays: _Arrays, label: str) -> tuple[_Arrays, list[int]]:
+    """Renumbers the labels from 0 if some are negative. Returns the arrays, and the old labels if they changed."""
+    labels, missing, _ = _values(arrays[label])
+    if _are_whole_floats(labels):
+        labels = labels.astype(np.int32)
+    if labels.ndim != 1 or not _has_negative_integers(labels):
+        return arrays, []
+    codes, values = integer_codes(labels, missing)
+    return {**arrays, label: np.where(missing, np.nan, codes)}, values
+
+
 def _binarized(path: Path, arrays: _Arrays, label: str | None, threshold: float) -> _Arrays:
     """Returns the arrays with the pixels of images set to 0 or 1."""
     white = _white_of(arrays, label)
@@ -144,6 +162,8 @@ def _encode(
     values, missing, words = _values(array)
     no_complete_row = missing.size and missing.all()
     if no_complete_row and (words is not None or np.isnan(array).all()):
+        if is_label:
+            raise EmptyLabel.of(path, name)
         what = "number but NaN" if words is None else "text"
         raise DatasetCorrupt(f"{path}: array {name!r} holds no {what}; leave it out")
     if is_label:

@@ -1,10 +1,12 @@
 """Matches the classes of several data sets by name, and gives the label to data sets that lack it."""
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
+from typing import Any
 
 import numpy as np
+from numpy.typing import NDArray
 
 from ..space import Space, Variable
 from .dataset import Dataset, values_of
@@ -13,6 +15,9 @@ from .origin import Origin
 from .tables.columns import Column, alike
 from .tables.declared_rules import recoded_rules
 from .values import Values, batch_with_gaps
+
+_INTEGER = "integer"
+"""The `Column.dtype` of a label that its file stores as an array of integers."""
 
 
 def class_names(columns: Sequence[Column], label: Variable) -> tuple[str, ...] | int:
@@ -37,10 +42,10 @@ def common_classes(found: Mapping[str, tuple[str, ...] | int]) -> tuple[str, ...
     if not named:
         return max(counts.values())
     union = {*map(str, range(max(counts.values(), default=0))), *(name for own in named.values() for name in own)}
-    if all(map(_is_number, union)):
+    if all(map(is_number, union)):
         return tuple(sorted(union, key=int))
     if counts:
-        holder, names = next(item for item in named.items() if not all(map(_is_number, item[1])))
+        holder, names = next(item for item in named.items() if not all(map(is_number, item[1])))
         raise DatasetCorrupt(
             f"{next(iter(counts))} numbers its classes, but {holder} names them ({abridged(names, 4)}); list the names "
             "in the order of the numbers in data.classes"
@@ -76,25 +81,53 @@ def with_classes(dataset: Dataset, label: str, classes: Sequence[str] | int, *, 
     else:
         own, known = class_names(dataset.columns, dataset.batch.space[label]), dataset.classed
         if isinstance(own, int):
-            by_position = () if all(map(_is_number, words)) else words
-            own = (*by_position, *map(str, range(len(by_position), own)))
+            own = () if all(map(is_number, words)) else words
+        rows, present = integer_codes(dataset.batch[label], ~known)
+        found = [own[k] if k < len(own) else str(k) for k in present]
         numbers = {word: k for k, word in enumerate(words)}
-        if unknown := [own[k] for k in np.unique(dataset.batch[label][known]) if own[k] not in numbers]:
+        if unknown := [word for word in found if word not in numbers]:
             raise DatasetCorrupt(
                 f"{dataset.name} has the {label} {abridged(unknown, 6)}, expected one of {abridged(words, 12)}; spell "
                 "the classes alike, or list all of them in data.classes"
             )
-        codes[known] = np.array([numbers.get(word, 0) for word in own])[dataset.batch[label][known]]
+        codes[known] = np.array([numbers[word] for word in found], np.int32)[rows[known]]
         parts = [Values(variable, codes, ~known) if part.variable.name == label else part for part in parts]
     columns = [column for column in dataset.columns if column is not old]
     if not isinstance(classes, int):
         new = Column(label, label, "categorical", words, note=note, public=public)
         if old is not None:
             new = replace(new, public=old.public, gap_variable=old.gap_variable, gap_texts=old.gap_texts)
-        new = replace(new, decimals=0 if all(map(_is_number, words)) else None)
+        if all(map(is_number, words)):
+            new = replace(new, decimals=0, dtype=_INTEGER if old is not None and is_integer_label(old) else "")
         columns.insert(0 if old is None else dataset.columns.index(old), new)
     batch, gaps = batch_with_gaps(parts)
     return replace(dataset, batch=batch, label=label, gaps=gaps, notes=(note, *notes), columns=tuple(columns))
+
+
+def with_integer_names(dataset: Dataset, values: Iterable[int]) -> Dataset:
+    """Returns a data set in which class k is named by the k-th of the integers `values`."""
+    label = str(dataset.label)
+    words = tuple(map(str, values))
+    columns = [replace(c, words=words, dtype=_INTEGER) if c.variable == label else c for c in dataset.columns]
+    if all(column.variable != label for column in columns):
+        columns.insert(0, Column(label, label, "categorical", words, dtype=_INTEGER))
+    return with_classes(replace(dataset, columns=tuple(columns)), label, words)
+
+
+def is_integer_label(column: Column) -> bool:
+    """Returns whether a column has the names that `with_integer_names` gives."""
+    return column.kind == "categorical" and column.dtype == _INTEGER
+
+
+def integer_codes(labels: NDArray[Any], missing: NDArray[np.bool_]) -> tuple[NDArray[np.int32], list[int]]:
+    """Returns the position of each label among the distinct labels, and these in ascending order.
+
+    >>> integer_codes(np.array([10, -10, 0]), np.array([False, False, True]))
+    (array([1, 0, 0], dtype=int32), [-10, 10])
+    """
+    codes = np.zeros(len(labels), np.int32)
+    values, codes[~missing] = np.unique(labels[~missing], return_inverse=True)
+    return codes, values.tolist()
 
 
 def without_label(dataset: Dataset) -> Dataset:
@@ -153,5 +186,6 @@ def renamed(dataset: Dataset, old: str, new: str) -> Dataset:
     )
 
 
-def _is_number(name: str) -> bool:
+def is_number(name: str) -> bool:
+    """Returns whether the name of a class is an integer in its usual spelling."""
     return re.fullmatch(r"0|-?[1-9][0-9]{0,14}", name) is not None

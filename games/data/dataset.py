@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 
 from ..space import Batch, describe_variables
 from .coding import Coding
-from .errors import DatasetCorrupt, DatasetOptionError, require_option
+from .errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, require_option
 from .origin import Origin
 from .reading_rules import ALL_DATA_RULES, DataRule, DataRules, check_rules
 from .tables.column_names import distinct
@@ -281,6 +281,8 @@ def dataset_of(
     )
     conversion = Conversion(table, selection, rules)
     conversion.read_columns(decimal, day_first)
+    if selection.label is not None and conversion.columns[selection.label].variable is None:
+        raise EmptyLabel.of(table.name, selection.label)
     if model_gaps:
         conversion.add_gap_variables()
     batch, gaps = batch_with_gaps(conversion.variables)

@@ -38,6 +38,20 @@ class DatasetCorrupt(DatasetError):
     """
 
 
+class EmptyLabel(DatasetCorrupt):
+    """A file has the column or the array of the label, but no row has a value there.
+
+    It differs from `UnknownNameError`: the name is right.
+    """
+
+    @staticmethod
+    def of(place: object, label: str) -> "EmptyLabel":
+        """Returns the error for the label of a file."""
+        return EmptyLabel(
+            f"the label {label!r} is empty in all rows of {place}; fill it in, or remove it from the file"
+        )
+
+
 class DatasetWarning(UserWarning):
     """Data was read, but perhaps not as the user intends. The message names the remedy.
 

@@ -1,7 +1,7 @@
 """Loads a user's arrays from a `.npz` file as a data set."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -29,6 +29,9 @@ def load_npz(
     *,
     player: str | None = None,
     part: str | None = None,
+    columns: Sequence[str] | None = None,
+    drop: Sequence[str] = (),
+    signed_labels: bool = False,
     channels_first: bool = False,
     rules: DataRules = ALL_DATA_RULES,
 ) -> Dataset:
@@ -50,6 +53,10 @@ def load_npz(
             flattened images of bytes, `[n, pixels]`.
         player: the array with each row's owner, as strings or integers. It becomes `Dataset.owners`.
         part: `train` (the default), `test` or `validation`, for a file with several parts.
+        columns: the only arrays to keep besides `label` and `player`; None for all.
+        drop: the arrays to omit. Here and in `columns`, `x` also stands for `x_train` and `x_test`.
+        signed_labels: whether labels may be negative. If one is, the classes are the labels that occur, and
+            `Dataset.columns` has their names. Experiments set this option.
         channels_first: whether images with a channel axis in either position get the layout that all models accept:
             `[n, rows, columns]` for one channel, and `[n, 3, rows, columns]` for three. Experiments set this option.
         rules: the set of reading rules. Without `array_parts`, parts are looked for only if `part` is given.
@@ -63,9 +70,10 @@ def load_npz(
     """
     path = Path(file)
     check_rules(rules)
-    arrays = read_archive(path)
+    arrays = _selected(path, read_archive(path), columns, drop, [name for name in (label, player) if name])
     options: dict[str, Any] = {"classes": classes, "binarize": binarize, "channels_first": channels_first}
     options["signed"] = DataRule.INTEGER_ARRAYS in rules
+    options["signed_labels"] = signed_labels
     parts = _parts_in(arrays) if DataRule.ARRAY_PARTS in rules or part is not None else {}
     if not parts:
         if part is not None:
@@ -85,6 +93,24 @@ def load_npz(
     others = [name for name in parts if name != part]
     note = f"not trained on: the {' and '.join(others)} arrays, which data.test={{part: {others[-1]}}} can evaluate"
     return replace(dataset, notes=(*dataset.notes, note)) if part == "train" else dataset
+
+
+def _selected(
+    path: Path, arrays: _Arrays, columns: Sequence[str] | None, drop: Sequence[str], roles: Sequence[str]
+) -> _Arrays:
+    """Applies the options `columns` and `drop`. `roles` holds the names of the label and of the owners."""
+    stems = {name: _split_name(name)[0] for name in arrays}
+    for name in (*(columns or ()), *drop):
+        require_name(f"array in {path},", name, dict.fromkeys([*stems.values(), *arrays]))
+    if needed := sorted(set(drop).intersection(roles)):
+        raise DatasetOptionError(f"drop names {', '.join(map(repr, needed))}, which is the label or the player array")
+    kept = [name for name in arrays if name not in drop and stems[name] not in drop]
+    if columns is not None:
+        wanted = {_split_name(name)[0] for name in (*columns, *roles)}
+        kept = [name for name in kept if stems[name] in wanted]
+    if not kept:
+        raise DatasetOptionError(f"columns and drop leave no array of {path}; keep one of {', '.join(arrays)}")
+    return {name: arrays[name] for name in kept}
 
 
 def _split_name(name: str) -> tuple[str, str | None]:

@@ -1,17 +1,19 @@
 """Loads images from a Parquet file, as Hugging Face's `datasets` writes them."""
 
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
 from ...topology import require_name
 from ...topology._support.json_text import parse_json
+from .classes import integer_codes, with_integer_names, without_label
 from .dataset import Dataset, label_column, owner_names
-from .errors import DatasetCorrupt, DatasetOptionError, is_whole, require_option, unreadable
+from .errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, is_whole, require_option, unreadable
 from .images import check_image_options, decoded_dataset, read_pictures
 from .origin import Origin
 from .strings import array_of_cells
@@ -19,7 +21,7 @@ from .strings import array_of_cells
 
 def load_parquet_images(
     file: str | Path,
-    label: str = "label",
+    label: str | None = "label",
     *,
     player: str | None = None,
     column: str | None = None,
@@ -27,21 +29,24 @@ def load_parquet_images(
     size: int | None = None,
     binarize: float | None = None,
     colour: bool | None = None,
+    signed_labels: bool = False,
 ) -> Dataset:
     """Loads the images of a Parquet file as the variable `x`, and their classes as the variable `label`.
 
     Arguments:
         file: a file whose image column holds encoded images, as bytes or as `{bytes, path}`. Paths are not followed.
         label: the column of classes, as strings or as integers 0, 1, …. The names of a `ClassLabel` are kept.
+            An empty cell is a missing label. With None, the data set has no label.
         player: the column that names the owner of each row.
         column: the column of images; None if there is only one.
         classes: the number of classes, for files in which the last class does not occur.
         size, binarize: see `load_images`.
         colour: whether images are read in colour, `[3, rows, columns]`; None for colour if any is stored in colour.
+        signed_labels: see `load_npz`.
 
     Raises:
         DatasetNotFound: the file cannot be opened.
-        DatasetCorrupt: the file or an image is damaged, a cell is empty, or the images differ in size.
+        DatasetCorrupt: the file or an image is damaged, an image or an owner is missing, or the images differ in size.
         DatasetOptionError, UnknownNameError: an option is invalid, or names no column.
     """
     check_image_options(size, binarize, colour)
@@ -53,7 +58,7 @@ def load_parquet_images(
     if column is None and len(found) > 1:
         raise DatasetOptionError(f"{path} has the image columns {', '.join(found)}; name one in the option column")
     column = found[0] if column is None else require_name(f"image column of {path},", column, found)
-    labels, words = _classes(path, table, label)
+    labels, missing, words, integers = _labels(path, table, label, signed=signed_labels and classes is None)
     needed = len(words) or int(labels.max()) + 1
     require_option("classes", classes, classes is None or is_whole(classes, needed), f"at least {needed}")
     owners = None
@@ -74,7 +79,11 @@ def load_parquet_images(
     if others := [name for name in table.column_names if name not in (column, label, player)]:
         notes.append(f"left out, as not the image, the label or the owner: {', '.join(others)}")
     origins = {"label": Origin(inferred=classes is None)}
-    return replace(dataset, owners=owners, notes=tuple(notes), columns=columns, origins=origins)
+    gaps = np.column_stack([missing, np.zeros_like(missing)]) if missing.any() else None
+    dataset = replace(dataset, gaps=gaps, owners=owners, notes=tuple(notes), columns=columns, origins=origins)
+    if label is None:
+        return without_label(dataset)
+    return with_integer_names(dataset, integers) if integers else dataset
 
 
 def has_images(path: Path) -> bool:
@@ -125,19 +134,45 @@ def _cells(path: Path, table: Any, name: str) -> list[Any]:
     return cells
 
 
-def _classes(path: Path, table: Any, name: str) -> tuple[NDArray[Any], list[str]]:
-    """Returns the class of each row, and the names of the classes, which are empty if the file has none."""
-    cells = _cells(path, table, name)
-    if isinstance(cells[0], str):
-        distinct, labels = np.unique(np.array(cells, object), return_inverse=True)
-        return labels, distinct.tolist()
-    words: list[str] = []
-    with suppress(LookupError, TypeError, ValueError):  # only a `ClassLabel` has names
-        features = parse_json(table.schema.metadata[b"huggingface"].decode())["info"]["features"]
-        words = list(map(str, features[name]["names"]))
+class _Labels(NamedTuple):
+    """The class of each row, `[n]`, a mask of the rows without one, and the words or integers that name the classes."""
+
+    codes: NDArray[Any]
+    missing: NDArray[np.bool_]
+    words: Sequence[str] = ()
+    integers: Sequence[int] = ()
+
+
+def _labels(path: Path, table: Any, name: str | None, *, signed: bool) -> _Labels:
+    """Reads the column of classes. `signed` is whether integers without names may be negative."""
+    codes = np.zeros(len(table), np.int32)
+    if name is None:
+        return _Labels(codes, np.ones(len(table), bool))
+    column = table[require_name(f"column of {path},", name, table.column_names)]
+    missing = np.array(column.is_null(nan_is_null=True).to_pylist())
+    if missing.all():
+        raise EmptyLabel.of(path, name)
+    cells = {row: cell for row, cell in enumerate(column.to_pylist()) if not missing[row]}
+    if all(isinstance(cell, str) for cell in cells.values()):
+        distinct, codes[~missing] = np.unique(np.array(list(cells.values()), object), return_inverse=True)
+        return _Labels(codes, missing, distinct.tolist())
+    words = _published_names(table, name)
     highest = len(words) - 1 if words else np.iinfo(np.int32).max - 1
-    for row, cell in enumerate(cells):
-        if not isinstance(cell, int) or not 0 <= cell <= highest:
+    lowest = -highest if signed and not words else 0
+    for row, cell in cells.items():
+        if not isinstance(cell, int | float) or not lowest <= cell <= highest or cell % 1:
             expected = f"0 to {highest}" if words else "strings or integers 0, 1, …"
             raise DatasetCorrupt(f"row {row} of {path} has {name} {cell!r:.40}, expected {expected}")
-    return np.array(cells, np.int32), words
+        codes[row] = cell
+    if codes.min() >= 0:
+        return _Labels(codes, missing, words)
+    positions, integers = integer_codes(codes, missing)
+    return _Labels(positions, missing, integers=integers)
+
+
+def _published_names(table: Any, name: str) -> list[str]:
+    """Returns the names of the classes if a column is a `ClassLabel`, and otherwise none."""
+    with suppress(LookupError, TypeError, ValueError):
+        features = parse_json(table.schema.metadata[b"huggingface"].decode())["info"]["features"]
+        return list(map(str, features[name]["names"]))
+    return []

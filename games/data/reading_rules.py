@@ -54,6 +54,8 @@ class DataRule(StrEnum):
     """Arrays of integers are real variables if they have negative values, or if a model takes no counts."""
     IMPUTED_CELLS = auto()
     """Experiments impute the missing cells of an array, instead of treating the whole array of that row as missing."""
+    LABEL_VALUES = auto()
+    """Integer labels, such as 10, 20 and 30, are the names of classes, and not positions among 0, 1, …, 30."""
 
     # Several sources in one experiment
     MATCHED_KINDS = auto()

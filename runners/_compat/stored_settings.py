@@ -10,6 +10,7 @@ from ...games.data.tables.files.cells import TABLE_SUFFIXES
 from ...topology._support.json_text import load_json
 from ..experiments.experiment import Experiment, ExperimentError
 from ..experiments.files.inputs import Search, locate
+from ..experiments.sections.data.keys import PLAYER_KEYS
 from ..storage.paths import RunPath
 
 _SINCE_4 = "folder_parts matched_classes matched_scales bounds_in_file_units listed_variables"
@@ -109,6 +110,14 @@ def _names_table(data: Mapping[str, Any]) -> bool:
     return data.get("source") == "table" or (data.get("source") == "npz" and named_as_table)
 
 
+def _may_read_separately(data: Mapping[str, Any]) -> bool:
+    entries = (data.get("players") or {}).values()
+    if entries and "reading_rules" in data:  # A file may lack the label. The stored rules choose the same columns.
+        return True
+    has_player_keys = any(key in own for own in entries for key in PLAYER_KEYS)
+    return has_player_keys or bool(data.get("encoders")) or data.get("classes") is not None
+
+
 def _with_columns(content: dict[str, Any], file: RunPath) -> dict[str, Any]:
     """Sets `data.columns` of a stored experiment to the table columns that its run used.
 
@@ -118,6 +127,8 @@ def _with_columns(content: dict[str, Any], file: RunPath) -> dict[str, Any]:
     if not file.is_file() or not isinstance(data, dict) or not _names_table(data):
         return content
     if data.get("columns") is not None or data.get("schema") is not None:
+        return content
+    if _may_read_separately(data):  # The file lists neither columns of paths or texts, nor who has which column.
         return content
     try:
         used = [column["name"] for column in load_json(file, list) if column["variable"] is not None]

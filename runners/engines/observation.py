@@ -255,13 +255,13 @@ class Measurements:
             of the player. No regret is estimated if this number is 0, or before the first move.
         test: the test rows, or None. They are one batch for all players, or a mapping from each player to its test
             rows. Rows that lack some variables are given in separate batches.
-        label: the variable of `test` that holds the class. Test rows that hold text need no label.
+        label: the variable of `test` that holds the class. It is empty for unlabelled rows.
         baseline: whether to train a baseline for each player at the end. The baseline is the player's model trained on
             the player's own data alone, and the player's gain is measured against it. With `auto`, a baseline is
             trained only where it is cheap: for exponential families, tables, trees and n-grams.
 
     Raises:
-        ValueError: there are fewer than 2 measurements, a number is negative, the test rows have no label, or
+        ValueError: there are fewer than 2 measurements, a number is negative, the test rows lack `label`, or
             `baseline` is not `auto`, True or False.
     """
 

@@ -131,6 +131,10 @@ class Experiment(Section):
             return {**value, "model": {**model, "kind": DEFAULT_MIXTURE}}
         if all(own.get("source") != "table" for own in entries):
             return value
+        from .sections.data.media_tables import opens_media  # Other experiments load without the readers of tables.
+
+        if opens_media(without_versions(value)["data"]):
+            return {**value, "model": {**model, "kind": DEFAULT_MIXTURE}}
         averages = _exchange_of(value) != "data"
         return {**value, "model": {**model, "kind": "naive-bayes" if averages else "trees"}}
 

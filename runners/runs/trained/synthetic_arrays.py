@@ -15,6 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, Variable
+from ....games.data.classes import is_integer_label
 from ....games.data.sets.words import Alphabet
 from ....games.data.tables.columns import Column
 from ....games.data.tables.grid import PRESENT
@@ -120,6 +121,9 @@ def _conversion(
         return alphabet.decode, np.dtype(f"U{variable.size}"), ()
     if holds_integers(variable):
         return partial(with_integers, variable), np.dtype(np.int64 if complete else np.float64), variable.shape
+    if column is not None and is_integer_label(column) and complete:
+        labels = np.array(column.cells(range(variable.categories or 2)), np.int64)
+        return labels.take, labels.dtype, ()
     named = column is not None and column.kind == "categorical"
     if named or (variable.kind == "categorical" and not variable.shape and not complete):
         numbers = list(range(variable.categories or 2))

@@ -4,8 +4,13 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
+import numpy as np
+
 from .....games import Dataset
 from .....games.data.classes import class_names, with_classes, without_class
+from .....games.data.dataset import values_of
+from .....games.data.reading_rules import DataRule
+from .....games.data.values import Values, batch_with_gaps
 from ...experiment import Experiment
 from .keys import OWN_FILES
 
@@ -26,7 +31,7 @@ def is_own_data(experiment: Experiment, entry: Mapping[str, Any]) -> bool:
     """Returns whether the players with this entry in `data.players` read a user's data, and not a public data set."""
     section = experiment.data
     source = str(entry.get("source", section.source))
-    common = section.options if source == section.source else {}
+    common = section.source_options if source == section.source else {}
     return source in OWN_FILES or ":" in source or {**common, **entry}.get("file") is not None
 
 
@@ -46,6 +51,8 @@ def without_placeholder(experiment: Experiment, dataset: Dataset, placeholder: s
     """
     classes = experiment.data.classes
     label = dataset.label
+    if label is not None and placeholder.isdecimal() and DataRule.LABEL_VALUES in experiment.data.rules:
+        dataset = _without_number(dataset, label, int(placeholder))
     if label is None or not classes or not is_blind(experiment):
         return without_class(dataset, placeholder)
     if class_names(dataset.columns, dataset.batch.space[label]) == (placeholder,):
@@ -58,3 +65,15 @@ def with_public_classes(dataset: Dataset) -> Dataset:
     """Returns a data set whose class names count as declared, and not as taken from its rows."""
     columns = [replace(one, public=True) if one.variable == dataset.label else one for one in dataset.columns]
     return replace(dataset, columns=tuple(columns))
+
+
+def _without_number(dataset: Dataset, label: str, number: int) -> Dataset:
+    """Marks the label `number` as missing, if the classes have no names."""
+    if not isinstance(class_names(dataset.columns, dataset.batch.space[label]), int):
+        return dataset
+    parts = {part.variable.name: part for part in values_of(dataset)}
+    variable, values, missing = parts[label]
+    missing = missing | (values == number)
+    parts[label] = Values(variable, np.where(missing, 0, values), missing)
+    batch, gaps = batch_with_gaps(list(parts.values()))
+    return replace(dataset, batch=batch, gaps=gaps)

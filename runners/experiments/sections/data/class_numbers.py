@@ -52,8 +52,10 @@ def classes_in(dataset: Dataset) -> set[int]:
 def warn_of_untrained_classes(tests: Dataset, known: set[int]) -> None:
     """Warns if test rows have labels that no private row has, as when only one of the files counts from 1."""
     if unknown := sorted(classes_in(tests) - known):
+        names = {label: name for name, label in _words(tests).items()}
+        labels = [names.get(label, str(label)) for label in unknown]
         warn_misread(
-            f"the test rows of {tests.name} have the labels {abridged(list(map(str, unknown)), 6)}, which no private "
+            f"the test rows of {tests.name} have the labels {abridged(labels, 6)}, which no private "
             "row has; check that both number their classes alike"
         )
 

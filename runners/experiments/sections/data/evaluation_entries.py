@@ -31,7 +31,8 @@ def entry_of_tests(experiment: Experiment, own: dict[str, Any], test: Any) -> di
     if not other_file:
         require_other_rows(experiment, own, test)
     options = {key: value for key, value in own.items() if key != "test" and (key != "label" or value is not None)}
-    has_owners = other_file and (experiment.data.player or private.get("player")) and source not in ("audio", "images")
+    is_folder_of_media = source in ("audio", "images") and not str(test.get("file")).lower().endswith(".parquet")
+    has_owners = other_file and (experiment.data.player or private.get("player")) and not is_folder_of_media
     return {**options, **({"player": None} if has_owners else {}), **test}
 
 

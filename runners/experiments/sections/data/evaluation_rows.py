@@ -18,10 +18,11 @@ from .common_tests import common_tests, shares_test_rows
 from .evaluation_entries import entry_of_tests, require_other_rows
 from .imputation import OWN_MEDIAN, ROW_MEAN, cells_to_impute, imputation_notes, uses_medians
 from .keys import OWN_FILES
+from .label_values import labelled_like
 from .loading import (
     groups_of,
-    load_data,
     load_groups,
+    load_unmatched,
     naming_options,
     read_group,
     reads_separately,
@@ -98,7 +99,7 @@ def _given_tests(experiment: Experiment, groups: _Groups, test: dict[str, Any]) 
         private = load_groups(experiment, groups)
         if all(is_table(experiment, own) for own in groups) and not any(map(_has_arrays, private)):
             datasets = _tests_in_tables(experiment, groups, private, test)
-        elif any(map(_misses_all_labels, private)):
+        elif any(map(_misses_all_labels, private)) or (source == "images" and private[0].label is None):
             return _separate_tests(experiment, groups)
         else:
             datasets = _tests_in_files(experiment, groups, private, test)
@@ -155,7 +156,7 @@ def _tests_in_files(
         options = {**own, **({"player": None} if "file" in test and like.owners is not None else {}), **test}
         key = repr((sorted(options.items()), like.batch.space))
         if key not in tests:
-            rows = load_data(experiment, **options)
+            rows = labelled_like(load_unmatched(experiment, options), like)
             if like.label is None:
                 rows = without_label(rows)
             tests[key] = coded_like(scaled_like(experiment, rows, like), like.select(np.arange(0)))

@@ -23,6 +23,10 @@ OWN_FILES = ("audio", "images", "npz", "table", "text")
 DECLARABLE = ("adult", "breast-cancer", "census", "mfeat")
 """The built-in data sets whose loaders have the option `declared`. The others have only one form."""
 
+_FILE_KEYS = ("file", "label", "player", "columns", "drop")
+_KEYS_OF_DATA_SETS = {"census": ("file", "label", "columns"), "medmnist": ("file", "label")}
+"""The keys that describe a user's file, for each built-in data set whose loader can read one."""
+
 PLAYER_KEYS = ("source", "variable", "encoders", "unlabelled", "test")
 """The keys of an entry in `data.players` that are not options of its loader."""
 
@@ -39,13 +43,6 @@ _NOT_WITH_SYNTHETIC = Conflict(
     lambda s, e: s.source == "synthetic" and NOT_WITH_FAMILY.when(s, e), means_nothing("data.source synthetic")
 )
 _ONLY_WITH_SYNTHETIC = Conflict(lambda s, e: s.source != "synthetic", means_nothing("data.source {s.source}"))
-_NOT_WITH_CENSUS = Conflict(
-    lambda s, e: s.source == "census",
-    "{key} is for your own files; with data.source census set data.options.{name} instead",
-)
-_NOT_WITH_DATA_SET = Conflict(
-    lambda s, e: s.source not in ("synthetic", *OWN_FILES), means_nothing("data.source {s.source}")
-)
 _NOT_WITH_MIXED = Conflict(
     lambda s, e: s.source == "mixed", "{key} needs data.source; set that, or move it to the entries of data.players"
 )
@@ -74,6 +71,21 @@ _SHARES_ROWS = (
         "play",
     ),
 )
+
+
+def _file_keys(source: str) -> tuple[str, ...]:
+    """Returns the keys of the section that the loader of a source gets as options."""
+    if source in OWN_FILES or ":" in source:
+        return _FILE_KEYS
+    return _KEYS_OF_DATA_SETS.get(source, ())
+
+
+def _taken_by_source(name: str) -> Conflict:
+    def is_refused(section: "DataSection", _: object) -> bool:
+        names_common_label = name == "label" and section.separate
+        return section.source != "synthetic" and name not in _file_keys(section.source) and not names_common_label
+
+    return Conflict(is_refused, means_nothing("data.source {s.source}"))
 
 
 def _replaced_by_option(name: str) -> NoEffect:
@@ -158,14 +170,13 @@ class DataSection(_WithSchema):
         _NOT_WITH_MIXED,
     )
     file: Path | None = key(
-        None, "Your file.", _NOT_WITH_SYNTHETIC, _NOT_WITH_CENSUS, _NOT_WITH_DATA_SET, _replaced_by_option("file")
+        None, "Your file.", _NOT_WITH_SYNTHETIC, _taken_by_source("file"), _replaced_by_option("file")
     )
     label: str | None = key(
         None,
         "The file's class variable.",
         _NOT_WITH_SYNTHETIC,
-        replace(_NOT_WITH_CENSUS, when=lambda s, e: not s.separate and _NOT_WITH_CENSUS.when(s, e)),
-        replace(_NOT_WITH_DATA_SET, when=lambda s, e: not s.separate and _NOT_WITH_DATA_SET.when(s, e)),
+        _taken_by_source("label"),
         _replaced_by_option("label"),
     )
     classes: list[str] | Annotated[int, Field(ge=0, le=100_000)] | None = key(
@@ -182,20 +193,19 @@ class DataSection(_WithSchema):
     player: str | None = key(
         None,
         "The column or array that assigns rows to players.",
-        _NOT_WITH_DATA_SET,
+        _taken_by_source("player"),
         _NEEDS_TABLE,
         _replaced_by_option("player"),
     )
     columns: list[str] | None = key(
         None,
-        "The table columns to keep.",
-        _NOT_WITH_CENSUS,
-        _NOT_WITH_DATA_SET,
+        "The columns or arrays to keep.",
+        _taken_by_source("columns"),
         _NEEDS_TABLE,
         _replaced_by_option("columns"),
     )
     drop: list[str] = key(
-        [], "The table columns to remove.", _NOT_WITH_DATA_SET, _NEEDS_TABLE, _replaced_by_option("drop")
+        [], "The columns or arrays to remove.", _taken_by_source("drop"), _NEEDS_TABLE, _replaced_by_option("drop")
     )
     split: SplitSection = key(SplitSection(), "", _NOT_WITH_SYNTHETIC, label="data partition")
     holdout: float = key(0.2, "The fraction of rows held out.", label="held-out fraction of the rows", ge=0, lt=1)
@@ -356,6 +366,18 @@ class DataSection(_WithSchema):
     def sources(self) -> set[str]:
         """The sources that the section names, for all players or for some."""
         return {self.source, *(str(own["source"]) for own in self.players.values() if "source" in own)} - {"mixed"}
+
+    @property
+    def source_options(self) -> dict[str, Any]:
+        """`options`, with the keys such as `file` that a data set or a user's loader takes as options."""
+        if self.source in OWN_FILES:  # For these, see `file_options`.
+            return self.options
+        keys = {name: getattr(self, name) for name in _file_keys(self.source) if getattr(self, name)}
+        if "file" in keys:
+            keys["file"] = str(self.file)
+        if self.separate:
+            keys.pop("label", None)  # It is then the name that all players give their label.
+        return {**keys, **self.options}
 
     @property
     def separate(self) -> bool:

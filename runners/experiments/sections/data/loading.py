@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import Any, TypeVar
 
 from .....games import Dataset, Space
+from .....games.data.errors import EmptyLabel
 from .....games.data.matching import with_same_kinds, with_same_words
 from .....games.data.reading_rules import DataRule
 from .....games.data.sets.words import Lexicon
@@ -16,9 +17,11 @@ from .....topology import UnknownNameError
 from ...experiment import Experiment, ExperimentError, inputs_of
 from ..player_names import by_player
 from .agreement import in_agreement, with_same_coding
+from .evaluation_entries import entry_of_tests
 from .imputation import with_row_means
 from .integers import with_real_integers
 from .keys import NO_DATA_SET, OWN_FILES
+from .label_values import as_integers, has_integer_labels, with_label_values
 from .sources import (
     LOADERS,
     file_options,
@@ -62,15 +65,19 @@ def entries_of(key: str, section: Mapping[str, T], players: Sequence[Hashable]) 
 def load_groups(experiment: Experiment, groups: Sequence[dict[str, Any]]) -> list[Dataset]:
     """Loads the data set of each group of players. All of the data sets get the same category names."""
     section = experiment.data
-    if reads_separately(experiment) or (section.players and any(is_flat_folder(experiment, own) for own in groups)):
-        return in_agreement(experiment, [read_group(experiment, own) for own in groups])
+    if reads_separately(experiment) or any(is_flat_folder(experiment, own) for own in groups):
+        return _load_separately(experiment, groups)
     try:
         return _load_alike(experiment, groups)
-    except UnknownNameError:
-        if not section.players or section.source not in OWN_FILES or section.label is None:
+    except (UnknownNameError, EmptyLabel):
+        if section.source not in OWN_FILES:
+            raise
+        some_may_lack_label = bool(section.players) and section.label is not None
+        has_default_label = section.source == "images" and not (section.label or section.options.get("label"))
+        if not (some_may_lack_label or has_default_label):
             raise
     # A file may lack the label. Any other unknown name is reported again.
-    return in_agreement(experiment, [read_group(experiment, own) for own in groups])
+    return _load_separately(experiment, groups)
 
 
 def reads_separately(experiment: Experiment) -> bool:
@@ -96,18 +103,26 @@ def load_data(experiment: Experiment, **options: Any) -> Dataset:
 
     `options` override `data.options`.
     """
+    if experiment.data.source == "synthetic":
+        raise ExperimentError(NO_DATA_SET)
+    are_arrays = experiment.data.source in ARRAY_SOURCES and not is_table(experiment, options)
+    if are_arrays or reads_separately(experiment):
+        return load_groups(experiment, [options])[0]
+    return load_unmatched(experiment, options)
+
+
+def load_unmatched(experiment: Experiment, options: dict[str, Any]) -> Dataset:
+    """Loads `data.source` with further options, and leaves its classes as the loader made them."""
     section = experiment.data
     if section.source == "synthetic":
         raise ExperimentError(NO_DATA_SET)
-    if reads_separately(experiment):
-        return load_groups(experiment, [options])[0]
     with naming_options("data.options"):
         if section.source in LOADERS:
             source, arguments = file_options(experiment, options)
             dataset = LOADERS[source][0](**arguments)
             return _for_models(experiment, with_row_means(experiment, dataset), options)
         try:
-            dataset = load_data_set(experiment, section.source, {**section.options, **options})
+            dataset = load_data_set(experiment, section.source, {**section.source_options, **options})
         except OSError as error:
             raise ExperimentError(
                 f"the files of data set {section.source!r} cannot be read ({error!s:.200}); check their disk, and "
@@ -162,19 +177,37 @@ def naming_options(where: str) -> Iterator[None]:
         ) from error
 
 
+def _load_separately(experiment: Experiment, groups: Sequence[dict[str, Any]]) -> list[Dataset]:
+    datasets = [read_group(experiment, own) for own in groups]
+    agreed = in_agreement(experiment, with_label_values(experiment, datasets, _test_files(experiment, groups)))
+    if experiment.data.classes and has_integer_labels(experiment, datasets):
+        return [as_integers(dataset) for dataset in agreed]
+    return agreed
+
+
+def _test_files(experiment: Experiment, groups: Sequence[dict[str, Any]]) -> Iterator[Dataset]:
+    """Yields each distinct test set that the groups name, as its loader reads it."""
+    entries = {}
+    for own in groups:
+        if (test := own.get("test", experiment.data.test)) is not None:
+            entry = entry_of_tests(experiment, own, test)
+            entries[repr(entry)] = entry
+    for entry in entries.values():
+        yield read_group(experiment, entry)
+
+
 def _load_alike(experiment: Experiment, groups: Sequence[dict[str, Any]]) -> list[Dataset]:
     """Loads data sets of one source. Tables are read as one, so that they share their categories and scales."""
     if len(groups) < 2 or not all(is_table(experiment, options) for options in groups):
-        datasets = with_same_coding(experiment, [load_data(experiment, **options) for options in groups])
+        datasets = with_same_coding(experiment, [load_unmatched(experiment, options) for options in groups])
         source = experiment.data.source
         numbered = source == "images" and len({tuple(c.words for c in one.columns) for one in datasets}) == 1
         if not has_schema(experiment) and not numbered:  # declared words keep their order, and so do numbered classes
             datasets = with_same_words(datasets)
-        return (
-            with_same_kinds(datasets)
-            if source in ARRAY_SOURCES and DataRule.MATCHED_KINDS in experiment.data.rules
-            else datasets
-        )
+        datasets = with_label_values(experiment, datasets, _test_files(experiment, groups))
+        if source in ARRAY_SOURCES and DataRule.MATCHED_KINDS in experiment.data.rules:
+            return with_same_kinds(datasets)
+        return datasets
     with naming_options("data.players"):
         datasets = load_tables([file_options(experiment, options)[1] for options in groups])
     return [with_noise(experiment, dataset, options) for dataset, options in zip(datasets, groups, strict=True)]

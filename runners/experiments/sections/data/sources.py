@@ -5,6 +5,7 @@ In this module, `own` is the group's entry in `data.players`.
 
 import inspect
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -12,6 +13,7 @@ from typing import Any
 from .....games import Dataset, load_dataset
 from .....games._compat.rule_versions import with_named_rules
 from .....games.data.classes import renamed, without_label
+from .....games.data.errors import EmptyLabel
 from .....games.data.folder_parts import training_folder
 from .....games.data.images import load_images
 from .....games.data.media.encoders import Encoder
@@ -36,9 +38,9 @@ from .keys import DECLARABLE, OWN_FILES, PLAYER_KEYS
 _TABLE = "file label player kinds columns drop decimal day_first header encoding sheet schema rules_version"
 
 LOADERS: Mapping[str, tuple[Callable[..., Dataset], str]] = {
-    "npz": (load_npz, "file label player classes binarize part channels_first rules_version"),
+    "npz": (load_npz, "file label player columns drop classes binarize part channels_first rules_version"),
     "table": (load_table, _TABLE),
-    "images": (load_images, "file size binarize colour"),
+    "images": (load_images, "file label size binarize colour"),
     "images in Parquet": (load_parquet_images, "file label player column classes size binarize colour"),
     "text": (load_texts, "file label player hub column by length long encoding"),
 }
@@ -54,6 +56,11 @@ _WITH_MEDIA: Mapping[str, tuple[Callable[..., Dataset], str]] = {
 }
 """The loaders that `read_source` uses in place of those in `LOADERS`. They also take `encoders`."""
 
+_INSTEAD = {
+    "player": "give each player a folder in data.players, or list the files and their owners in a table",
+    **dict.fromkeys(("columns", "drop"), "leave it out, as only one variable is read beside the label"),
+}
+"""The remedy for each key of the section `data` that some loaders cannot apply."""
 
 _NO_CLASS = "\x01"
 """The class that texts without a label have while they are read."""
@@ -150,7 +157,7 @@ def source_of(experiment: Experiment, own: Mapping[str, Any]) -> str:
 def options_of(experiment: Experiment, own: Mapping[str, Any]) -> dict[str, Any]:
     """Returns the options of a group's loader. `data.options` applies only to groups with the source `data.source`."""
     section = experiment.data
-    common = section.options if own.get("source", section.source) == section.source else {}
+    common = section.source_options if own.get("source", section.source) == section.source else {}
     return {**common, **{key: value for key, value in own.items() if key not in PLAYER_KEYS}}
 
 
@@ -172,6 +179,8 @@ def file_options(
     if source == "images" and str(arguments.get("file")).lower().endswith(".parquet"):
         source = "images in Parquet"
     for option in arguments:
+        if option in _INSTEAD and option not in loaders[source][1].split():
+            raise ExperimentError(f"data.{option} means nothing with data.source {source}; {_INSTEAD[option]}")
         require_name(f"option of data.source {source},", option, loaders[source][1].split())
     if "file" not in arguments and "hub" not in arguments:
         key = "its player a `file` in data.players" if "source" in own else "data.file"
@@ -209,6 +218,10 @@ def _with_implied_options(experiment: Experiment, source: str, given: Mapping[st
         arguments.setdefault("rules", rules)
     if source == "npz":
         arguments.setdefault("channels_first", DataRule.CHANNELS_FIRST in arguments["rules"])
+    if source in ("npz", "images in Parquet"):
+        arguments["signed_labels"] = DataRule.LABEL_VALUES in rules
+    if source in ("audio", "images"):
+        arguments.pop("label", None)  # The subfolders are the classes.
     if source in ("audio", "images", "text") and arguments.get("file") and DataRule.FOLDER_PARTS in rules:
         arguments["file"] = training_folder(Path(arguments["file"]))
     return arguments
@@ -234,7 +247,6 @@ def _read_file(
     source, arguments = file_options(experiment, {"source": source_of(experiment, own), **options}, loaders)
     load = loaders[source][0]
     if source in ("audio", "images"):
-        arguments.pop("label", None)
         return load(**arguments, variable=own.get("variable") or "x", encoders=encoders)
     if source == "table":
         arguments["encoders"] = encoders
@@ -242,11 +254,19 @@ def _read_file(
         encoded = encoders.get(own.get("variable") or "text") is not None and arguments.get("by") != "length"
         arguments = {**(_ENCODED_TEXT if encoded else {}), **arguments, "no_class": _NO_CLASS}
     label = arguments.pop("label", None) or label_name(experiment)
+    unlabelled = {key: value for key, value in arguments.items() if key != "classes"}
     try:
         dataset = load(**arguments, label=label)
     except UnknownNameError:
         if own.get("label"):
             raise
         # Any other unknown name is reported again by this call.
-        dataset = load(**{key: value for key, value in arguments.items() if key != "classes"})
+        dataset = load(**unlabelled, label=None)
+    except EmptyLabel:
+        if is_blind(experiment):  # One label in one row would change the variables that the player has.
+            raise
+        if source in ("table", "npz"):
+            unlabelled["drop"] = [*arguments.get("drop", ()), label]
+        dataset = load(**unlabelled, label=None)
+        dataset = replace(dataset, columns=tuple(c for c in dataset.columns if c.name != label))
     return without_placeholder(experiment, dataset, _NO_CLASS)

@@ -193,8 +193,8 @@ def test_tests_come_from_one_place_and_have_labels(tmp_path: Path) -> None:
     path = tmp_path / "rows.npz"
     np.savez(path, x=np.random.default_rng(0).normal(size=(60, 2)), c=np.arange(60) % 2)
     for settings, message in (
-        (["data.source=table", "data.test={part: test}"], "option 'test' means nothing with data.source table"),
-        (["data.test_share=0.5"], "data.test_share needs labels, but data set 'rows' has none"),
+        (["data.source=table", "data.test={part: test}"], "only .npz files and built-in data sets have parts"),
+        (["data.label=c", "data.test_share=0.001"], "data.test_share leaves no labelled row to test on"),
     ):
         (tmp_path / "one.yaml").write_text(
             "name: one\ntopology: {generator: complete, arguments: {n: 2}}\n"

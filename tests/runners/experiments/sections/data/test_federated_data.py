@@ -101,7 +101,7 @@ def test_a_test_file_gets_the_codes_of_the_private_rows():
     [
         ({"source": "npz", "file": "a.npz", "test": {"file": "./a.npz"}}, "chooses the same rows"),
         ({"source": "npz", "file": "a.npz", "test": {"part": "train"}}, "among the private rows"),
-        ({"source": "npz", "file": "a.csv", "test": {"file": "b.csv"}}, "means nothing with a table"),
+        ({"source": "npz", "file": "a.csv", "test": {"file": "./a.csv"}}, "chooses the same rows"),
         ({"source": "mnist", "options": {"part": "train"}, "test": {"part": "validation"}}, "among the private rows"),
     ],
 )

@@ -85,8 +85,8 @@ def test_a_list_needs_one_number_per_player(plan):
 
 def test_another_census_file_plays_once_the_graph_has_one_player_per_district(tmp_path):
     (tmp_path / "acs.csv").write_text("PUMA,SEX\n" + "north,1\nnorth,2\nsouth,2\n" * 10)
-    with pytest.raises(ExperimentError, match=r"set data\.options\.file instead"):
-        build_game(load_experiment("census", [f"data.file={tmp_path / 'acs.csv'}"]))
+    with pytest.raises(ValueError, match=r"topology\.arguments\.n=2"):
+        build_game(load_experiment("census", [f"data.file={tmp_path / 'acs.csv'}", "data.columns=[SEX]"]))
     settings = [f"data.options={{file: {tmp_path / 'acs.csv'}, columns: [SEX]}}", "data.train_rows=4"]
     with pytest.raises(ValueError, match=r"topology\.arguments\.n=2"):
         build_game(load_experiment("census", settings))

@@ -65,7 +65,7 @@ def _found_names(experiment: Experiment, datasets: Sequence[Dataset], tests: Ite
         return []
     names = set[str]().union(*map(_labels_in, datasets))
     if not all(map(is_number, names)):
-        return []
+        return sorted(names) if signed else []
     if not signed and _keeps_positions(experiment, datasets, names):
         return []
     names.update(name for rows in tests for name in _labels_in(rows) if is_number(name))

@@ -192,8 +192,12 @@ def test_wrong_requests_are_refused_by_name(settings: list[str], error: type[Exc
 def test_tests_come_from_one_place_and_have_labels(tmp_path: Path) -> None:
     path = tmp_path / "rows.npz"
     np.savez(path, x=np.random.default_rng(0).normal(size=(60, 2)), c=np.arange(60) % 2)
+    (tmp_path / "rows.csv").write_text("x\n" + "0.5\n1.5\n" * 30)
     for settings, message in (
-        (["data.source=table", "data.test={part: test}"], "only .npz files and built-in data sets have parts"),
+        (
+            ["data.source=table", "data.file=rows.csv", "data.test={part: test}"],
+            "only .npz files and built-in data sets have parts",
+        ),
         (["data.label=c", "data.test_share=0.001"], "data.test_share leaves no labelled row to test on"),
     ):
         (tmp_path / "one.yaml").write_text(

@@ -89,6 +89,7 @@ class ModelTags:
         refits: whether each call of `learn` is a cheap fit from scratch. Gains are then measured by default.
         few_exchanges: whether one call of `learn` takes up all that a message holds, so that a few large messages are
             better than many small ones. An experiment then derives the length of the run and the size of messages.
+            Outside studies, one fit on the private rows is then the default baseline.
         large: whether the model is too large to be built only for inspection. It must keep the space that it is given.
             Its options `model` and `tokenizer` may name files on Hugging Face's hub.
 

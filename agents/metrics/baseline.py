@@ -29,10 +29,11 @@ from ..streams import stream
 from .gains import Gains, class_variable, compare
 from .scores import model_failures, most_densities, visible_rows, visible_variables
 
-Baseline: TypeAlias = bool | Literal["auto"]
+Baseline: TypeAlias = bool | Literal["auto", "cheap"]
 """Whether to compute a player's baseline. The baseline is the player's model trained on the private rows alone.
 
-With `auto`, the baseline is computed only for models that are cheap to train.
+With `auto`, the baseline is computed for models that are cheap to train or need only one fit. Studies and audits play
+many games, so they use `cheap`, which leaves out the second group.
 """
 
 NO_ROWS = "there are no held-out or test rows; set data.holdout, or give a very small player more rows"
@@ -85,26 +86,27 @@ def compare_with_baseline(
 
     Arguments:
         player: the player at the end of a run.
-        baseline: whether to train the baseline. With `auto`, it is trained only if the model is cheap to train.
+        baseline: whether to train the baseline. See `Baseline`.
         test: the player's test rows, or None.
         label: the class variable of the test rows.
         streamed: whether the player drew new private rows for each move. It applies only to a player with a data stream
             (`PlayerSpec.stream`).
         states: whether to include the `state()` of both models in the result. The states are included only if the model
-            is cheap to train.
+            gets a baseline by default, and was not compared on test rows.
     """
     if (obstacle := _obstacle(player, baseline, test)) is not None:
         return _unmeasured(obstacle)
     model, held_out = player.model, player.spec.holdout_parts
     try:
         with model_failures(player, "the baseline"):
-            train = partial(train_alone, player, streamed=streamed, last_fits=baseline == "auto")
+            train = partial(train_alone, player, streamed=streamed, last_fits=baseline is not True)
             alone, noisy = train(private=False), None if accountant_of(model) is None else train(private=True)
             own_label = class_variable(model, player.spec)
             gains = compare_on_own_rows(player, model, alone, held_out, own_label, test, label, noisy=noisy)
     except ModelError as error:
         return BaselineResult(Gains(note=error.cause))
-    if not states or not is_cheap(model):
+    tested = any(gain.rows == "test" for gain in gains.measured)
+    if not states or tested or not gets_baseline(model, "auto"):
         return BaselineResult(gains)
     return BaselineResult(gains, (model.state(), alone.state()), None if noisy is None else noisy.state())
 
@@ -171,6 +173,8 @@ def train_alone(
     if last_fits and _is_refitted(model):
         complete = all(len(part.space.names) == len(model.space.names) for part in player.data)
         moves = moves[-1 if complete else -_REFITS :]
+    elif last_fits and _needs_one_fit(model):
+        moves = moves[-1:]
     settles, mean = drawn is None and _is_family(model), None
     for move in moves:
         rows = player.data if drawn is None or not move else new_rows(player.data, drawn, *player.key, move)
@@ -197,16 +201,28 @@ def _obstacle(player: Player, baseline: Baseline, test: Batch | Sequence[Batch] 
         return "the player has too few rows to train its model alone"
     if not player.ready or not (player.data or spec.model is None or spec.start == "reference"):
         return "a player without private rows has no model of its own to compare with"
-    if baseline == "auto" and not is_cheap(player.model):
+    if not gets_baseline(player.model, baseline):
         return (
             f"the baseline trains each {name} again; request it with play.baseline=true or Measurements(baseline=True)"
         )
     return None
 
 
+def gets_baseline(model: GenerativeModel, baseline: Baseline) -> bool:
+    """Returns whether a model is also trained alone under the setting `baseline`."""
+    if isinstance(baseline, bool):
+        return baseline
+    return is_cheap(model) or (baseline == "auto" and _needs_one_fit(model))
+
+
 def is_cheap(model: GenerativeModel) -> bool:
     """Returns whether a model is cheap to retrain on the private rows alone, with a few fits in closed form."""
     return _is_family(model) or _is_refitted(model)
+
+
+def _needs_one_fit(model: GenerativeModel) -> bool:
+    """Returns whether one call of `learn` trains a model fully, so that its first fit is its baseline."""
+    return tags_of(type(model)).few_exchanges
 
 
 def _is_refitted(model: GenerativeModel) -> bool:

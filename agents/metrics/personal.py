@@ -11,7 +11,7 @@ from ..models.protocol import GenerativeModel, HasLogDensity, State
 from ..personal.building import personal_variables
 from ..personal.training import rows_over, train_personal
 from ..player import Player
-from .baseline import BASELINE_OFF, NO_ROWS, Baseline, BaselineResult, compare_on_own_rows, is_cheap
+from .baseline import BASELINE_OFF, NO_ROWS, Baseline, BaselineResult, compare_on_own_rows, gets_baseline
 from .gains import Gains
 from .scores import Scores, score_model, visible_variables
 
@@ -126,7 +126,8 @@ def _obstacle(
     if not player.data:
         return "a player without private rows has no model of its own to compare with"
     small = player.spec.rows * sum(v.size for v in model.space) <= _CHEAP_VALUES
-    if baseline == "auto" and not (is_cheap(model) or (isinstance(cast("object", model), SklearnClassifier) and small)):
+    is_small_classifier = small and isinstance(cast("object", model), SklearnClassifier)
+    if not is_small_classifier and not gets_baseline(model, baseline):
         return (
             "the baseline trains each personal model again; request it with play.baseline=true or "
             "Measurements(baseline=True)"

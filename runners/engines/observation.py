@@ -259,7 +259,7 @@ class Measurements:
         label: the variable of `test` that holds the class. Test rows that hold text need no label.
         baseline: whether to train a baseline for each player at the end. The baseline is the player's model trained on
             the player's own data alone, and the player's gain is measured against it. With `auto`, a baseline is
-            trained only where it is cheap: for exponential families, tables, trees and n-grams.
+            trained only where it is cheap: for exponential families, tables, trees, n-grams and low-rank mixtures.
 
     Raises:
         ValueError: there are fewer than 2 measurements, a number is negative, the test rows have no label, or
@@ -274,7 +274,7 @@ class Measurements:
     baseline: Baseline = "auto"
 
     def __post_init__(self) -> None:
-        if self.baseline != "auto" and not isinstance(self.baseline, bool):
+        if self.baseline not in ("auto", "cheap") and not isinstance(self.baseline, bool):
             raise ValueError(f"baseline is {self.baseline!r}, expected 'auto', True or False")
         if self.count < 2 or self.rows < 0 or self.regret_steps < 0:
             raise ValueError(

@@ -76,7 +76,7 @@ def _until_end(plan: Experiment) -> dict[str, str]:
 
 def _no_final_accuracy(plan: Experiment) -> str:
     # Without test rows, the final accuracy comes from the comparison with training alone on the held-out rows.
-    scores_expensive_generators = not personal_models_of(plan) and _scores_expensive_models(plan)
+    scores_expensive_generators = not personal_models_of(plan) and _all_lack(_is_rebuilt, _scored_kinds(plan))
     if _no_holdout(plan) or _no_baseline(plan) or scores_expensive_generators:
         return _both(_no_classifier(plan), _no_test_rows(plan))
     return _no_classifier(plan)
@@ -200,6 +200,11 @@ def _classifies(kind: ModelKind) -> bool:
 
 def _is_cheap(kind: ModelKind) -> bool:
     return kind.tags.refits or _is_family(kind)
+
+
+def _is_rebuilt(kind: ModelKind) -> bool:
+    """Returns whether the driver rebuilds a model and its baseline, to score them on all held-out rows."""
+    return _is_cheap(kind) or kind.tags.few_exchanges
 
 
 def _is_family(kind: ModelKind) -> bool:

@@ -125,6 +125,8 @@ def _play(base: Mapping[str, Any], trial: Trial, *, keep_messages: bool = False)
     for all players.
     """
     ready = prepare(experiment_of(dict(base), settings=trial.settings))
+    if ready.measurements.baseline == "auto":
+        ready = replace(ready, measurements=replace(ready.measurements, baseline="cheap"))
     plan = ready.plan
     published = None
     if keep_messages and isinstance(ready.game, Game):

@@ -32,7 +32,7 @@ from .scores import model_failures, most_densities, visible_rows, visible_variab
 Baseline: TypeAlias = bool | Literal["auto", "cheap"]
 """Whether to compute a player's baseline. The baseline is the player's model trained on the private rows alone.
 
-With `auto`, the baseline is computed for models that are cheap to train or need only one fit. Studies and audits play
+With `auto`, the baseline is computed for models that are cheap to train or need only one fit. Studies play
 many games, so they use `cheap`, which leaves out the second group.
 """
 

@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Final, Literal, NamedTuple, TypeAlias, cast
 
@@ -167,6 +168,27 @@ def compare(
         with_noise = {gain.metric: gain.alone for gain in compare(played, noisy, parts, rows, label, most).measured}
         gains = [replace(gain, alone_with_noise=with_noise.get(gain.metric)) for gain in gains]
     return Gains(tuple(gains), note)
+
+
+def model_metrics(
+    model: GenerativeModel, parts: Sequence[Batch], label: str | None, most: int | None = None
+) -> dict[str, float]:
+    """Returns the metrics that apply to one model, on the rows that `compare` uses with the same arguments."""
+    metrics = class_metrics(model, parts, label)
+    if parts and isinstance(model, HasLogDensity):
+        dense = parts if most is None else thinned(parts, most)
+        with suppress(BoundaryError):  # A model on the boundary of its family has no log-density.
+            metrics["log_likelihood"] = float(np.concatenate([model.log_density(part) for part in dense]).mean())
+    return metrics
+
+
+def class_metrics(model: GenerativeModel, parts: Sequence[Batch], label: str | None) -> dict[str, float]:
+    """Returns the accuracy of one model, and its AUC for two classes. The result is empty if it cannot classify."""
+    found = _classify(model, parts, label)
+    if found is None:
+        return {}
+    against_itself = _class_gains("held_out", found.classes, found.probabilities, found.probabilities)
+    return {gain.metric: gain.played for gain in against_itself}
 
 
 def class_variable(model: GenerativeModel, spec: PlayerSpec) -> str | None:

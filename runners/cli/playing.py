@@ -33,7 +33,14 @@ def prepare_run(stack: contextlib.ExitStack, plan: "Experiment", out: str | None
 
 
 def play_run(
-    ready: "Prepared", directory: "Run", term: Terminal, *, resumed: bool = False, changed: bool = False
+    ready: "Prepared",
+    directory: "Run",
+    term: Terminal,
+    *,
+    resumed: bool = False,
+    changed: bool = False,
+    details: bool = False,
+    pooled: bool = False,
 ) -> None:
     """Plays an experiment to its end, and prints the results.
 
@@ -43,12 +50,17 @@ def play_run(
         directory: the run directory, which this process has locked.
         resumed: whether the run continues from its latest checkpoint.
         changed: whether the settings differ from the stored settings, for example because the run is extended.
+        details, pooled: the options `--details` and `--pooled`.
     """
     from ...agents.garbage import space_out_collections
     from ...games import Game
+    from ..runs.driver_scores import require_pooling
     from ..runs.progress import ProgressDisplay
     from ..runs.session import Session
 
+    if pooled:
+        with term.request():
+            require_pooling(ready)
     if isinstance(ready.game, Game):
         space_out_collections(len(ready.game.specs))
     with ProgressDisplay(term.console) as progress:
@@ -57,19 +69,36 @@ def play_run(
             with term.request():
                 session.restore(changed=changed)
         outcome = _play_or_exit(session, directory, term)
-    show_run(outcome, ready, directory, term, incomplete=directory._incomplete)
+    if pooled:
+        add_pooled(outcome, ready, directory, term)
+    show_run(outcome, ready, directory, term, incomplete=directory._incomplete, details=details)
+
+
+def add_pooled(outcome: "Outcome", ready: "Prepared", directory: "Run", term: Terminal) -> None:
+    """Adds the pooled result to a finished run. A failure is only a warning, because the game has its results."""
+    from ..runs.driver_scores import keep_pooled_scores
+
+    term.say("training one model on the rows of all players")
+    try:
+        keep_pooled_scores(directory, ready, outcome)
+    except Exception as error:
+        term.say(f"no pooled result: {type(error).__name__}: {error}", "yellow")
 
 
 def show_run(
-    outcome: "Outcome", ready: "Prepared", directory: "Run", term: Terminal, *, incomplete: bool = False
+    outcome: "Outcome",
+    ready: "Prepared",
+    directory: "Run",
+    term: Terminal,
+    *,
+    incomplete: bool = False,
+    details: bool = False,
 ) -> None:
     """Writes the plots of a run, and prints its results. The program then fails if the storage refused a file.
 
     `incomplete` is whether it refused one at the end of play.
     """
     from ..reports.figures import draw_run
-    from .output.players import player_table
-    from .output.summary import run_summary
 
     pictures: Sequence[Any] = ()
     written = directory.ended
@@ -79,16 +108,52 @@ def show_run(
         if isinstance(error, OSError):
             written = False
         term.say(f"no figure: {type(error).__name__}: {error}", "yellow")
-    term.answer(outcome.summary(), [run_summary(outcome), "", player_table(outcome, term.width), ""])
+    closing = _closing_lines(ready, directory, pictures, details=details)
+    _print_results(outcome, directory, term, closing, details=details)
     if incomplete:
         term.fail(f"not all results are stored; free disk space, then run: {_resume_command(directory)}", 1)
-    term.console.print(f"written to {directory.path}: records, summary.json, players.json")
-    for picture in pictures:
-        term.say(f"figure: {picture}")
-    if ready.plan.audit.batches:
-        term.say(f"next: nashgossip audit {directory.path}")
+    for line in closing:
+        term.say(line)
     if not written:
         term.fail(f"free disk space, then run: nashgossip conclude {directory.path}", 1)
+
+
+def _closing_lines(ready: "Prepared", directory: "Run", pictures: Sequence[Any], *, details: bool) -> list[str]:
+    """Returns the lines that name the files of a run, and the next commands."""
+    if details:
+        lines = [f"written to {directory.path}: records, summary.json, players.json"]
+        lines += [f"figure: {picture}" for picture in pictures]
+    else:
+        lines = [f"written to {directory.path}; more: --details, nashgossip report"]
+        lines += [f"figure: {picture}" for picture in pictures[-1:]]
+    if ready.plan.audit.batches:
+        lines.append(f"next: nashgossip audit {directory.path}")
+    return lines
+
+
+def _print_results(
+    outcome: "Outcome", directory: "Run", term: Terminal, closing: Sequence[str], *, details: bool
+) -> None:
+    """Prints the answer. Without `details`, it leaves room on the screen for the lines `closing`."""
+    from ..reports.answer.building import answer_of_outcome
+    from ..runs.driver_scores import read_scores
+    from .output.answer import answer_table, lines_left, short_summary
+    from .output.players import player_table
+    from .output.summary import main_warnings, run_summary
+
+    with term.request():
+        answer = answer_of_outcome(outcome, read_scores(directory))
+    parts: list[Any] = []
+    if details:
+        if answer.comparisons:
+            parts.append(answer_table(answer, term.width))
+        parts += [run_summary(outcome), "", player_table(outcome, term.width), ""]
+    else:
+        parts.append(short_summary(answer, main_warnings(outcome), term.width, lines_left(closing, term.width)))
+    summary = outcome.summary()
+    if answer.pooled:
+        summary["pooled_training"] = answer.pooled
+    term.answer(summary, parts)
 
 
 def _play_or_exit(session: "Session", directory: "Run", term: Terminal) -> "Outcome":

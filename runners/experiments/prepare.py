@@ -308,7 +308,7 @@ def build_measurements(experiment: Experiment, players: Sequence[Hashable]) -> M
     play = experiment.play
     # With `pool` and `distil` a player's rows include those of others, so training on them is not training alone.
     mixed = experiment.data.pool or experiment.data.distil
-    baseline = False if mixed or _others_train_on_held_out_rows(experiment, players) else play.baseline
+    baseline = False if mixed or others_train_on_held_out_rows(experiment, players) else play.baseline
     datasets = load_tests(experiment, players)
     if datasets is None:
         return Measurements(play.measure, play.measurements, play.regret_steps, baseline=baseline)
@@ -340,7 +340,7 @@ def _restricted(rows: Batch | tuple[Batch, ...], names: set[str]) -> tuple[Batch
     return tuple(part.restrict(Space(tuple(v for v in part.space if (v.gap_of or v.name) in names))) for part in parts)
 
 
-def _others_train_on_held_out_rows(experiment: Experiment, players: Sequence[Hashable]) -> bool:
+def others_train_on_held_out_rows(experiment: Experiment, players: Sequence[Hashable]) -> bool:
     """Returns whether several players receive the whole data set and hold out different rows of it."""
     data = experiment.data
     if data.split.kind != "whole" or not (data.holdout or data.train_rows is not None):

@@ -31,6 +31,7 @@ from ..runs.axes import timeline_of
 from ..runs.records import evenly_spaced
 from ..runs.run import Run
 from ..runs.samples import Sheet, read_sheets, read_story
+from .answer.building import answer_of_run
 from .frame import MOST_FAILURES, MOST_ROWS, PageTable, png_url, render_page
 from .layout import Drawing, drawing_of
 from .numbers import number_text
@@ -85,6 +86,7 @@ def page_of(view: Run, drawing: Drawing | None, *, live: str | None = None, axis
         ended=view.ended,
         about=view.about and {key: value for key, value in view.about.items() if key != "consent"},
         notes=view.notes,
+        answer=answer_of_run(view),
         headline=view.headline,
         played=_played(view),
         predicted=_predicted(view),
@@ -311,7 +313,7 @@ def _gain_section(view: Run) -> dict[str, Any] | None:
     """
     summary = (view.summary or {}).get("gain", {})
     cells = [[rows, *line] for rows, lines in gain_cells(summary) for line in lines]
-    if not cells and summary.get("note") is None:
+    if not cells:  # The answer gives the reason.
         return None
     table = PageTable("Means over the honest players, and how many gained and lost", ["rows", *GAIN_HEADS], cells)
     figure = draw_gains(view)

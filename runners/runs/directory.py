@@ -11,6 +11,7 @@ from ..storage.paths import RunPath, StorageError, reaching
 from ..storage.stored import holds_run, holds_study
 
 RESEMBLANCE = "resemblance.json"
+DRIVER_SCORES = "scores.json"
 QUALITY = "quality.json"
 WRITTEN = "written.jsonl"
 

@@ -17,11 +17,22 @@ from .records import (
 )
 
 
+def agreement_with_theory(outcome: Outcome) -> str:
+    """Returns a phrase on whether the convergence rate and the noise floor agree with their predictions."""
+    names = {"rate": "convergence rate", "floor": "noise floor"}
+    comparisons = outcome.diagnosis.comparisons
+    for verdict in ("disagrees", "agrees"):
+        if found := [names[one.figure] for one in comparisons if one.verdict == verdict]:
+            return f"{verdict} on the {' and the '.join(found)}"
+    return "not tested"
+
+
 def _diagnosis_values(outcome: Outcome) -> dict[str, Any]:
     diagnosis = outcome.diagnosis
     return {
         "outcome": diagnosis.outcome,
         "headline": outcome.headline,
+        "theory": agreement_with_theory(outcome),
         "reasons": list(diagnosis.reasons),
         "signatures": [{**vars(sign), "players": [str(p) for p in sign.players]} for sign in diagnosis.signatures],
         "sender_scores": None if diagnosis.senders is None else diagnosis.senders.scores.tolist(),

@@ -38,6 +38,7 @@ from ..storage.directory import write_consent
 from ..storage.growing_table import RecordsError
 from ..storage.paths import RunPath
 from .checkpointing import checkpointing_of
+from .driver_scores import keep_held_out_accuracies
 from .interruption import interruptible
 from .introduction import introduce
 from .progress import Progress, optional_display, showing_play
@@ -409,6 +410,8 @@ class Session:
 
     def _write_results(self, steps: Playthrough) -> Outcome:
         outcome = steps.outcome()
+        with self._optional("the accuracy on held-out rows is missing"):
+            keep_held_out_accuracies(self._run, self._ready, outcome)
         for name, error in self._files.write_results(outcome).items():
             self._write_failed |= isinstance(error, OSError)
             self._progress.say(unwritten(name, error), warning=True)

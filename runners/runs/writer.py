@@ -26,7 +26,7 @@ from ..storage.directory import write_consent
 from ..storage.journal import append_line
 from ..storage.paths import StorageError, remove_folder, set_aside
 from ..storage.releases import write_releases
-from .directory import INCOMPLETE, PERSONAL_MODELS, WRITTEN
+from .directory import DRIVER_SCORES, INCOMPLETE, PERSONAL_MODELS, WRITTEN
 from .provenance import IGNORED, about
 from .records import (
     MOST_PLAYERS,
@@ -162,13 +162,17 @@ class RunWriter:
             remove_folder(self._run.folder / _BEFORE)
         return failures
 
+    def write_scores(self, rows: list[dict[str, Any]]) -> None:
+        """Writes the scores that the driver has computed; see `driver_scores`."""
+        self._write(DRIVER_SCORES, rows)
+
     def reopen(self, *, anew: bool = False) -> None:
         """Moves the existing results of a resumed run to the subfolder `before/`, until the run has ended again.
 
         Arguments:
             anew: whether the run restarts from the beginning, in which case its records are moved too.
         """
-        names = [*RESULTS, _WORDS, "models", PERSONAL_MODELS]
+        names = [*RESULTS, DRIVER_SCORES, _WORDS, "models", PERSONAL_MODELS]
         if anew:
             names += ["records", WRITTEN]
         before = self._run.folder / _BEFORE

@@ -232,7 +232,19 @@ class TestPlayerMetrics:
         run = tmp_path / "run"
         metric = f"play.metrics.calls={MODULE}:Calls"
         done = cli(
-            "run", "ring", "--trust", MODULE, "--moves", 4, "--set", metric, "--set", "measurements=3", "-o", run
+            "run",
+            "ring",
+            "--trust",
+            MODULE,
+            "--moves",
+            4,
+            "--set",
+            metric,
+            "--set",
+            "measurements=3",
+            "-o",
+            run,
+            "--details",
         )
         assert "calls: your own metric" in done.output
         names._TRUSTED.clear()  # reading a run needs no code

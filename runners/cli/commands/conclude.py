@@ -5,20 +5,30 @@ import contextlib
 from ..options import (
     Address,
     AsJson,
+    Details,
     Directory,
+    Pooled,
     Trusted,
     overrides,
 )
-from ..playing import prepare_run, show_run
+from ..playing import add_pooled, prepare_run, show_run
 from ..terminal import terminal
 
 
-def conclude(directory: Directory, address: Address = None, as_json: AsJson = False, modules: Trusted = None) -> None:
+def conclude(
+    directory: Directory,
+    address: Address = None,
+    as_json: AsJson = False,
+    modules: Trusted = None,
+    details: Details = False,
+    pooled: Pooled = False,
+) -> None:
     """Write a run's missing summary and plots from its records.
 
-    Use this if the disk was full, or the process was killed, after the last move.
+    Use this if the disk was full, or the process was killed, after the last move. It also shows a finished run again.
     """
     from ...experiments.files.loading import load_stored
+    from ...runs.driver_scores import require_pooling
     from ...runs.progress import ProgressDisplay
     from ...runs.run import Run
     from ...runs.session import Session
@@ -30,6 +40,10 @@ def conclude(directory: Directory, address: Address = None, as_json: AsJson = Fa
             stack.enter_context(RunWriter(stored).lock())
             changes = overrides(["observe={}"], {"cluster.address": address})  # no trackers
             ready = prepare_run(stack, load_stored(stored.folder, changes, to_play=True))
+            if pooled:
+                require_pooling(ready)
             with ProgressDisplay(term.console) as progress:
                 outcome = Session(ready, stored, progress).conclude()
-        show_run(outcome, ready, stored, term)
+        if pooled:
+            add_pooled(outcome, ready, stored, term)
+        show_run(outcome, ready, stored, term, details=details)

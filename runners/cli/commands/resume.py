@@ -8,6 +8,7 @@ import typer
 from ..options import (
     Address,
     AsJson,
+    Details,
     Directory,
     Trusted,
     overrides,
@@ -32,6 +33,7 @@ def resume(
     ] = None,
     as_json: AsJson = False,
     modules: Trusted = None,
+    details: Details = False,
 ) -> None:
     """Resume a run that was interrupted or killed, or whose results did not fit on the disk.
 
@@ -61,4 +63,4 @@ def resume(
                 return
             changes = overrides(settings, {"play.moves": moves, "cluster.address": address})
             ready = prepare_run(stack, load_stored(stored.folder, changes, to_play=True))
-        play_run(ready, stored, term, resumed=True, changed=moves is not None or bool(settings))
+        play_run(ready, stored, term, resumed=True, changed=moves is not None or bool(settings), details=details)

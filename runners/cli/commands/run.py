@@ -8,6 +8,8 @@ import typer
 from ..options import (
     Address,
     AsJson,
+    Details,
+    Pooled,
     Settings,
     Trusted,
     built_in,
@@ -52,6 +54,8 @@ def run(
     ] = None,
     as_json: AsJson = False,
     modules: Trusted = None,
+    details: Details = False,
+    pooled: Pooled = False,
 ) -> None:
     """Run an experiment, and compare the result with theory."""
     from ...experiments.files.loading import load_experiment
@@ -62,4 +66,4 @@ def run(
             changes = overrides(settings, run_keys(runner, seed, moves, address))
             ready = prepare_run(stack, load_experiment(experiment, changes), out)
             directory = stack.enter_context(new_run(ready, out))
-        play_run(ready, directory, term)
+        play_run(ready, directory, term, details=details, pooled=pooled)

@@ -1,4 +1,4 @@
-"""The summary of a run in the terminal."""
+"""The detailed summary of a run in the terminal, and its warnings."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any
@@ -53,6 +53,19 @@ def run_summary(outcome: Outcome) -> Group:
         lines.add_row("warning", f"{warnings[0]}{more}", style="yellow")
     tables = (*_accuracies(outcome), *_gains(outcome), *_table_quality(outcome))
     return Group(Text(harmless(outcome.headline), style="bold"), "", lines, *tables)
+
+
+def main_warnings(outcome: Outcome) -> dict[str, str]:
+    """Returns what even a short summary must show, by title: the privacy caveats and the most serious warning."""
+    texts = {}
+    if outcome.privacy_caveats:
+        texts["caveat"] = " ".join(outcome.privacy_caveats)
+    warnings = list(_warnings(outcome))
+    if len(warnings) == 1:
+        texts["warning"] = warnings[0]
+    elif warnings:
+        texts["warning"] = f"(1 of {len(warnings):,}) {warnings[0]}"
+    return texts
 
 
 def _distance(outcome: Outcome, summary: Mapping[str, Any]) -> str:

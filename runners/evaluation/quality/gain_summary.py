@@ -159,12 +159,12 @@ def _sentences(by_rows: Mapping[Rows, Mapping[str, Any]]) -> Iterator[str]:
     if opposite:
         yield "Compared with training alone, the result depends on whose data the players care about."
         opening = "By"
-    yield f"{opening} {METRICS[metrics[first]]} on {ROWS[first]}, {_verdicts(deciding[first], named=True)}."
+    yield f"{opening} {METRICS[metrics[first]]} on {ROWS[first]}, {verdict_phrase(deciding[first], named=True)}."
     yield from _disagreements(by_rows[first])
     for rows in others:
         however = " however," if rows in opposite else ""
         metric = "" if metrics[rows] == metrics[first] else f" by {METRICS[metrics[rows]]}"
-        yield f"On {ROWS[rows]},{however} {_verdicts(deciding[rows], named=False)}{metric}."
+        yield f"On {ROWS[rows]},{however} {verdict_phrase(deciding[rows], named=False)}{metric}."
         yield from _disagreements(by_rows[rows])
 
 
@@ -201,7 +201,7 @@ def _note(players: Mapping[str, Gains | None]) -> str | None:
     return "; ".join(notes) or None
 
 
-def _verdicts(values: Mapping[str, Any], *, named: bool) -> str:
+def verdict_phrase(values: Mapping[str, Any], *, named: bool) -> str:
     """Returns a phrase such as `2 of 6 players gained (a, b), 1 lost (c) and 3 show no clear difference`."""
     total, phrases = values["players"], list[str]()
     counts = {"gained": len(values["gained"]), "lost": len(values["lost"])}

@@ -3,7 +3,7 @@
 Only the driver has access to the rows of all players.
 """
 
-from collections.abc import Hashable, Mapping
+from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import replace
 from typing import cast
 
@@ -17,7 +17,7 @@ from ....agents.personal.training import rows_over
 from ....games import Batch, Game, PlayerSpec
 from ....games.model_traits import building_on_cpu
 
-_MOST_PLAYERS = 200
+MOST_REBUILT = 200
 """The largest number of players for which gains are measured on the pooled held-out rows of all players."""
 
 
@@ -28,7 +28,7 @@ def with_pooled_gains(game: Game, results: Mapping[Hashable, BaselineResult]) ->
     the models of each player from their states: the final model, and the baselines that were trained alone. A player
     with a test set gets no added gains, because the players already share the test set.
     """
-    pool, gains = _pooled_rows(game) if results else [], {}
+    pool, gains = pooled_held_out(game) if results else [], {}
     for player, result in results.items():
         own = result.gains
         if pool and result.states is not None and player in game.specs and all(g.rows != "test" for g in own.measured):
@@ -44,18 +44,16 @@ def _on_pool(spec: PlayerSpec, states: tuple[State, State], noisy_state: State |
         return Gains()
     try:
         with building_on_cpu():
-            played, alone = _scored_model(spec), _scored_model(spec)
+            played, alone = scored_model(spec), scored_model(spec)
             noisy = None if noisy_state is None else model_of(spec)
         for model in (alone,) if spec.personal is None else (played, alone):
             lift_budget(model)
         for one, state in zip((played, alone, noisy), (*states, noisy_state), strict=True):
             if one is not None and state is not None:
                 one.load(state)
-        label = class_variable(played, spec)
         if spec.personal is not None:
-            pool = [rows for part in pool if (rows := rows_over(played.space, part))]
-            label = personal_variables(spec)[1]
-        gains = compare(played, alone, pool, "pooled", label, noisy=noisy)
+            pool = scored_rows(played, pool)
+        gains = compare(played, alone, pool, "pooled", scored_label(played, spec), noisy=noisy)
         if spec.personal is not None and gains.measured and not isinstance(played, HasLogDensity):
             return replace(gains, note=None)  # A classifier is not expected to have a log-density.
     except Exception as error:
@@ -63,19 +61,31 @@ def _on_pool(spec: PlayerSpec, states: tuple[State, State], noisy_state: State |
     return replace(gains, note=gains.note and f"on the held-out rows of all players, {gains.note}")
 
 
-def _scored_model(spec: PlayerSpec) -> GenerativeModel:
+def scored_model(spec: PlayerSpec) -> GenerativeModel:
     """Returns a new model of the kind to which a player's gains refer: its personal model, or else its generator."""
     if spec.personal is None:
         return model_of(spec)
     return cast("GenerativeModel", personal_model_of(spec, 0))
 
 
-def _pooled_rows(game: Game) -> list[Batch]:
+def scored_label(model: GenerativeModel, spec: PlayerSpec) -> str | None:
+    """Returns the class variable of a player's `scored_model`, or None."""
+    if spec.personal is None:
+        return class_variable(model, spec)
+    return personal_variables(spec)[1]
+
+
+def scored_rows(model: GenerativeModel, parts: Sequence[Batch]) -> list[Batch]:
+    """Restricts rows to the variables of a model."""
+    return [rows for part in parts if (rows := rows_over(model.space, part))]
+
+
+def pooled_held_out(game: Game) -> list[Batch]:
     """Returns a list with one batch, which is an evenly spaced sample of all players' complete held-out rows.
 
     The list is empty unless at least two players have such rows in this process, all over the same variables.
     """
     held_out = [spec.holdout for spec in game.specs.values() if spec.holdout]
-    if len(game.players) > _MOST_PLAYERS or len(held_out) < 2 or len({rows.space for rows in held_out}) > 1:
+    if len(game.players) > MOST_REBUILT or len(held_out) < 2 or len({rows.space for rows in held_out}) > 1:
         return []
     return thinned([Batch.concatenate(held_out)], most_densities(held_out[0].space))

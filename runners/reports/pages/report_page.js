@@ -188,7 +188,7 @@ function drawCurves() {
   if (mode.length) lines.push({ name: "slowest measurable mode", points: mode, colour: "--green" });
   if (mode.length && rate && !bands) lines.push({ name: `predicted slope ${tell(rate)}`, guide: true, dash: "2 3", colour: "--green", points: data.times.map((t) => [t, mode[0][1] * Math.exp(rate * (t - mode[0][0]))]) });
   const regrets = [{ name: "largest regret (Nash gap)", points: series("nash_gap"), colour: "--red" }, { name: "mean regret", points: series("regret_mean"), colour: "--blue", dash: "5 3" }].filter((l) => l.points.length);
-  for (const [id, shown] of [["errors", lines], ["regrets", regrets]]) $(id).parentElement.hidden = data.ended && !shown.some((l) => l.points.some((p) => p[1] > 0));
+  for (const [id, shown] of [["errors", lines], ["regrets", regrets]]) $(id).parentElement.hidden = !shown.some((l) => l.points.some((p) => p[1] > 0));
   cursors = [chart($("errors"), lines, "distance"), chart($("regrets"), regrets, "nats")].filter(Boolean);
 }
 
@@ -223,6 +223,7 @@ function moveTo(t) { now = Math.max(0, Math.min(T - 1, t)); $("slider").max = Ma
 function offerChoices() {
   const told = firstChoice() === STORY ? [new Option(data.story.at(-1).shows, STORY, false, chosen === STORY)] : [];
   $("measure").replaceChildren(...told, ...Object.entries(measures).map(([name, m]) => new Option(m.label, name, false, name === chosen)));
+  $("measure").parentElement.hidden = !$("measure").length;
   $("player").replaceChildren(new Option("none", -1), ...data.names.map((name, k) => new Option(name, k, false, k === picked)));
 }
 

@@ -147,7 +147,7 @@ def test_a_run_leaves_everything_in_its_directory(desk: Path) -> None:
 
 @pytest.mark.usefixtures("pictures")
 def test_a_run_tells_what_came_of_it(desk: Path) -> None:
-    settings = ["--set", "measure=200", "--set", "regret_steps=1"]
+    settings = ["--set", "measure=200", "--set", "regret_steps=1", "--details"]
     result = call("run", "digits", "--runner", "rounds", *QUICK, *settings, "--out", "run")
     assert result.exit_code == 0, result.output
     told = result.stdout + result.stderr

@@ -87,7 +87,8 @@ def test_topology_lists_the_variables_of_edges_and_warns(file):
 
 @pytest.mark.slow
 def test_run_warns_and_reports_the_accuracy_of_each_player(file, tmp_path):
-    text = " ".join(CliRunner().invoke(app, ["run", file, *UNPAIRED, "--out", str(tmp_path / "r")]).output.split())
+    done = CliRunner().invoke(app, ["run", file, *UNPAIRED, "--details", "--out", str(tmp_path / "r")])
+    text = " ".join(done.output.split())
     assert "no label can reach player 2" in text
     assert "Without labelled rows, test accuracy is 100.0 % for player 1 (" in text
     assert "0 image yes 1.000 1.000 no clear change" in text

@@ -31,7 +31,7 @@ def played(tmp_path_factory):
         "play": {"runner": "rounds", "moves": 2, "measure": 200, "checkpoint_seconds": 1e-9},
     }
     (folder / "plan.yaml").write_text(yaml.safe_dump(plan))
-    return folder / "run", command("run", folder / "plan.yaml", "--out", folder / "run")
+    return folder / "run", command("run", folder / "plan.yaml", "--out", folder / "run", "--details")
 
 
 @pytest.mark.slow

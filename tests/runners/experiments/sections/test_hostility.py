@@ -141,7 +141,7 @@ def words(output: str) -> str:
 @pytest.mark.slow
 def test_the_terminal_and_the_report_name_who_is_hostile_and_what_that_does() -> None:
     named = "conduct.players={'1': {kind: poisoner, by: 3.0}, '2': {kind: mute}, '4': {kind: poisoner, by: 3.0}}"
-    result = run("--set", named, "--set", "moves=60", "--out", "run")
+    result = run("--set", named, "--set", "moves=60", "--out", "run", "--details")
     assert result.exit_code == 0, result.output
     figures = json.loads(Path("run/summary.json").read_text())["honest_error"]
     fared = f"{figures['rms']:.4g} away from the honest equilibrium, predicted {figures['predicted_rms']:.4g}"

@@ -87,7 +87,7 @@ def test_records_know_no_error_of_the_absent(run: tuple[Path, Result]) -> None:
 @pytest.mark.slow
 def test_the_table_and_the_panel_say_who_is_absent(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
-    result = call("run", "elastic", "--out", "run", *sets(*QUICK, *SHORT))
+    result = call("run", "elastic", "--out", "run", "--details", *sets(*QUICK, *SHORT))
     assert result.exit_code == 0, result.output
     told = re.sub(r"[\s│]+", " ", result.output)
     assert "0 (absent) – –" in told

@@ -1,0 +1,63 @@
+"""The scores of players in one flat form, whichever part of a run holds them."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any, Literal
+
+from ....agents.metrics.gains import Rows
+from .examiner import Measurement
+
+Training = Literal["game", "alone", "before exchange", "pooled"]
+"""How a scored model was trained. `before exchange` is the player's own model at the first measurement."""
+
+_TEST_METRICS = {
+    "accuracy": "accuracy",
+    "auc": "auc",
+    "bits_per_byte": "bits_per_byte",
+    "log_density": "log_likelihood",
+}
+"""The metric of each field of `Scores`."""
+
+
+@dataclass(frozen=True, slots=True)
+class PlayerScore:
+    """One metric of one model, on the rows on which a player is evaluated.
+
+    Arguments:
+        metric: `accuracy`, `auc`, `bits_per_byte` or `log_likelihood`.
+        value: the score. A stored score that was not finite is None.
+        verdict: for the game, the `Gain.verdict` of its comparison with training alone, if there was one.
+    """
+
+    player: str
+    training: Training
+    rows: Rows
+    metric: str
+    value: float | None
+    verdict: str | None = None
+
+
+def final_scores(player: Mapping[str, Any], *, personal: bool) -> Iterator[PlayerScore]:
+    """Yields the scores in a row of `players.json`. `personal` is whether the run scores personal models."""
+    name = player["player"]
+    gains = player["gains"] or {}
+    for rows, by_metric in gains.items():
+        for metric, gain in by_metric.items():
+            yield PlayerScore(name, "game", rows, metric, gain["played"], gain["verdict"])
+            yield PlayerScore(name, "alone", rows, metric, gain["alone"])
+    if "pooled" not in gains:  # Otherwise there are no test rows, and `accuracy` repeats one of the gains.
+        for key, metric in _TEST_METRICS.items():
+            if player[key] is not None and metric not in gains.get("test", {}):
+                yield PlayerScore(name, "game", "test", metric, player[key])
+    if player["held_out"] is not None and "held_out" not in gains and not personal:
+        yield PlayerScore(name, "game", "held_out", "log_likelihood", player["held_out"])
+
+
+def measured_scores(measurement: Measurement, training: Training) -> Iterator[PlayerScore]:
+    """Yields the test scores of a measurement."""
+    for player, scores in zip(measurement.players, measurement.scores, strict=True):
+        if scores is None:
+            continue
+        for key, metric in _TEST_METRICS.items():
+            if (value := getattr(scores, key)) is not None:
+                yield PlayerScore(str(player), training, "test", metric, value)

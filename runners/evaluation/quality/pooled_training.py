@@ -1,0 +1,108 @@
+"""The centralised baseline: one model that the driver trains on the private rows of all honest players."""
+
+from collections.abc import Hashable, Iterator, Sequence
+from typing import cast
+
+import numpy as np
+
+from ....agents.blueprint import blueprints
+from ....agents.metrics.baseline import train_alone
+from ....agents.metrics.gains import Rows, model_metrics
+from ....agents.metrics.scores import most_densities, score_model, visible_rows, visible_variables
+from ....agents.models.exponential_family import ExponentialFamilyModel
+from ....agents.models.protocol import GenerativeModel, HasByteDensity
+from ....agents.models.sampling import own_sources
+from ....agents.personal.building import personal_variables
+from ....agents.personal.training import train_personal
+from ....games import Batch, Game, PlayerSpec, Space
+from ....games.model_traits import building_on_cpu
+from ...engines.observation import Measurements
+from ..outcome import Outcome
+from .player_scores import PlayerScore
+from .pooled_gains import pooled_held_out, scored_label, scored_rows
+
+
+def pooled_scores(game: Game, outcome: Outcome, measurements: Measurements) -> Iterator[PlayerScore]:
+    """Trains the first honest player's model on the pooled rows, and scores it on each player's evaluation rows.
+
+    The model has no privacy noise. It sends nothing, and is not stored.
+    """
+    specs = _honest_specs(game)
+    first = next(iter(specs))
+    model = _trained(game, first, outcome)
+    label = scored_label(model, specs[first])
+    on_pool = model_metrics(model, scored_rows(model, pooled_held_out(game)), label)
+    for player, spec in specs.items():
+        by_rows: dict[Rows, dict[str, float]] = {}
+        by_rows["held_out"] = model_metrics(model, scored_rows(model, spec.holdout_parts), label)
+        test = measurements.test_of(player)
+        if test is None:
+            by_rows["pooled"] = on_pool
+        else:
+            by_rows["test"] = _test_metrics(model, spec, test, measurements.label)
+        for rows, metrics in by_rows.items():
+            for metric, value in metrics.items():
+                yield PlayerScore(str(player), "pooled", rows, metric, value)
+
+
+def pooling_obstacle(game: Game) -> str | None:
+    """Returns the reason why one model cannot stand for the pooled rows of a game, or None if it can."""
+    specs = _honest_specs(game).values()
+    if not any(spec.parts for spec in specs):
+        return "the driver has no private rows of honest players"
+    if any(spec.stream is not None for spec in specs):
+        return "the players draw new rows for each move"
+    if len({_kind(spec) for spec in specs}) > 1:
+        return "the players differ in their models or variables, which needs a second run with data.pool=true"
+    return None
+
+
+def _honest_specs(game: Game) -> dict[Hashable, PlayerSpec]:
+    return {player: spec for player, spec in game.specs.items() if spec.conduct is None and not spec.commons}
+
+
+def _kind(spec: PlayerSpec) -> Hashable:
+    """Returns the kind and the variables of the model that is scored."""
+    if spec.personal is not None and not spec.personal.like_generator:
+        return spec.personal.name, personal_variables(spec)
+    if spec.traits is not None:
+        return spec.traits.model_class, spec.variables
+    return type(spec.family), spec.variables
+
+
+def _trained(game: Game, name: Hashable, outcome: Outcome) -> GenerativeModel:
+    """Returns the model that a player would train alone if it had the rows of all players."""
+    spec = game.specs[name]
+    rows = _training_rows(game)
+    if spec.family is not None and spec.personal is None:  # The player's model would start at its own mean.
+        model = ExponentialFamilyModel(spec.family, smoothing=spec.smoothing)
+        model.learn(own_sources(rows, 1.0), np.random.default_rng(outcome.seed))
+        return model
+    with building_on_cpu():
+        player = next(one for one in blueprints(game, outcome.seed, sharing=1) if one.name == name).build()
+        player.data = rows
+        player.moves = max(one.moves for one in outcome.players)
+        if spec.personal is not None:
+            return cast("GenerativeModel", train_personal(player, alone=True))
+        return train_alone(player, last_fits=True, private=False)
+
+
+def _training_rows(game: Game) -> tuple[Batch, ...]:
+    """Returns the private rows of all honest players, with one batch for each pattern of missing variables."""
+    by_space: dict[Space, list[Batch]] = {}
+    for spec in _honest_specs(game).values():
+        for part in spec.parts:
+            by_space.setdefault(part.space, []).append(part)
+    return tuple(Batch.concatenate(parts) for parts in by_space.values())
+
+
+def _test_metrics(
+    model: GenerativeModel, spec: PlayerSpec, test: Batch | Sequence[Batch], label: str
+) -> dict[str, float]:
+    parts = visible_rows(model, test, label, visible_variables(spec.parts))
+    if spec.personal is not None:
+        parts = scored_rows(model, parts)
+    metrics = model_metrics(model, parts, label or None, most_densities(model.space))
+    if isinstance(model, HasByteDensity) and (bits := score_model(model, test, label).bits_per_byte) is not None:
+        metrics["bits_per_byte"] = bits
+    return metrics

@@ -1,0 +1,1 @@
+"""The answer of a run, which the terminal, the report and the live view show first."""

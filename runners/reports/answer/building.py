@@ -1,0 +1,76 @@
+"""Builds the answer from what runs have always stored, so that the runs of earlier versions have one too."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
+
+from ...evaluation.columns import examined_players, outcome_rows
+from ...evaluation.outcome import Outcome
+from ...evaluation.quality.examiner import Measurement
+from ...evaluation.quality.gain_summary import gain_headline
+from ...evaluation.quality.player_scores import PlayerScore, final_scores, measured_scores
+from ...runs.driver_scores import read_scores
+from ...runs.records import MOST_PLAYERS
+from ...runs.results import agreement_with_theory
+from ...runs.run import Run
+from .comparisons import main_comparisons
+from .content import Answer
+from .facts import final_facts, interim_facts
+
+
+def answer_of_run(run: Run) -> Answer:
+    """Returns the answer of a stored run, which may still be in progress."""
+    if run.summary is None:
+        return _interim_answer(run)
+    scores = _counted_scores(run.players or (), run.measurements, read_scores(run))
+    return Answer(
+        main_comparisons(scores, run.experiment.cares_about),
+        _status(run.headline, run.summary["gain"]),
+        final_facts(run.summary, (run.diagnosis or {}).get("theory"), run.clock),
+    )
+
+
+def answer_of_outcome(outcome: Outcome, driver_scores: Iterable[PlayerScore] = ()) -> Answer:
+    """Returns the same answer from memory, because a full disk may have refused the results."""
+    players = outcome_rows(examined_players(outcome)[:MOST_PLAYERS])
+    scores = _counted_scores(players, outcome.measurements, driver_scores)
+    return Answer(
+        main_comparisons(scores, outcome.cares_about),
+        _status(outcome.headline, outcome.gain),
+        final_facts(outcome.summary(), agreement_with_theory(outcome), outcome.clock),
+    )
+
+
+def _interim_answer(run: Run) -> Answer:
+    """Compares the newest measurement with the first one, because baselines are trained at the end."""
+    facts = interim_facts(run)
+    if not run.measurements or run.measurements[-1].time == 0:
+        return Answer((), run.headline, facts)
+    newest = run.measurements[-1]
+    scores = [*measured_scores(newest, "game"), *_first_scores(run.measurements)]
+    comparisons = main_comparisons(scores, run.experiment.cares_about)
+    if comparisons:
+        facts = {"measured": f"after {run.clock.count(newest.time)}, over all players", **facts}
+    return Answer(comparisons, run.headline, facts)
+
+
+def _counted_scores(
+    players: Sequence[Mapping[str, Any]], measurements: Sequence[Measurement], driver_scores: Iterable[PlayerScore]
+) -> list[PlayerScore]:
+    """Returns all scores of the honest players that are present at the end."""
+    personal = any(player.get("personal_model") for player in players)
+    scores = [*_first_scores(measurements), *driver_scores]
+    for player in players:
+        scores += final_scores(player, personal=personal)
+    counted = {one["player"] for one in players if one["conduct"] is None and one["present"] is not False}
+    return [score for score in scores if score.player in counted]
+
+
+def _first_scores(measurements: Sequence[Measurement]) -> Iterable[PlayerScore]:
+    if not measurements or measurements[0].time > 0:
+        return ()
+    return measured_scores(measurements[0], "before exchange")
+
+
+def _status(headline: str, gain: Mapping[str, Any]) -> str:
+    """Returns a headline without its sentences on gains, which the comparisons replace."""
+    return headline.removesuffix(gain_headline(gain)).strip()

@@ -1,0 +1,96 @@
+"""The answer of a run, and its wording."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from ....agents.metrics.gains import Rows
+from ...evaluation.quality.gain_summary import ROWS, verdict_phrase
+from ...evaluation.quality.player_scores import Training
+from ...plain_values import finite
+from .comparisons import MetricComparison
+
+_SHORT_ROWS: Final[Mapping[Rows, str]] = {"test": "test", "pooled": "all held-out", "held_out": "own held-out"}
+
+_PHRASES: Final[Mapping[Training, str]] = {
+    "game": "in the game",
+    "alone": "alone",
+    "before exchange": "before the exchange",
+    "pooled": "with pooled data",
+}
+
+_HEADS: Final = ("metric", "rows", *_PHRASES, "gained", "lost", "players")
+
+
+@dataclass(frozen=True)
+class Answer:
+    """Whether the exchange helped, what it cost, and whether theory agrees.
+
+    Arguments:
+        comparisons: the game against its baselines, the most important first. It is empty if nothing was scored.
+        status: sentences on how the run ended, or on its progress.
+        facts: short texts by title, such as `cost` and `theory`.
+    """
+
+    comparisons: Sequence[MetricComparison]
+    status: str
+    facts: Mapping[str, str]
+
+    @property
+    def lead(self) -> str:
+        """The opening sentence, which states the first comparison, or else the status."""
+        if not self.comparisons:
+            return self.status
+        first = self.comparisons[0]
+        rows = ROWS[first.rows].replace("their", "the players'")
+        values = ", ".join(_value_phrase(first, training) for training in first.means)
+        sentence = f"Mean {first.name} on {rows}: {values}"
+        if "alone" not in first.means:
+            return f"{sentence}."
+        counts = {"players": first.players, "gained": first.gained, "lost": first.lost}
+        return f"{sentence}; {verdict_phrase(counts, named=False)}."
+
+    @property
+    def lines(self) -> dict[str, str]:
+        """The texts below the table, by title."""
+        if not self.comparisons:
+            return dict(self.facts)
+        return {**self.facts, "status": self.status}
+
+    @property
+    def columns(self) -> dict[str, list[str]]:
+        """The cells of the table of comparisons, by heading. Empty columns are left out."""
+        lines = [_cells(comparison) for comparison in self.comparisons]
+        heads = [head for head in _HEADS if any(head in line for line in lines)]
+        if "alone" in heads and "before exchange" in heads:
+            heads.remove("before exchange")
+        return {head: [line.get(head, "–") for line in lines] for head in heads}
+
+    @property
+    def pooled(self) -> dict[str, dict[str, float | None]]:
+        """The mean scores of the model of the pooled rows for JSON, by kind of rows and metric."""
+        means: dict[str, dict[str, float | None]] = {}
+        for one in self.comparisons:
+            if "pooled" in one.means:
+                means.setdefault(one.rows, {})[one.metric] = finite(one.means["pooled"])
+        return means
+
+
+def _value_phrase(comparison: MetricComparison, training: Training) -> str:
+    text = comparison.text(training)
+    repeats_unit = comparison.unit == "%"
+    if comparison.unit and (training == "game" or repeats_unit):
+        text += f" {comparison.unit}"
+    return f"{text} {_PHRASES[training]}"
+
+
+def _cells(comparison: MetricComparison) -> dict[str, str]:
+    cells = {"metric": comparison.name, "rows": _SHORT_ROWS[comparison.rows], "players": f"{comparison.players:,}"}
+    if comparison.unit:
+        cells["metric"] += f" ({comparison.unit.replace(' per ', '/')})"
+    for training in comparison.means:
+        cells[training] = comparison.text(training)
+    if "alone" in comparison.means:
+        cells["gained"] = f"{len(comparison.gained):,}"
+        cells["lost"] = f"{len(comparison.lost):,}"
+    return cells

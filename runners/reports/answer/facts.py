@@ -1,0 +1,71 @@
+"""The lines of an answer on the cost of a run and on its agreement with theory."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from rich.filesize import decimal
+
+from ...engines.clocks import Clock
+from ...evaluation.reference.costs import privacy_sentence
+from ...evaluation.reference.long_run import reference_name
+from ...runs.run import Run
+from ..numbers import number_text
+
+
+def final_facts(summary: Mapping[str, Any], agreement: str | None, clock: Clock) -> dict[str, str]:
+    """Returns the facts of a finished run by title. `agreement` is the key `theory` of its diagnosis."""
+    metrics = summary.get("metrics") or {}
+    facts = {
+        "gain": summary["gain"]["note"],
+        "metrics": ", ".join(f"{name} {number_text(value)}" for name, value in metrics.items()),
+        "cost": _cost(summary, clock),
+        "privacy": privacy_sentence(summary["privacy"], summary["players"]),
+        "caveat": " ".join(summary["privacy"].get("not_covered") or ()),
+        "theory": _theory(summary, agreement),
+    }
+    return {title: text for title, text in facts.items() if text}
+
+
+def interim_facts(run: Run) -> dict[str, str]:
+    """Returns the facts of an unfinished run by title, from its newest record."""
+    if not len(run.run):
+        return {}
+    (last,) = run.run.slice(len(run.run) - 1).to_pylist()
+    facts = {"cost": f"{_traffic(last)} so far"}
+    if last["error_rms"] is not None and run.prediction is not None:
+        facts["theory"] = f"tested when the run ends; {_distance(last['error_rms'], run.prediction)}"
+    return facts
+
+
+def _cost(summary: Mapping[str, Any], clock: Clock) -> str:
+    text = f"{summary['moves']:,} moves and {_traffic(summary)} in {summary['seconds']:.1f} s"
+    if summary["simulated_time"] is not None:
+        text += f"; simulated: {clock.duration(summary['simulated_time'])}"
+    return text
+
+
+def _traffic(totals: Mapping[str, Any]) -> str:
+    return f"{totals['messages']:,} messages ({decimal(totals['bytes'])})"
+
+
+def _theory(summary: Mapping[str, Any], agreement: str | None) -> str:
+    if honest := summary.get("honest_error"):
+        if honest["rms"] is None or honest["predicted_rms"] is None:
+            return "no prediction for this attack"
+        return f"distance {honest['rms']:.3g} from the honest equilibrium, predicted {honest['predicted_rms']:.3g}"
+    if (error := summary["equilibrium_error"]["rms"]) is not None:
+        distance = _distance(error, summary["predicted"])
+        return distance if agreement is None else f"{agreement}; {distance}"
+    if (variation := summary["total_variation"]["mean"]) is not None:
+        return f"class shares are {100 * variation:.1f} % from the equilibrium (mean total variation)"
+    return "no prediction was tested"
+
+
+def _distance(error: float, prediction: Mapping[str, Any]) -> str:
+    measured = f"distance {error:.3g} from the {reference_name(prediction.get('long_run'))}"
+    floor = prediction["noise_floor_rms"]
+    if floor is None:
+        return f"{measured}, not predicted"
+    if floor == 0:
+        return f"{measured}, predicted 0 in the long run"
+    return f"{measured}, predicted {floor:.3g}"

@@ -1,0 +1,63 @@
+"""The file `scores.json`, which holds the scores that the driver computes after play."""
+
+from collections.abc import Iterable
+from dataclasses import asdict
+
+from ...games import Game
+from ..evaluation.outcome import Outcome
+from ..evaluation.quality.held_out_accuracy import held_out_accuracies
+from ..evaluation.quality.player_scores import PlayerScore
+from ..evaluation.quality.pooled_training import pooled_scores, pooling_obstacle
+from ..experiments.experiment import ExperimentError, inputs_of
+from ..experiments.prepare import Prepared, others_train_on_held_out_rows
+from .directory import DRIVER_SCORES, RunDirectoryError
+from .run import Run
+from .writer import RunWriter
+
+
+def read_scores(run: Run) -> list[PlayerScore]:
+    """Returns the stored scores. Most runs have none."""
+    try:
+        return [PlayerScore(**row) for row in run._directory.read_json(DRIVER_SCORES, list) or ()]
+    except TypeError as error:
+        raise RunDirectoryError(f"{run.path / DRIVER_SCORES} is damaged ({error}); remove it") from None
+
+
+def keep_held_out_accuracies(run: Run, ready: Prepared, outcome: Outcome) -> None:
+    """Stores the accuracy of the classifiers that were not scored during play."""
+    if isinstance(ready.game, Game) and ready.plan.data.where == "driver":
+        disjoint = not others_train_on_held_out_rows(ready.plan, ready.game.players)
+        _write(run, held_out_accuracies(ready.game, outcome, disjoint=disjoint))
+
+
+def keep_pooled_scores(run: Run, ready: Prepared, outcome: Outcome) -> None:
+    """Trains a model on the pooled rows, and stores its scores. Call `require_pooling` first."""
+    assert isinstance(ready.game, Game)
+    others = [score for score in read_scores(run) if score.training != "pooled"]
+    with inputs_of(ready.plan).naming_places():
+        _write(run, [*others, *pooled_scores(ready.game, outcome, ready.measurements)])
+    RunWriter(run).save()
+
+
+def require_pooling(ready: Prepared) -> None:
+    """Raises `ExperimentError` if an experiment has no pooled result."""
+    if (obstacle := _obstacle(ready)) is not None:
+        raise ExperimentError(f"--pooled scores one model of all players' rows, but {obstacle}; leave the option out")
+
+
+def _obstacle(ready: Prepared) -> str | None:
+    data = ready.plan.data
+    if not isinstance(ready.game, Game) or not ready.engine.traits.has_states:
+        return "this runner scores no models"
+    if data.where != "driver":
+        return "data.where=players keeps the rows apart"
+    if data.pool or data.distil or others_train_on_held_out_rows(ready.plan, ready.game.players):
+        return "the players already share their rows (data.pool, data.distil, or the split `whole`)"
+    if not data.tested and not any(spec.holdout_parts for spec in ready.game.specs.values()):
+        return "there are no held-out or test rows"
+    return pooling_obstacle(ready.game)
+
+
+def _write(run: Run, scores: Iterable[PlayerScore]) -> None:
+    if rows := [asdict(score) for score in scores]:
+        RunWriter(run).write_scores(rows)

@@ -1,0 +1,151 @@
+"""The answer of a run: its numbers, its baselines, and its forms in the terminal and in the report."""
+
+import json
+import shutil
+from statistics import mean
+
+import pytest
+import yaml
+from rich.console import Console
+from typer.testing import CliRunner
+
+from nashgossip.runners import read_run, run_experiment, study
+from nashgossip.runners.cli.main import app
+from nashgossip.runners.cli.output.answer import short_summary
+from nashgossip.runners.evaluation.quality.player_scores import PlayerScore
+from nashgossip.runners.reports.answer.building import answer_of_run
+from nashgossip.runners.reports.answer.comparisons import main_comparisons
+from nashgossip.runners.reports.answer.content import Answer
+
+from ...cli.pictures import no_pictures as no_pictures
+from .experiments import ASYNCHRONOUS, IMAGES, TABLE, language
+
+TESTED = "data.test_share=0.2"
+
+
+@pytest.fixture(autouse=True)
+def in_empty_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("COLUMNS", "80")
+
+
+@pytest.fixture(scope="module")
+def tested(tmp_path_factory):
+    return run_experiment(IMAGES, [TESTED], out=tmp_path_factory.mktemp("answer") / "run")
+
+
+def command(experiment, *options):
+    with open("plan.yaml", "w") as file:
+        yaml.safe_dump(experiment, file)
+    return CliRunner().invoke(app, ["run", "plan.yaml", "--out", "run", *options], catch_exceptions=False)
+
+
+def first(run):
+    return answer_of_run(run).comparisons[0]
+
+
+def test_default_baseline_of_a_mixture_is_its_model_before_the_exchange(tested):
+    before, *_, after = (mean(measurement.accuracies) for measurement in tested.measurements)
+    assert first(tested).means == pytest.approx({"game": after, "alone": before})
+
+
+@pytest.mark.slow_after(1)
+@pytest.mark.parametrize("settings", [[], ["privacy.epsilon=8"], ["model.personal.kind=same"]], ids=str)
+def test_without_test_rows_and_baseline_the_game_and_its_accuracy_are_the_same(settings):
+    on = run_experiment(IMAGES, settings)
+    off = run_experiment(IMAGES, [*settings, "play.baseline=false"])
+    assert (first(off).metric, first(off).rows) == ("accuracy", "pooled")
+    assert first(off).means == {"game": first(on).means["game"]}
+    assert "alone" in first(on).means
+    for key in ("mixture", "held_out", "epsilon"):
+        assert [player[key] for player in on.players] == [player[key] for player in off.players]
+
+
+@pytest.mark.slow
+def test_study_trains_no_mixture_alone_by_default():
+    (row,) = study({"experiment": IMAGES, "seeds": 1}, out="study", jobs=1).table.to_pylist()
+    assert (row["error"], row.get("gain_mean")) == (None, None)
+
+
+def test_language_run_without_a_baseline_shows_its_loss(tmp_path):
+    run = run_experiment(language(tmp_path), ["play.baseline=false"])
+    loss = -mean(player["held_out"] for player in run.players)
+    assert f"loss on the players' own held-out rows: {loss:.4g} nats per row" in answer_of_run(run).lead
+
+
+def test_unfinished_run_is_compared_with_its_first_measurement(tested):
+    shutil.copytree(tested.folder, "live", ignore=shutil.ignore_patterns("summary.json", "players.json"))
+    answer = answer_of_run(read_run("live"))
+    game, alone = first(tested).means.values()
+    assert answer.comparisons[0].means == {"game": game, "before exchange": alone}
+    assert answer.facts["cost"].endswith("so far")
+
+
+def test_means_cover_the_same_players_and_rows():
+    scores = [
+        PlayerScore("a", "game", "test", "accuracy", 0.8),
+        PlayerScore("b", "game", "test", "accuracy", 0.2),
+        PlayerScore("a", "alone", "test", "accuracy", 0.6),
+        PlayerScore("b", "pooled", "test", "accuracy", 0.9),
+        PlayerScore("a", "game", "held_out", "accuracy", 0.7),
+    ]
+    on_test, on_own = main_comparisons(scores, None)
+    assert (on_test.means, on_test.players) == ({"game": 0.8, "alone": 0.6}, 1)
+    assert on_own.means == {"game": 0.7}
+    assert main_comparisons(scores, "own") == [on_own, on_test]
+
+
+def test_terminal_shows_the_stored_answer_on_one_screen():
+    done = command(TABLE, "--pooled", "--set=topology={generator: ring, arguments: {n: 12}}")
+    assert " ".join(done.stdout.split()).startswith(answer_of_run(read_run("run")).lead)
+    lines = done.output[done.output.index("Mean accuracy") :].splitlines()
+    assert len(lines) <= 24
+    assert max(map(len, lines)) <= 80
+
+
+@pytest.mark.parametrize("players", [0, 1000])
+def test_long_texts_are_cut_to_the_screen(players):
+    scores = [
+        PlayerScore(str(k), training, rows, metric, 0.5, ("gained", "lost", "unclear")[k % 3])
+        for k in range(players)
+        for training in ("game", "alone", "pooled")
+        for rows in ("pooled", "held_out")
+        for metric in ("accuracy", "auc", "log_likelihood")
+    ]
+    long = "many words " * 200
+    facts = dict.fromkeys(("gain", "metrics", "cost", "privacy", "theory"), long)
+    answer = Answer(main_comparisons(scores, None), long, facts)
+    summary = short_summary(answer, {"caveat": long, "warning": long}, 80, 19)
+    assert len(Console(width=80).render_lines(summary)) == 19
+
+
+@pytest.mark.slow_after(1)
+@pytest.mark.parametrize("experiment", [TABLE, ASYNCHRONOUS], ids=["table", "family"])
+def test_pooled_result_equals_a_run_on_pooled_data(experiment):
+    printed = json.loads(command(experiment, f"--set={TESTED}", "--moves=1", "--pooled", "--json").stdout)
+    pooled = printed.pop("pooled_training")["test"]
+    assert printed == read_run("run").summary
+    expected = run_experiment(experiment, [TESTED, "data.pool=true", "alpha.self_weight=1", "play.moves=1"]).players[0]
+    assert pooled["accuracy"] == pytest.approx(expected["accuracy"])
+    assert pooled["log_likelihood"] == pytest.approx(expected["log_density"])
+
+
+def test_pooled_result_can_be_added_to_a_finished_run(tested):
+    shutil.copytree(tested.folder, "run")
+    assert "with pooled data" in " ".join(CliRunner().invoke(app, ["conclude", "run", "--pooled"]).stdout.split())
+    means = first(read_run("run")).means
+    assert means["pooled"] > means["alone"] == first(tested).means["alone"]
+
+
+@pytest.mark.parametrize(
+    ("setting", "reason"),
+    [
+        ("data.pool=true", "already share their rows"),
+        ("model.players={'0': {kind: naive-bayes}}", "differ in their models or variables"),
+        ("data={source: breast-cancer, holdout: 0}", "no held-out or test rows"),
+    ],
+)
+def test_pooling_is_refused_before_play(setting, reason, tmp_path):
+    done = command(TABLE, "--pooled", f"--set={setting}")
+    assert (done.exit_code, reason in done.stderr) == (2, True)
+    assert not (tmp_path / "run").exists()

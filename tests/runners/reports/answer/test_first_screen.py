@@ -1,0 +1,41 @@
+"""The first screen of a report in a browser gives the answer. Screenshots are left in pytest's temporary folder."""
+
+import re
+
+import pytest
+
+from nashgossip.runners import run_experiment, write_report
+
+from ....browsers import open_page
+from ...cli.pictures import no_layout as no_layout
+from .experiments import ASYNCHRONOUS, IMAGES, TABLE, language
+
+SCREEN = {"width": 1280, "height": 800}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("experiment", "opening", "theory"),
+    [
+        pytest.param(IMAGES, "Mean accuracy on the held-out rows of all players", "class shares", id="images"),
+        pytest.param(TABLE, "Mean accuracy on the test rows", "no prediction", id="table"),
+        pytest.param(language, "Mean loss on the held-out rows of all players", "no prediction", id="language"),
+        pytest.param(ASYNCHRONOUS, "Mean accuracy on the held-out rows of all players", "agrees", id="asynchronous"),
+    ],
+)
+def test_first_screen_gives_the_answer(browser, tmp_path, experiment, opening, theory):
+    plan = experiment(tmp_path) if callable(experiment) else experiment
+    report = write_report(run_experiment(plan, out=tmp_path / "run"))
+    page, seen = open_page(browser, report.as_uri(), viewport=SCREEN)
+    page.wait_for_function("document.querySelector('#when').textContent !== ''")
+    page.screenshot(path=tmp_path / f"first-screen-{plan['name']}.png")
+
+    box = page.locator("#answer").bounding_box()
+    assert box["y"] + box["height"] <= SCREEN["height"]
+    assert page.eval_on_selector("#answer .scroll", "box => box.scrollWidth <= box.clientWidth")
+    text = " ".join(page.inner_text("#answer").split())
+    assert re.match(rf"{opening}: [\d.]+ [%a-z ]+ in the game, [\d.]+ (% )?alone", text)
+    assert re.search(r"cost \d+ moves and \d+ messages \([\d.]+ [kM]B\) in [\d.]+ s", text)
+    assert f"theory {theory}" in text
+    assert all(panel.locator("path").count() for panel in page.locator(".panels svg:visible").all())
+    assert seen.complaints == []

@@ -28,7 +28,7 @@ def held_out_accuracies(game: Game, outcome: Outcome, *, disjoint: bool) -> Iter
             sets["pooled"] = pooled_held_out(game)
         for rows, parts in sets.items():
             for metric, value in class_metrics(model, scored_rows(model, parts), scored_label(model, spec)).items():
-                yield PlayerScore(name, "game", rows, metric, value)
+                yield PlayerScore(name, "played", rows, metric, value)
 
 
 def _unscored(game: Game, outcome: Outcome) -> Iterator[tuple[str, PlayerSpec, State]]:

@@ -9,6 +9,8 @@ from .honest_scores import honest
 if TYPE_CHECKING:
     from ..player_outcome import PlayerOutcome
 
+NONE_SCORED = "No personal model was scored; that needs test rows or a baseline, and training that succeeds."
+
 _MOST_NAMED = 5
 
 
@@ -28,7 +30,7 @@ def personal_sentence(players: Sequence["PlayerOutcome"], *, generators: bool = 
     if not scored and _scored(players):
         return "Only attackers have a scored personal model, so there is no mean score."
     if not scored:
-        return "No personal model was scored; that needs test rows or a baseline, and training that succeeds."
+        return NONE_SCORED
     accuracies = [player.accuracy for player in scored if player.accuracy is not None]
     mean = f", with a mean accuracy of {sum(accuracies) / len(scored):.3f}" if len(accuracies) == len(scored) else ""
     models = "model" if len(scored) == 1 else "models"

@@ -7,7 +7,7 @@ from typing import Any, Literal
 from ....agents.metrics.gains import Rows
 from .examiner import Measurement
 
-Training = Literal["game", "alone", "before exchange", "pooled"]
+Training = Literal["played", "alone", "before exchange", "pooled"]
 """How a scored model was trained. `before exchange` is the player's own model at the first measurement."""
 
 _TEST_METRICS = {
@@ -43,14 +43,14 @@ def final_scores(player: Mapping[str, Any], *, personal: bool) -> Iterator[Playe
     gains = player["gains"] or {}
     for rows, by_metric in gains.items():
         for metric, gain in by_metric.items():
-            yield PlayerScore(name, "game", rows, metric, gain["played"], gain["verdict"])
+            yield PlayerScore(name, "played", rows, metric, gain["played"], gain["verdict"])
             yield PlayerScore(name, "alone", rows, metric, gain["alone"])
     if "pooled" not in gains:  # Otherwise there are no test rows, and `accuracy` repeats one of the gains.
         for key, metric in _TEST_METRICS.items():
             if player[key] is not None and metric not in gains.get("test", {}):
-                yield PlayerScore(name, "game", "test", metric, player[key])
+                yield PlayerScore(name, "played", "test", metric, player[key])
     if player["held_out"] is not None and "held_out" not in gains and not personal:
-        yield PlayerScore(name, "game", "held_out", "log_likelihood", player["held_out"])
+        yield PlayerScore(name, "played", "held_out", "log_likelihood", player["held_out"])
 
 
 def measured_scores(measurement: Measurement, training: Training) -> Iterator[PlayerScore]:

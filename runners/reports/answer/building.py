@@ -7,6 +7,7 @@ from ...evaluation.columns import examined_players, outcome_rows
 from ...evaluation.outcome import Outcome
 from ...evaluation.quality.examiner import Measurement
 from ...evaluation.quality.gain_summary import gain_headline
+from ...evaluation.quality.personal_summary import NONE_SCORED
 from ...evaluation.quality.player_scores import PlayerScore, final_scores, measured_scores
 from ...runs.driver_scores import read_scores
 from ...runs.records import MOST_PLAYERS
@@ -24,7 +25,7 @@ def answer_of_run(run: Run) -> Answer:
     scores = _counted_scores(run.players or (), run.measurements, read_scores(run))
     return Answer(
         main_comparisons(scores, run.experiment.cares_about),
-        _status(run.headline, run.summary["gain"]),
+        _status(run.headline, run.summary["gain"], scores),
         final_facts(run.summary, (run.diagnosis or {}).get("theory"), run.clock),
     )
 
@@ -35,7 +36,7 @@ def answer_of_outcome(outcome: Outcome, driver_scores: Iterable[PlayerScore] = (
     scores = _counted_scores(players, outcome.measurements, driver_scores)
     return Answer(
         main_comparisons(scores, outcome.cares_about),
-        _status(outcome.headline, outcome.gain),
+        _status(outcome.headline, outcome.gain, scores),
         final_facts(outcome.summary(), agreement_with_theory(outcome), outcome.clock),
     )
 
@@ -46,7 +47,7 @@ def _interim_answer(run: Run) -> Answer:
     if not run.measurements or run.measurements[-1].time == 0:
         return Answer((), run.headline, facts)
     newest = run.measurements[-1]
-    scores = [*measured_scores(newest, "game"), *_first_scores(run.measurements)]
+    scores = [*measured_scores(newest, "played"), *_first_scores(run.measurements)]
     comparisons = main_comparisons(scores, run.experiment.cares_about)
     if comparisons:
         facts = {"measured": f"after {run.clock.count(newest.time)}, over all players", **facts}
@@ -71,6 +72,8 @@ def _first_scores(measurements: Sequence[Measurement]) -> Iterable[PlayerScore]:
     return measured_scores(measurements[0], "before exchange")
 
 
-def _status(headline: str, gain: Mapping[str, Any]) -> str:
+def _status(headline: str, gain: Mapping[str, Any], scores: Sequence[PlayerScore]) -> str:
     """Returns a headline without its sentences on gains, which the comparisons replace."""
+    if any(score.training == "played" for score in scores):  # The driver may have scored the models after play.
+        headline = headline.replace(NONE_SCORED, "The scores describe the personal models.")
     return headline.removesuffix(gain_headline(gain)).strip()

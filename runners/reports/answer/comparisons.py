@@ -33,7 +33,7 @@ class MetricComparison:
     """One metric on one kind of rows.
 
     Arguments:
-        means: the mean score of each kind of training. It always has `game`.
+        means: the mean score of each kind of training. It always has `played`.
         players: the number of players over which every mean is taken.
         gained, lost: the players whose difference from training alone is significant.
     """
@@ -76,7 +76,7 @@ def main_comparisons(scores: Iterable[PlayerScore], cares_about: str | None) -> 
     order: list[Rows] = ["held_out", "test", "pooled"] if cares_about == "own" else ["test", "pooled", "held_out"]
     chosen: list[MetricComparison] = []
     for rows in order:
-        metrics = [metric for metric in _METRICS if "game" in grouped[rows, metric]]
+        metrics = [metric for metric in _METRICS if "played" in grouped[rows, metric]]
         found = [_compare(rows, metric, grouped[rows, metric]) for metric in metrics]
         found.sort(key=lambda comparison: "alone" not in comparison.means)
         chosen += found[:1] if chosen else found
@@ -85,10 +85,10 @@ def main_comparisons(scores: Iterable[PlayerScore], cares_about: str | None) -> 
 
 def _compare(rows: Rows, metric: str, scores: _ByTraining) -> MetricComparison:
     """Averages over the players that have a baseline, or over all players if none has one."""
-    game = scores["game"]
+    game = scores["played"]
     baseline: Training = "alone" if "alone" in scores else "before exchange"
     players = [player for player in game if player in scores.get(baseline, ())] or list(game)
-    shown: tuple[Training, ...] = ("game", baseline, "pooled")
+    shown: tuple[Training, ...] = ("played", baseline, "pooled")
     complete = [training for training in shown if scores.get(training, {}).keys() >= set(players)]
     return MetricComparison(
         rows,

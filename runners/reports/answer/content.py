@@ -13,9 +13,9 @@ from .comparisons import MetricComparison
 _SHORT_ROWS: Final[Mapping[Rows, str]] = {"test": "test", "pooled": "all held-out", "held_out": "own held-out"}
 
 _PHRASES: Final[Mapping[Training, str]] = {
-    "game": "in the game",
+    "played": "with the exchange",
     "alone": "alone",
-    "before exchange": "before the exchange",
+    "before exchange": "before it",
     "pooled": "with pooled data",
 }
 
@@ -79,7 +79,7 @@ class Answer:
 def _value_phrase(comparison: MetricComparison, training: Training) -> str:
     text = comparison.text(training)
     repeats_unit = comparison.unit == "%"
-    if comparison.unit and (training == "game" or repeats_unit):
+    if comparison.unit and (training == "played" or repeats_unit):
         text += f" {comparison.unit}"
     return f"{text} {_PHRASES[training]}"
 

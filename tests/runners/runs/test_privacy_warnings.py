@@ -37,10 +37,10 @@ def command(*words):
     return " ".join(result.stdout.split())
 
 
-def run(tmp_path, experiment):
+def run(tmp_path, experiment, *options):
     """What the terminal shows at the end, the summary, and the report."""
     (tmp_path / "plan.yaml").write_text(yaml.safe_dump(experiment))
-    shown = command("run", "plan.yaml", "--out", "run")
+    shown = command("run", "plan.yaml", "--out", "run", *options)
     return shown, json.loads((tmp_path / "run" / "summary.json").read_text("utf-8")), report(tmp_path)
 
 
@@ -51,7 +51,7 @@ def report(tmp_path):
 
 @pytest.mark.slow
 def test_an_epsilon_without_a_schema_comes_with_its_caveat(tmp_path, experiment):
-    shown, summary, page = run(tmp_path, experiment | PRIVATE | {"audit": {"batches": 2}})
+    shown, summary, page = run(tmp_path, experiment | PRIVATE | {"audit": {"batches": 2}}, "--details")
     caveat = summary["privacy"]["not_covered"][0]
     assert "data.schema" in caveat
     assert caveat in shown

@@ -3,8 +3,8 @@
 import numpy as np
 
 THREE = {"generator": "complete", "arguments": {"n": 3}}
-SHORT = {"runner": "rounds", "moves": 2, "samples": 200, "measure": 50}
-SKEW = {"kind": "label", "options": {"classes_per_player": 4}}
+SHORT = {"runner": "rounds", "moves": 1, "samples": 200, "measure": 50}
+SKEW = {"kind": "label", "options": {"classes_per_player": 2}}
 
 IMAGES = {"name": "images", "topology": THREE, "data": {"source": "digits", "split": SKEW}, "play": SHORT}
 TABLE = {

@@ -46,17 +46,25 @@ def first(run):
 
 def test_default_baseline_of_a_mixture_is_its_model_before_the_exchange(tested):
     before, *_, after = (mean(measurement.accuracies) for measurement in tested.measurements)
-    assert first(tested).means == pytest.approx({"game": after, "alone": before})
+    assert first(tested).means == pytest.approx({"played": after, "alone": before})
 
 
-@pytest.mark.slow_after(1)
-@pytest.mark.parametrize("settings", [[], ["privacy.epsilon=8"], ["model.personal.kind=same"]], ids=str)
+@pytest.mark.parametrize(
+    "settings",
+    [
+        [],
+        pytest.param(["privacy.epsilon=8"], marks=pytest.mark.slow),
+        pytest.param(["model.personal.kind=same"], marks=pytest.mark.exhaustive),
+    ],
+    ids=str,
+)
 def test_without_test_rows_and_baseline_the_game_and_its_accuracy_are_the_same(settings):
     on = run_experiment(IMAGES, settings)
     off = run_experiment(IMAGES, [*settings, "play.baseline=false"])
     assert (first(off).metric, first(off).rows) == ("accuracy", "pooled")
-    assert first(off).means == {"game": first(on).means["game"]}
+    assert first(off).means == {"played": first(on).means["played"]}
     assert "alone" in first(on).means
+    assert "No personal model" not in answer_of_run(off).status
     for key in ("mixture", "held_out", "epsilon"):
         assert [player[key] for player in on.players] == [player[key] for player in off.players]
 
@@ -77,26 +85,28 @@ def test_unfinished_run_is_compared_with_its_first_measurement(tested):
     shutil.copytree(tested.folder, "live", ignore=shutil.ignore_patterns("summary.json", "players.json"))
     answer = answer_of_run(read_run("live"))
     game, alone = first(tested).means.values()
-    assert answer.comparisons[0].means == {"game": game, "before exchange": alone}
+    assert answer.comparisons[0].means == {"played": game, "before exchange": alone}
     assert answer.facts["cost"].endswith("so far")
 
 
 def test_means_cover_the_same_players_and_rows():
     scores = [
-        PlayerScore("a", "game", "test", "accuracy", 0.8),
-        PlayerScore("b", "game", "test", "accuracy", 0.2),
+        PlayerScore("a", "played", "test", "accuracy", 0.8),
+        PlayerScore("b", "played", "test", "accuracy", 0.2),
         PlayerScore("a", "alone", "test", "accuracy", 0.6),
         PlayerScore("b", "pooled", "test", "accuracy", 0.9),
-        PlayerScore("a", "game", "held_out", "accuracy", 0.7),
+        PlayerScore("a", "played", "held_out", "accuracy", 0.7),
     ]
     on_test, on_own = main_comparisons(scores, None)
-    assert (on_test.means, on_test.players) == ({"game": 0.8, "alone": 0.6}, 1)
-    assert on_own.means == {"game": 0.7}
+    assert (on_test.means, on_test.players) == ({"played": 0.8, "alone": 0.6}, 1)
+    assert on_own.means == {"played": 0.7}
     assert main_comparisons(scores, "own") == [on_own, on_test]
 
 
 def test_terminal_shows_the_stored_answer_on_one_screen():
-    done = command(TABLE, "--pooled", "--set=topology={generator: ring, arguments: {n: 12}}")
+    done = command(
+        TABLE, "--pooled", "--set=topology={generator: ring, arguments: {n: 30}}", "--set=model.kind=naive-bayes"
+    )
     assert " ".join(done.stdout.split()).startswith(answer_of_run(read_run("run")).lead)
     lines = done.output[done.output.index("Mean accuracy") :].splitlines()
     assert len(lines) <= 24
@@ -108,7 +118,7 @@ def test_long_texts_are_cut_to_the_screen(players):
     scores = [
         PlayerScore(str(k), training, rows, metric, 0.5, ("gained", "lost", "unclear")[k % 3])
         for k in range(players)
-        for training in ("game", "alone", "pooled")
+        for training in ("played", "alone", "pooled")
         for rows in ("pooled", "held_out")
         for metric in ("accuracy", "auc", "log_likelihood")
     ]

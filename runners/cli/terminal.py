@@ -128,6 +128,8 @@ class _LastingStream(io.TextIOWrapper):
         """Wraps a standard stream, or returns the null device if the process was started without that stream."""
         if stream is None:
             return open(os.devnull, "w")
+        if isinstance(stream, _LastingStream):  # A wrapper that is replaced would close the buffer when it is freed.
+            return stream
         return _LastingStream(stream.buffer, stream.encoding, "spelled", line_buffering=True)
 
     def write(self, text: str) -> int:

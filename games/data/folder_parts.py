@@ -5,8 +5,8 @@ from pathlib import Path
 
 from .errors import abridged, warn_misread
 
-_TRAINING = frozenset(("train", "training", "trainset"))
-_HELD_OUT = frozenset(("test", "testing", "testset", "val", "valid", "validation", "dev", "eval", "evaluation"))
+TRAINING = frozenset(("train", "training", "trainset"))
+HELD_OUT = frozenset(("test", "testing", "testset", "val", "valid", "validation", "dev", "eval", "evaluation"))
 
 
 def training_folder(folder: Path) -> Path:
@@ -14,8 +14,8 @@ def training_folder(folder: Path) -> Path:
 
     A warning names the subfolder. All subfolders must be named like parts, because `train` may also be a class.
     """
-    training = _named(folder, _TRAINING)
-    held_out = _named(folder, _HELD_OUT)
+    training = _named(folder, TRAINING)
+    held_out = _named(folder, HELD_OUT)
     only_parts = sorted(training + held_out) == _subfolders(folder)
     if not only_parts or len(training) != 1 or not _subfolders(training[0]):
         return folder
@@ -25,14 +25,19 @@ def training_folder(folder: Path) -> Path:
 
 def warn_of_parts(folder: Path) -> None:
     """Warns if a folder that is read whole has subfolders that are named like a training part and a test part."""
-    training = _named(folder, _TRAINING)
-    held_out = _named(folder, _HELD_OUT)
+    training = _named(folder, TRAINING)
+    held_out = _named(folder, HELD_OUT)
     if training and held_out and training != held_out:
         names = abridged([part.name for part in training + held_out], 6)
         warn_misread(
             f"the subfolders {names} of {folder} are all read, like folders of classes; if they are the parts of a "
             f"data set, {_remedy(training, held_out)}"
         )
+
+
+def visible_entries(folder: Path) -> list[Path]:
+    """Returns the sorted entries of a folder, without hidden ones and the metadata that macOS adds to ZIP archives."""
+    return sorted(path for path in folder.iterdir() if not path.name.startswith(".") and path.name != "__MACOSX")
 
 
 def _remedy(training: list[Path], held_out: list[Path]) -> str:
@@ -50,4 +55,4 @@ def _named(folder: Path, words: frozenset[str]) -> list[Path]:
 def _subfolders(folder: Path) -> list[Path]:
     if not folder.is_dir():
         return []
-    return sorted(path for path in folder.iterdir() if path.is_dir() and not path.name.startswith("."))
+    return [path for path in visible_entries(folder) if path.is_dir()]

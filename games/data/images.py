@@ -15,7 +15,7 @@ from ..space import WHITE, Space, Variable, batch_with_pixels
 from .coding import INTENSITIES, Coding
 from .dataset import Dataset, label_column
 from .errors import DatasetCorrupt, DatasetNotFound, abridged, is_whole, refuse_pickle, require_option
-from .folder_parts import warn_of_parts
+from .folder_parts import visible_entries, warn_of_parts
 
 _FORMATS = ("PNG", "JPEG", "MPO", "BMP", "DIB", "GIF", "TIFF", "WEBP", "PPM", "JPEG2000", "AVIF")
 """The image formats that may be read. Pillow identifies them by their first bytes and starts no external program."""
@@ -53,7 +53,7 @@ def load_images(
             f"{where} is not a folder, expected a folder with a subfolder for each class, or a Parquet file"
         )
     warn_of_parts(where)
-    entries = _visible(where)
+    entries = visible_entries(where)
     classes = [folder for folder in entries if folder.is_dir()]
     if not classes:
         raise DatasetCorrupt(f"{where} holds no folders, expected one for each class")
@@ -61,7 +61,7 @@ def load_images(
     check_media(others, "images")
     labels: dict[Path, int] = {}
     for number, folder in enumerate(classes):
-        inside = _visible(folder)
+        inside = visible_entries(folder)
         check_media(inside, "images")
         labels |= {path: number for path in inside if is_picture(path)}
         rest = [path for path in inside if path not in labels]
@@ -85,10 +85,6 @@ def load_images(
     return replace(dataset, notes=tuple(notes), columns=(label,))
 
 
-def _visible(folder: Path) -> list[Path]:
-    return sorted(path for path in folder.iterdir() if not path.name.startswith("."))
-
-
 def is_picture(path: Path) -> bool:
     """Returns whether a file is an image by its suffix or its content. A damaged file with an image suffix counts."""
     from PIL import Image, UnidentifiedImageError
@@ -98,7 +94,7 @@ def is_picture(path: Path) -> bool:
     if media_type(path) == "image":
         return True
     try:
-        with Image.open(path, formats=_formats()):
+        with Image.open(path, formats=image_formats()):
             return True
     except UnidentifiedImageError:
         return False
@@ -106,7 +102,8 @@ def is_picture(path: Path) -> bool:
         return True  # `read_pictures` reports the error
 
 
-def _formats() -> list[str]:
+def image_formats() -> list[str]:
+    """Returns the formats that Pillow may try when it opens an image."""
     from PIL import Image
 
     Image.init()
@@ -131,7 +128,7 @@ def read_pictures(
     """
     from PIL import Image
 
-    formats, films = _formats(), []
+    formats, films = image_formats(), []
     for k, file in enumerate(files):
         path = place(k)
         try:

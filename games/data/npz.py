@@ -66,7 +66,7 @@ def load_npz(
     arrays = read_archive(path)
     options: dict[str, Any] = {"classes": classes, "binarize": binarize, "channels_first": channels_first}
     options["signed"] = DataRule.INTEGER_ARRAYS in rules
-    parts = _parts_in(arrays) if DataRule.ARRAY_PARTS in rules or part is not None else {}
+    parts = parts_in(arrays) if DataRule.ARRAY_PARTS in rules or part is not None else {}
     if not parts:
         if part is not None:
             raise DatasetOptionError(
@@ -100,7 +100,7 @@ def _split_name(name: str) -> tuple[str, str | None]:
     return name, None
 
 
-def _parts_in(arrays: Mapping[str, NDArray[Any]]) -> dict[str, _Arrays]:
+def parts_in(arrays: Mapping[str, NDArray[Any]]) -> dict[str, _Arrays]:
     """Groups arrays by part. An array without a part belongs to `train`.
 
     The result is empty unless some variable has an array for training and one for another part.

@@ -46,8 +46,8 @@ def load_parquet_images(
     """
     check_image_options(size, binarize, colour)
     path = Path(file)
-    table = _read(path)
-    found = _image_columns(table.schema)
+    table = read_parquet_table(path)
+    found = image_columns(table.schema)
     if not found:
         raise DatasetCorrupt(f"{path} has no column of encoded images; for a table, set data.source=table")
     if column is None and len(found) > 1:
@@ -84,11 +84,12 @@ def has_images(path: Path) -> bool:
 
     with suppress(OSError, pa.ArrowException):  # the loader of tables reports these errors
         schema = pq.read_schema(path)
-        return any(pa.types.is_struct(schema.field(name).type) for name in _image_columns(schema))
+        return any(pa.types.is_struct(schema.field(name).type) for name in image_columns(schema))
     return False
 
 
-def _read(path: Path) -> Any:
+def read_parquet_table(path: Path) -> Any:
+    """Returns the pyarrow table of a Parquet file that has at least one row."""
     import pyarrow.parquet as pq
 
     try:
@@ -105,7 +106,7 @@ def _read(path: Path) -> Any:
     return table
 
 
-def _image_columns(schema: Any) -> list[str]:
+def image_columns(schema: Any) -> list[str]:
     """Returns the names of the columns that hold bytes, directly or in a field `bytes`."""
     import pyarrow as pa
 

@@ -11,6 +11,7 @@ from ...topology import require_name
 from ...topology._support.names import trusted
 from ..engines.cluster.session import named_while
 from ..experiments.conditions import require_game, require_play
+from ..experiments.drafting.file_kinds import names_data
 from ..experiments.engine_settings import engine_uses
 from ..experiments.experiment import Experiment, ExperimentError
 from ..experiments.files.inputs import SEARCH
@@ -98,6 +99,10 @@ def write_job(
 def _check_run(options: Mapping[str, Any], settings: Sequence[str]) -> _Checked:
     resumed = options.get("directory")
     source = options["experiment"] if resumed is None else Run.existing(resumed).folder / "experiment.yaml"
+    if names_data(str(source)):
+        raise ExperimentError(
+            f"{source} is data, but a job needs an experiment file; `nashgossip run` writes one for it"
+        )
     plan = load_experiment(source, list(settings), to_play=False)
     _require_own_cluster(plan)
     load_experiment(source, list(settings))  # This raises an error for remote trackers that the user has not allowed.

@@ -10,7 +10,7 @@ from ...space import Variable
 from ..coding import INTENSITIES, Coding
 from ..dataset import Dataset, label_column
 from ..errors import DatasetCorrupt, DatasetNotFound
-from ..folder_parts import warn_of_parts
+from ..folder_parts import visible_entries, warn_of_parts
 from ..images import check_image_options, is_picture, media_type, name_files
 from ..values import Values, batch_with_gaps
 from .encoders import Encoder
@@ -49,7 +49,7 @@ def load_folder(
     warn_of_parts(where)
     found = files_in(where)
     files = [path for path in found if (is_picture(path) if medium == "image" else media_type(path) == "audio")]
-    classes = sorted(path.name for path in where.iterdir() if path.is_dir() and not path.name.startswith("."))
+    classes = sorted(path.name for path in visible_entries(where) if path.is_dir())
     folders = [path.relative_to(where).parts[0] for path in files]
     for empty in sorted(set(classes).difference(folders)) if files else [""]:
         raise DatasetCorrupt(f"{where / empty} holds no {noun}; add some, or remove the folder")
@@ -77,5 +77,5 @@ def files_in(folder: Path, above: tuple[Path, ...] = ()) -> list[Path]:
     """Returns the files in a folder and its subfolders in alphabetical order, without hidden ones."""
     if (real := folder.resolve()) in above:  # a link to an enclosing folder
         return []
-    entries = sorted(path for path in folder.iterdir() if not path.name.startswith("."))
+    entries = visible_entries(folder)
     return [file for path in entries for file in (files_in(path, (*above, real)) if path.is_dir() else [path])]

@@ -7,6 +7,7 @@ from typing import Annotated
 
 import typer
 
+from ..data_options import Dropped, Label, Player, data_keys
 from ..options import (
     AsJson,
     Settings,
@@ -25,11 +26,9 @@ def data(
             autocompletion=built_in("experiments"),
         ),
     ],
-    label: Annotated[str | None, typer.Option(metavar="COLUMN", help="Column that holds the class label.")] = None,
-    player: Annotated[
-        str | None, typer.Option(metavar="COLUMN", help="Column that assigns each row to a player.")
-    ] = None,
-    drop: Annotated[list[str] | None, typer.Option(metavar="COLUMN", help="Column to leave out. Repeatable.")] = None,
+    label: Label = None,
+    player: Player = None,
+    drop: Dropped = None,
     settings: Settings = None,
     as_json: AsJson = False,
     modules: Trusted = None,
@@ -42,13 +41,14 @@ def data(
     The output lists column types, omitted columns and row counts. No rows are printed, and no model is trained.
     """
     from ...experiments.data_view import view_data, view_file
+    from ...experiments.drafting.draft import draft_experiment, has_site_files
     from ...experiments.experiment import ExperimentError
     from ...experiments.files.loading import experiment_names, load_experiment, load_stored
     from ...experiments.schema_draft import draft_schema
     from ...storage.paths import run_path
     from ..output.data import data_parts
 
-    changes = overrides(settings, {"data.label": label, "data.player": player, "data.drop": drop or None})
+    changes = overrides(settings, data_keys(label, player, drop))
     output = sys.stdout
     with terminal(as_json=as_json) as term:
         with term.request():
@@ -56,6 +56,8 @@ def data(
                 view = view_data(load_stored(run_path(source), changes, needs=("data.", "topology.")))
             elif source in experiment_names() or Path(source).suffix.lower() in (".yaml", ".yml"):
                 view = view_data(load_experiment(source, changes, to_play=False))
+            elif has_site_files(Path(source), changes):
+                view = view_data(draft_experiment(Path(source), changes).experiment())
             elif Path(source).exists():
                 view = view_file(source, changes)
             else:

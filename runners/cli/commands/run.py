@@ -1,10 +1,12 @@
 """The command `nashgossip run`."""
 
 import contextlib
+from pathlib import Path
 from typing import Annotated
 
 import typer
 
+from ..data_options import Dropped, Label, Player, data_keys
 from ..options import (
     Address,
     AsJson,
@@ -22,7 +24,8 @@ def run(
     experiment: Annotated[
         str,
         typer.Argument(
-            help="Name of a built-in experiment (see nashgossip list), or a YAML file.",
+            help="Name of a built-in experiment (see nashgossip list), a YAML file, or your data: a table, an .npz or "
+            "Parquet file, or a folder with one such file per site or with class folders of images or recordings.",
             autocompletion=built_in("experiments"),
         ),
     ] = "digits",
@@ -52,14 +55,28 @@ def run(
     ] = None,
     as_json: AsJson = False,
     modules: Trusted = None,
+    label: Label = None,
+    player: Player = None,
+    drop: Dropped = None,
 ) -> None:
-    """Run an experiment, and compare the result with theory."""
+    """Run an experiment or your own data, and compare the result with training alone and with theory.
+
+    For data, the command also writes a report, and a short experiment file that you can edit.
+    """
+    from ...experiments.drafting.file_kinds import names_data
     from ...experiments.files.loading import load_experiment
     from ...runs.session import new_run
 
     with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
         with term.request():
-            changes = overrides(settings, run_keys(runner, seed, moves, address))
+            changes = overrides(settings, run_keys(runner, seed, moves, address) | data_keys(label, player, drop))
+            is_data = names_data(experiment)
+        if is_data:
+            from ..own_data import play_data
+
+            play_data(Path(experiment).expanduser(), changes, out, term)
+            return
+        with term.request():
             ready = prepare_run(stack, load_experiment(experiment, changes), out)
             directory = stack.enter_context(new_run(ready, out))
         play_run(ready, directory, term)

@@ -1,0 +1,19 @@
+"""The options with which `nashgossip run` and `nashgossip data` name the roles of columns."""
+
+from collections.abc import Sequence
+from typing import Annotated, Any, TypeAlias
+
+import typer
+
+Label: TypeAlias = Annotated[str | None, typer.Option(metavar="COLUMN", help="Column that holds the class label.")]
+Player: TypeAlias = Annotated[
+    str | None, typer.Option(metavar="COLUMN", help="Column that assigns each row to a player.")
+]
+Dropped: TypeAlias = Annotated[
+    list[str] | None, typer.Option(metavar="COLUMN", help="Column to leave out. Repeatable.")
+]
+
+
+def data_keys(label: str | None, player: str | None, drop: Sequence[str] | None) -> dict[str, Any]:
+    """Maps the options to the experiment keys that they override."""
+    return {"data.label": label, "data.player": player, "data.drop": drop or None}

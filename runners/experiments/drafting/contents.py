@@ -1,0 +1,83 @@
+"""A first look at the columns and images of a data file, from which the options of its loader are chosen."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from ....games.data.images import medium_of_paths
+from ....games.data.media.folders import files_in
+from ....games.data.npz import parts_in, read_archive
+from ....games.data.parquet_images import image_columns, read_parquet_table
+from ....games.data.tables.files.cells import read_cells
+from .file_kinds import MEDIA, Kind, kind_of
+
+_CELL_OPTIONS = ("header", "encoding", "sheet", "decimal")
+
+
+@dataclass(frozen=True)
+class Contents:
+    """What a data file, or a folder of class folders, contains.
+
+    Arguments:
+        columns: the number of distinct values in each column, or in each array with one value per row.
+        paths: the files that each column of paths names.
+        images: the paths or contents of image files, by variable.
+        byte_shapes: the shape of a row of each array of bytes.
+        parts: the parts of an `.npz` file, such as `train` and `test`.
+    """
+
+    columns: Mapping[str, int] = field(default_factory=dict)
+    paths: Mapping[str, Sequence[Path]] = field(default_factory=dict)
+    images: Mapping[str, Sequence[Path | bytes]] = field(default_factory=dict)
+    byte_shapes: Mapping[str, tuple[int, ...]] = field(default_factory=dict)
+    parts: tuple[str, ...] = ()
+
+
+def contents_of(kind: Kind, path: Path, options: Mapping[str, Any] | None = None) -> Contents:
+    """Inspects a file or a folder without decoding images. `options` is the user's `data.options`."""
+    if kind in MEDIA:
+        return Contents(images=_images_among({"x": files_in(path)}))
+    if kind is Kind.ARRAYS:
+        return _of_arrays(path)
+    if kind is Kind.PARQUET_IMAGES:
+        return _of_parquet(path, options or {})
+    return _of_table(path, options or {})
+
+
+def _of_table(file: Path, options: Mapping[str, Any]) -> Contents:
+    frame = read_cells(file, **{key: options[key] for key in _CELL_OPTIONS if key in options}).frame
+    columns = {}
+    paths = {}
+    for name, column in frame.items():
+        cells = [str(cell).strip() for cell in column.dropna()]
+        if medium_of_paths(column):
+            paths[name] = [file.parent / cell.replace("\\", "/") for cell in cells if cell]
+        else:
+            columns[name] = len(set(cells) - {""})
+    return Contents(columns, paths, _images_among(paths))
+
+
+def _of_arrays(file: Path) -> Contents:
+    arrays = read_archive(file)
+    parts = parts_in(arrays)
+    training = parts.get("train", arrays)
+    columns = {name: len(np.unique(array)) for name, array in training.items() if array.shape[1:] in ((), (1,))}
+    shapes = {name: array.shape[1:] for name, array in training.items() if array.dtype == np.uint8}
+    return Contents(columns, byte_shapes=shapes, parts=tuple(parts))
+
+
+def _of_parquet(file: Path, options: Mapping[str, Any]) -> Contents:
+    table = read_parquet_table(file)
+    encoded = image_columns(table.schema)
+    columns = {name: len(set(map(str, table[name].to_pylist()))) for name in table.column_names if name not in encoded}
+    chosen = options["column"] if options.get("column") in encoded else encoded[0]
+    images = [cell["bytes"] if isinstance(cell, dict) else cell for cell in table[chosen].to_pylist()]
+    return Contents(columns, images={"x": [image for image in images if image]})
+
+
+def _images_among(paths: Mapping[str, Sequence[Path]]) -> dict[str, list[Path]]:
+    images = {name: [file for file in files if kind_of(file) is Kind.IMAGE] for name, files in paths.items()}
+    return {name: files for name, files in images.items() if files}

@@ -1,0 +1,182 @@
+"""Drafts the experiment that plays a data file or folder.
+
+`find_layout` finds the files of each site, and `DataDraft` chooses the keys that read them. This module adds the
+players and the graph. The draft names no model, moves or message size, so that the derived defaults apply.
+"""
+
+import itertools
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from ...storage.credentials import without_credentials
+from ..experiment import Experiment, ExperimentError
+from ..files.loading import experiment_of, file_name
+from ..files.overrides import with_settings
+from ..files.plain_yaml import dump_yaml
+from ..sections.data.loading import load_data
+from .data_section import DataDraft
+from .file_kinds import MEDIA, has_generic_suffix, stem_of
+from .layout import Layout, find_layout
+
+SIMULATED_SITES = 3
+"""The number of sites among which one data set is divided. The time of a run grows with its square."""
+
+_SIMULATED_SPLIT = {"kind": "dirichlet", "options": {"concentration": 0.5, "minimum": 5}}
+"""Label skew with the concentration of NIID-Bench. The minimum leaves each site rows to train on and to hold out."""
+
+_MOST_COMPLETE = 20
+"""The most sites on a complete graph, which needs the fewest moves but a quadratic number of messages."""
+
+
+@dataclass(frozen=True)
+class Draft:
+    """An experiment for a user's data.
+
+    Arguments:
+        content: the keys of its file, including the user's settings.
+        notes: lines on what was found and assumed.
+        layout: the files that it reads.
+    """
+
+    content: dict[str, Any]
+    notes: tuple[str, ...]
+    layout: Layout
+
+    def experiment(self) -> Experiment:
+        """Returns the validated experiment."""
+        return experiment_of(self.content, self.content["name"])
+
+    def require_outside(self, output: Path) -> None:
+        """Raises `ExperimentError` if writing to a folder would add a class, or change the checksum of the data."""
+        for site in self.layout.sites:
+            if any(part and output.resolve().is_relative_to(part.resolve()) for part in (site.train, site.test)):
+                raise ExperimentError(
+                    f"results would be written to {output.resolve()}, among the class folders; run the command from a "
+                    "folder outside the data, and keep --out outside it too"
+                )
+
+    def save(self, folder: Path) -> Path:
+        """Writes `NAME.yaml`, and returns its path. If that file has other content, `NAME-2.yaml` is tried next."""
+        text = self._text().encode()
+        name = self.content["name"]
+        file = folder / f"{name}.yaml"
+        numbers = itertools.count(2)
+        while not _create_or_match(file, text):
+            file = folder / f"{name}-{next(numbers)}.yaml"
+        return file
+
+    def _text(self) -> str:
+        header = "# Edit this file, and pass it to `nashgossip run`. docs/experiment-keys.md lists all keys.\n"
+        return header + dump_yaml(without_credentials(self.content), default_flow_style=None, width=120)
+
+
+def draft_experiment(path: Path, settings: Sequence[str] = ()) -> Draft:
+    """Drafts an experiment for a data file or folder. The `settings`, as `key=value`, replace its assumptions.
+
+    Raises:
+        ExperimentError: the data is ambiguous, or a setting is invalid. The message gives the next step.
+        DatasetError: a file cannot be read.
+    """
+    name = _name_of(path)
+    given = _given_keys(name, settings)
+    given_data = given.get("data", {})
+    layout = find_layout(path, given_data.get("label"), given_data.get("player"))
+    data = DataDraft(layout, given_data)
+    defaults = {"name": name, "description": "", "data": data.keys, "play": {"runner": "rounds"}}
+    content = _merged(defaults, given)
+    if layout.kind in MEDIA:  # These keys only chose the layout.
+        content["data"].pop("label", None)
+        content["data"].pop("player", None)
+    notes = list(data.notes)
+    if sites := _real_sites(content):
+        description = f"Data of {sites} sites."
+    else:
+        description = "The sites are simulated by dividing one data set."
+        notes.append(_simulate_sites(content["data"], layout))
+    content["description"] = content["description"] or description
+    content["topology"] = _topology(sites or SIMULATED_SITES, given.get("topology", {}))
+    return Draft(content, tuple(notes), layout)
+
+
+def has_site_files(path: Path, settings: Sequence[str] = ()) -> bool:
+    """Returns whether a folder clearly holds the data of several sites, so that no single loader reads it whole."""
+    if not path.is_dir() or "source" in _given_keys(_name_of(path), settings).get("data", {}):
+        return False
+    try:
+        sites = find_layout(path).sites
+    except ExperimentError:
+        return False
+    return len(sites) > 1 and not any(has_generic_suffix(site.train) for site in sites)  # These may be texts.
+
+
+def _name_of(path: Path) -> str:
+    stem = path.resolve().name if path.is_dir() else stem_of(path)
+    return file_name(Path(f"{stem}.yaml"))
+
+
+def _given_keys(name: str, settings: Sequence[str]) -> dict[str, Any]:
+    """Returns the user's settings as a mapping, after checking the types of those on which the draft depends."""
+    given = with_settings({}, settings)
+    probe = {"name": name, "data": {"source": "table"}, "topology": {"generator": "complete"}}
+    experiment_of(_merged(probe, {"data": given.get("data", {}), "model": {"kind": "trees"}}), name)
+    return given
+
+
+def _merged(defaults: Any, given: Any) -> Any:
+    """Returns `given`, completed with the `defaults` in nested mappings."""
+    if not (isinstance(defaults, Mapping) and isinstance(given, Mapping)):
+        return given
+    return {**defaults, **{key: _merged(defaults.get(key), value) for key, value in given.items()}}
+
+
+def _real_sites(content: Mapping[str, Any]) -> int | None:
+    """Returns the number of sites that the data names, or None if it names none."""
+    data = content["data"]
+    if "file" not in data:
+        return len(data["players"].keys() - {"default"})
+    if data.get("player") is None:
+        return None
+    # The loader decides which spellings name the same owner.
+    owners = load_data(experiment_of({**content, "topology": {"generator": "complete"}}, content["name"])).owners
+    sites = 0 if owners is None else len(set(owners.tolist()))
+    if sites < 2:
+        raise ExperimentError(f"{data['player']!r} names only one site; leave --player out to simulate several")
+    return sites
+
+
+def _simulate_sites(data: dict[str, Any], layout: Layout) -> str:
+    """Adds the default split to the section `data`, and returns the note that says so."""
+    split = data.get("split", {})
+    has_labels = layout.kind in MEDIA or data["label"] is not None
+    method = "by data.split"
+    if has_labels and split.get("kind", "dirichlet") == "dirichlet":
+        data["split"] = _merged(_SIMULATED_SPLIT, split)
+        method = f"at random, with unequal class shares (Dirichlet {data['split']['options']['concentration']})"
+    remedy = "use folders SITE/CLASS" if layout.kind in MEDIA else "add --player COLUMN, or use one file per site"
+    return f"the sites are simulated: the rows are divided {method}; for real sites, {remedy}"
+
+
+def _topology(sites: int, given: Any) -> Any:
+    """Completes the user's section `topology`. A generator gets the number of sites if it has the argument `n`."""
+    from ....topology.generators import generator_parameters  # It imports SciPy.
+
+    if not isinstance(given, Mapping) or "file" in given:
+        return given
+    if "generator" in given:
+        takes_size = "n" in generator_parameters(str(given["generator"]))
+        return _merged({"arguments": {"n": sites}}, given) if takes_size else given
+    if sites > _MOST_COMPLETE:
+        return _merged({"generator": "small_world", "arguments": {"n": sites, "k": 6, "p": 0.5}}, given)
+    return _merged({"generator": "complete", "arguments": {"n": sites}}, given)
+
+
+def _create_or_match(file: Path, text: bytes) -> bool:
+    """Creates a file unless it exists, and returns whether it then has this content."""
+    try:
+        with file.open("xb") as stream:
+            stream.write(text)
+    except FileExistsError:
+        return file.is_file() and file.read_bytes() == text
+    return True

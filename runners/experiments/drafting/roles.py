@@ -1,0 +1,54 @@
+"""Chooses the columns that hold the class and the site of each row, by their conventional names."""
+
+import re
+import shlex
+from collections.abc import Mapping
+from pathlib import Path
+
+from ....games.data.errors import abridged
+from ..experiment import ExperimentError
+
+_LABEL = re.compile(r"labels?|class(es)?|targets?|y", re.IGNORECASE)
+_SITE = re.compile(r"(site|client|player|owner|hospital|clinic|centre|center)s?([ _-]?(id|name)s?)?", re.IGNORECASE)
+
+_MOST_VALUES = 100
+"""The number of distinct values above which a column is not taken for classes or sites, unless the user names it."""
+
+
+def label_column(file: Path, columns: Mapping[str, int]) -> str:
+    """Returns the only column that is named like a label. `columns` has the number of distinct values of each.
+
+    Raises:
+        ExperimentError: there is no such column, or there are several.
+    """
+    candidates = _candidates(columns)
+    named = [name for name in candidates if _LABEL.fullmatch(name.strip())]
+    if len(named) == 1:
+        return named[0]
+    if not candidates:
+        raise ExperimentError(
+            f"{file} has no column or array with 2 to {_MOST_VALUES} distinct values that could be the label; add one "
+            "with the class of each row, and name it with --label NAME"
+        )
+    likeliest = named or candidates[::-1]  # Labels usually come last.
+    choices = [f"{shlex.quote(name)} ({columns[name]} values)" for name in likeliest]
+    raise ExperimentError(f"the label of {file} is not clear; add --label with one of: {abridged(choices, 12)}")
+
+
+def site_column(file: Path, columns: Mapping[str, int]) -> str | None:
+    """Returns the only column that is named like a site, or None if there is none.
+
+    Raises:
+        ExperimentError: there are several.
+    """
+    named = [name for name in _candidates(columns) if _SITE.fullmatch(name.strip())]
+    if len(named) > 1:
+        raise ExperimentError(
+            f"the columns {', '.join(named)} of {file} could each name the sites; add --player with one of them, or "
+            "--set data.player=null to simulate sites"
+        )
+    return named[0] if named else None
+
+
+def _candidates(columns: Mapping[str, int]) -> list[str]:
+    return [name for name, values in columns.items() if 2 <= values <= _MOST_VALUES]

@@ -1,0 +1,83 @@
+"""`nashgossip run PATH`, from a user's files to a report."""
+
+import json
+import subprocess
+import sys
+from pathlib import Path
+
+import numpy as np
+import pytest
+import yaml
+from typer.testing import CliRunner
+
+from nashgossip.runners.cli.main import app
+
+from .pictures import no_layout as no_layout
+from .pictures import no_pictures as no_pictures
+
+
+def call(*arguments):
+    return CliRunner().invoke(app, arguments, catch_exceptions=False)
+
+
+@pytest.fixture(autouse=True)
+def files(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    for folder in ("my sites", "empty", "mixed"):
+        Path(folder).mkdir()
+    rng = np.random.default_rng(0)
+    ill = np.arange(60) % 2
+    for file in ("my sites/St Mary.npz", "my sites/no.npz", "mixed/a.npz"):
+        np.savez(file, x=rng.normal(size=(60, 3)) + ill[:, None], ill=ill)
+    Path("mixed/b.csv").write_text("level,ill\n1,yes\n2,no\n")
+
+
+@pytest.mark.slow
+def test_written_file_replays_the_game():
+    first = call("run", "my sites", "--label", "ill", "--seed", "3", "--out", "first", "--json")
+    assert first.exit_code == 0, first.output
+    assert first.stderr.splitlines()[-1] == "report: first/report.html"
+    assert "St Mary" in Path("first/report.html").read_text("utf-8")
+    written = yaml.safe_load(Path("my-sites.yaml").read_text("utf-8"))
+    assert "model" not in written
+    assert written["play"] == {"runner": "rounds"}
+    second = call("run", "my-sites.yaml", "--out", "second", "--json")
+    assert Path("first/experiment.yaml").read_bytes() == Path("second/experiment.yaml").read_bytes()
+    gain = json.loads(first.stdout)["gain"]
+    assert gain
+    assert json.loads(second.stdout)["gain"] == gain
+
+
+@pytest.mark.parametrize(
+    ("arguments", "next_step"),
+    [
+        (["run", "empty"], "empty is empty; pass a table"),
+        (["run", "my sites"], "add --label with one of: ill (2 values)"),
+        (["run", "mixed"], "holds arrays in a.npz and tables in b.csv, expected one kind of data; pass one file"),
+        (["slurm", "run", "my sites"], "a job needs an experiment file"),
+    ],
+)
+def test_bad_input_gets_one_message_and_writes_nothing(arguments, next_step):
+    before = set(Path().iterdir())
+    result = call(*arguments)
+    assert result.exit_code == 2
+    (line,) = result.output.splitlines()
+    assert next_step in line
+    assert set(Path().iterdir()) == before
+
+
+def test_data_command_reads_a_folder_of_sites():
+    result = call("data", "my sites", "--label", "ill", "--json")
+    assert list(json.loads(result.stdout)["rows"].values()) == [48, 48]
+
+
+def test_main_can_be_called_repeatedly():
+    program = """
+from contextlib import suppress
+from nashgossip.runners.cli.main import main
+for _ in range(4):
+    with suppress(SystemExit):
+        main()
+"""
+    done = subprocess.run([sys.executable, "-c", program, "--version"], capture_output=True, text=True, check=True)
+    assert done.stdout.count("nashgossip") == 4

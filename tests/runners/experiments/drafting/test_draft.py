@@ -1,0 +1,251 @@
+"""Drafts for data as people keep it. Each draft is read by the real loader."""
+
+import io
+import json
+import re
+import wave
+import zlib
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+import pytest
+from PIL import Image
+
+from nashgossip.runners import load_experiment
+from nashgossip.runners.experiments.data_view import view_data
+from nashgossip.runners.experiments.drafting.draft import draft_experiment
+from nashgossip.runners.experiments.drafting.file_kinds import names_data
+from nashgossip.runners.experiments.sections.data.evaluation_rows import load_tests
+from nashgossip.runners.experiments.sections.topology.graph import topology_graph
+
+ROOT = Path("my data")
+ROWS = 40
+"""The rows of each file. A class folder has half as many."""
+
+
+@pytest.fixture(autouse=True)
+def in_empty_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / ".cache"))
+    ROOT.mkdir()
+
+
+def png(rng, shape=(6, 6)):
+    stream = io.BytesIO()
+    Image.fromarray(rng.integers(256, size=shape, dtype=np.uint8)).save(stream, "PNG")
+    return stream.getvalue()
+
+
+def write(names, shape=(6, 6), **columns):
+    """Writes data files by their suffixes. A name without a suffix is a folder of images."""
+    for name in names.split():
+        rng = np.random.default_rng(zlib.crc32(name.encode()))
+        path = ROOT / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        cells = {key: np.resize(values, ROWS) for key, values in (columns or {"label": [0, 1]}).items()}
+        if path.suffix == ".csv":
+            pd.DataFrame({"level": rng.normal(size=ROWS).round(2), **cells}).to_csv(path, index=False)
+        elif path.suffix == ".npz":
+            np.savez(path, x=rng.normal(size=(ROWS, 3)), **cells)
+        elif path.suffix == ".parquet":
+            images = [{"bytes": png(rng, shape), "path": "a.png"} for _ in range(ROWS)]
+            pd.DataFrame({"image": images, **cells}).to_parquet(path)
+        elif "." in path.name:
+            path.write_text("not data")
+        else:
+            path.mkdir(exist_ok=True)
+            for k in range(ROWS // 2):
+                (path / f"{k}.png").write_bytes(png(rng, shape))
+
+
+def counts(draft):
+    """Returns the number of players, their rows in all, and the test rows of the first, from the saved file."""
+    plan = load_experiment(draft.save(Path()))
+    assert plan == draft.experiment()
+    rows = view_data(plan).rows
+    return len(rows), sum(rows.values()), len(load_tests(plan, list(topology_graph(plan)))[0])
+
+
+@pytest.mark.parametrize(
+    ("names", "expected"),
+    [
+        ("cat dog README.md .DS_Store __MACOSX/cat/._0.png cat/Thumbs.db info.json notes.csv", (3, 32, 8)),
+        ("unzipped/cat unzipped/dog", (3, 32, 8)),
+        ("bus train", (3, 32, 8)),
+        ("train/cat train/dog Test/cat val/cat val/dog", (3, 40, 20)),
+        ("train/cat train/dog test", (3, 32, 8)),
+        ("seg_train/seg_train/cat seg_train/seg_train/dog seg_test/seg_test/cat", (3, 40, 20)),
+        ("a/cat a/dog b/dog b/fox", (2, 64, 8)),
+        ("a/cat a/dog b/dog test/cat test/dog", (2, 60, 40)),
+        ("a/train/cat a/train/dog a/test/cat b/train/dog b/test/dog", (2, 60, 20)),
+        ("train/a/cat train/a/dog test/a/cat train/b/dog test/b/dog", (2, 60, 20)),
+        ("a.csv b.csv README.txt codebook.csv ~$a.xlsx", (2, 64, 8)),
+        ("1/rows.csv 2/rows.csv", (2, 64, 8)),
+        ("train.csv test.csv sample_submission.csv", (3, 40, 40)),
+        ("a.csv b.csv test.csv", (2, 80, 40)),
+        ("a_train.csv a_test.csv b_train.csv b_test.csv", (2, 80, 40)),
+        ("a.npz b.npz", (2, 64, 8)),
+        ("train.npz valid.npz", (3, 40, 40)),
+        ("data/train-00000-of-00001.parquet data/test-00000-of-00001.parquet", (3, 40, 40)),
+    ],
+)
+def test_layout(names, expected):
+    write(names)
+    draft = draft_experiment(ROOT)
+    assert counts(draft) == expected
+    is_simulated = expected[0] == 3
+    assert ("sites are simulated" in " ".join(draft.notes)) == is_simulated
+    assert ("sites are simulated" in draft.experiment().description) == is_simulated
+
+
+@pytest.mark.parametrize("name", ["rows.csv", "rows.npz", "rows.parquet"])
+def test_column_of_sites(name):
+    write(name, ill=[0, 1], site=["a", "b", "c", "d"])
+    assert counts(draft_experiment(ROOT / name, ["data.label=ill"])) == (4, 32, 8)
+    assert counts(draft_experiment(ROOT / name, ["data.label=ill", "data.player=null"])) == (3, 32, 8)
+
+
+@pytest.mark.parametrize("names", ["X_train y_train X_test y_test", "train_images train_labels val_images val_labels"])
+def test_parts_of_arrays(names):
+    images = np.random.default_rng(0).integers(256, size=(50, 8, 8, 3), dtype=np.uint8)
+    labels = np.arange(50, dtype=np.uint8)[:, None] % 2
+    arrays = [images[:40], labels[:40], images[40:], labels[40:]]
+    np.savez("rows.npz", **dict(zip(names.split(), arrays, strict=True)))
+    draft = draft_experiment(Path("rows.npz"))
+    assert counts(draft) == (3, 40, 10)
+    assert list(draft.content["data"]["encoders"].values()) == ["patches"]
+
+
+def test_table_of_paths_takes_precedence_over_folders():
+    write("first second")
+    write("list.csv", label=[0, 1], file=[str(file.relative_to(ROOT)) for file in ROOT.glob("*/*.png")])
+    draft = draft_experiment(ROOT)
+    assert counts(draft) == (3, 32, 8)
+    assert view_data(draft.experiment()).datasets[0].batch["file"].shape == (40, 6, 6)
+    assert draft_experiment(ROOT, ["data.label=folder"]).content["data"]["source"] == "images"
+
+
+def test_recordings():
+    pytest.importorskip("soundfile")
+    for k in range(ROWS):
+        (ROOT / "ab"[k % 2]).mkdir(exist_ok=True)
+        with wave.open(str(ROOT / "ab"[k % 2] / f"{k}.wav"), "wb") as sound:
+            sound.setparams((1, 2, 16_000, 0, "NONE", ""))
+            sound.writeframes(np.random.default_rng(k).bytes(4000))
+    assert counts(draft_experiment(ROOT)) == (3, 32, 8)
+
+
+def test_photographs_of_different_sizes():
+    write("cat")
+    write("dog", shape=(40, 50, 3))
+    for settings, shape in [([], (1024,)), (["data.encoders.x=null"], (3, 32, 32))]:
+        (dataset,) = view_data(draft_experiment(ROOT, settings).experiment()).datasets
+        assert dataset.batch["x"].shape[1:] == shape
+
+
+def test_unlabelled_test_file_is_not_used():
+    write("train.csv")
+    write("test.csv", label=[""])
+    draft = draft_experiment(ROOT)
+    assert counts(draft) == (3, 32, 8)
+    assert "test.csv has no 'label'" in " ".join(draft.notes)
+
+
+def test_options_resolve_ambiguous_folders():
+    write("a/p a/q b/r b/s")
+    assert counts(draft_experiment(ROOT, ["data.player=folder"])) == (2, 64, 8)
+    assert counts(draft_experiment(ROOT, ["data.label=folder"])) == (3, 64, 16)
+
+
+@pytest.mark.parametrize(
+    ("settings", "expected"),
+    [
+        (["topology.arguments.n=2", "test_share=0.5"], (2, 20, 20)),
+        (["topology.generator=ring", "data.split.kind=iid"], (3, 32, 8)),
+        (["topology={generator: edges, arguments: {edges: [[a, b]]}}"], (2, 32, 8)),
+        (["data.split.options.concentration=5"], (3, 32, 8)),
+    ],
+)
+def test_settings_replace_assumptions(settings, expected):
+    write("rows.npz")
+    assert counts(draft_experiment(ROOT, settings)) == expected
+
+
+def test_many_sites_get_a_sparse_graph():
+    write("rows.npz", y=[0, 1], client=range(21))
+    graph = topology_graph(draft_experiment(ROOT).experiment())
+    assert (len(graph), graph.number_of_edges()) == (21, 63)
+
+
+@pytest.mark.parametrize(
+    ("names", "settings", "message"),
+    [
+        ("a/notes.txt", [], "found no data in my data, which holds a"),
+        ("about.json experiment.yaml", [], "holds results, expected data"),
+        ("photos", [], "have no labels; move them"),
+        ("train test", [], "have no labels; move them"),
+        ("cat dog/young dog/old", [], "add --label folder if the outer folders are classes"),
+        ("a/p b/q", [], "add --player folder if they are sites"),
+        ("cat dog", ["data.label=kind"], "folders of images have no columns"),
+        ("cat dog", ["data.player=folder"], "arrange the files as SITE/CLASS/FILE"),
+        ("cat dog dog/bark.wav", [], "recordings in dog/bark.wav, expected one kind"),
+        ("a.csv b.csv", ["data.label=ill"], "a.csv has no column 'ill', only level, label"),
+        ("a.csv b.csv", ["data.player=level"], "each of the 2 files is a site already"),
+        ("a.csv", ["data.drop=3"], "data.drop: Input should be a valid list"),
+        ("test.csv val.csv", [], "has only test and validation parts"),
+        ("a_train.csv a_test.csv b_train.csv", [], "but none for b"),
+        ("train-00000-of-00002.csv train-00001-of-00002.csv", [], "pieces or copies of the same data"),
+    ],
+)
+def test_unclear_layout(names, settings, message):
+    write(names)
+    with pytest.raises(ValueError, match=re.escape(message)):
+        draft_experiment(ROOT, settings)
+
+
+@pytest.mark.parametrize(
+    ("columns", "settings", "message"),
+    [
+        ({"y": [0, 1], "target": [0, 1]}, [], "add --label with one of: y (2 values), target (2 values)"),
+        ({"y": [0]}, [], "has no column or array with 2 to 100 distinct values"),
+        ({"y": [0, 1], "site": [0, 1], "clinic": [0, 1]}, [], "could each name the sites"),
+        ({"y": [0, 1], "site": [0]}, ["data.player=site"], "names only one site"),
+    ],
+)
+def test_unclear_columns(columns, settings, message):
+    write("rows.npz", **columns)
+    with pytest.raises(ValueError, match=re.escape(message)):
+        draft_experiment(ROOT, settings)
+
+
+@pytest.mark.parametrize(("name", "message"), [("a.zip", "unpack it"), ("a.png", "only one row"), ("b.csv", "no file")])
+def test_unusable_file(name, message):
+    write("a.zip a.png")
+    with pytest.raises(ValueError, match=message):
+        draft_experiment(ROOT / name)
+
+
+def test_edited_file_is_kept():
+    write("rows.npz")
+    draft = draft_experiment(ROOT)
+    assert draft.save(Path()) == draft.save(Path()) == Path("my-data.yaml")
+    Path("my-data.yaml").write_text("seed: 7")
+    assert draft.save(Path()) == Path("my-data-2.yaml")
+    assert Path("my-data.yaml").read_text() == "seed: 7"
+
+
+def test_results_stay_outside_class_folders():
+    write("cat dog")
+    draft = draft_experiment(ROOT)
+    draft.require_outside(Path("runs"))
+    with pytest.raises(ValueError, match="among the class folders"):
+        draft.require_outside(ROOT / "runs")
+
+
+def test_experiments_keep_their_meaning():
+    Path("digits").mkdir()
+    Path("plan.json").write_text(json.dumps({"topology": {"generator": "ring"}, "model": {"family": "gaussian"}}))
+    Path("cars.json").write_text(json.dumps({"model": {"0": "T"}, "year": {"0": 1908}, "label": {"0": 1}}))
+    assert not any(map(names_data, ["digits", "plan.json", "plan.yaml", "rign", "memory://plan.json", ""]))
+    assert all(map(names_data, ["./digits", "cars.json", "rows.CSV.gz"]))

@@ -43,7 +43,7 @@ def visible_entries(folder: Path) -> list[Path]:
 def _remedy(training: list[Path], held_out: list[Path]) -> str:
     remedy = f"set `file` to {training[0]}"
     if held_out:
-        remedy += f"; test rows are read only from data.test={{file: {held_out[0]}}} (for texts, see data.players)"
+        remedy += f"; test rows are read only from data.test={{file: {held_out[0]}}}"
     return remedy
 
 

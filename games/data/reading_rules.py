@@ -54,6 +54,8 @@ class DataRule(StrEnum):
     """Arrays of integers are real variables if they have negative values, or if a model takes no counts."""
     IMPUTED_CELLS = auto()
     """Experiments impute the missing cells of an array, instead of treating the whole array of that row as missing."""
+    LABEL_VALUES = auto()
+    """Integer labels, such as 10, 20 and 30, are the names of classes, and not positions among 0, 1, …, 30."""
 
     # Several sources in one experiment
     MATCHED_KINDS = auto()
@@ -62,6 +64,8 @@ class DataRule(StrEnum):
     """Classes are matched by name if sources number them differently."""
     MATCHED_SCALES = auto()
     """The pixels of all sources are brought to one scale."""
+    COMMON_TEST_ROWS = auto()
+    """Players with separate files are all tested on the rows that `data.test_share` takes from these files."""
 
     # From the data to the models
     BOUNDS_IN_FILE_UNITS = auto()

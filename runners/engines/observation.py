@@ -19,7 +19,6 @@ from ...agents.metrics.scores import Scores, score
 from ...agents.metrics.view_table import ViewTable
 from ...agents.metrics.views import PlayerView as PlayerView
 from ...games import Batch
-from ...games.space import is_text
 
 
 @dataclass(frozen=True, eq=False)
@@ -256,13 +255,13 @@ class Measurements:
             of the player. No regret is estimated if this number is 0, or before the first move.
         test: the test rows, or None. They are one batch for all players, or a mapping from each player to its test
             rows. Rows that lack some variables are given in separate batches.
-        label: the variable of `test` that holds the class. Test rows that hold text need no label.
+        label: the variable of `test` that holds the class. It is empty for unlabelled rows.
         baseline: whether to train a baseline for each player at the end. The baseline is the player's model trained on
             the player's own data alone, and the player's gain is measured against it. With `auto`, a baseline is
             trained only where it is cheap: for exponential families, tables, trees, n-grams and low-rank mixtures.
 
     Raises:
-        ValueError: there are fewer than 2 measurements, a number is negative, the test rows have no label, or
+        ValueError: there are fewer than 2 measurements, a number is negative, the test rows lack `label`, or
             `baseline` is not `auto`, True or False.
     """
 
@@ -284,7 +283,7 @@ class Measurements:
         tests = [] if self.test is None else [self.test] if isinstance(self.test, Batch) else self.test.values()
         for rows in tests:
             for part in [rows] if isinstance(rows, Batch) else rows:
-                if self.label not in part.space and (self.label or not any(map(is_text, part.space))):
+                if self.label and self.label not in part.space:
                     raise ValueError(
                         f"the test rows have no variable {self.label!r}; they hold {', '.join(part.space.names)}"
                     )

@@ -201,5 +201,13 @@ def test_fedavg_peer(load, require_data, tmp_path):
     assert script["distance"](task["network"].state_dict(), result["parameters"]) > 0
 
 
+@pytest.mark.exhaustive
+def test_own_data(output_here):
+    if not Path(os.environ.get("NASHGOSSIP_DATA", ""), "blood-cells").is_dir():
+        pytest.skip("set NASHGOSSIP_DATA to a folder with the files that the script names")
+    text = output_here("own_data", "--rows=200", f"--nashgossip={Path(sys.executable).with_name('nashgossip')}")
+    assert count("# s (# CPU s), test accuracy #, alone #", text) == 4
+
+
 def test_tables(output_here):
     assert count("# rows: # CPU seconds", output_here("tables", "--data", "breast-cancer", "--rows", "50")) == 1

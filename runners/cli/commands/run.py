@@ -1,7 +1,6 @@
 """The command `nashgossip run`."""
 
 import contextlib
-from pathlib import Path
 from typing import Annotated
 
 import typer
@@ -10,6 +9,8 @@ from ..data_options import Dropped, Label, Player, data_keys
 from ..options import (
     Address,
     AsJson,
+    Details,
+    Pooled,
     Settings,
     Trusted,
     built_in,
@@ -55,6 +56,8 @@ def run(
     ] = None,
     as_json: AsJson = False,
     modules: Trusted = None,
+    details: Details = False,
+    pooled: Pooled = False,
     label: Label = None,
     player: Player = None,
     drop: Dropped = None,
@@ -66,17 +69,21 @@ def run(
     from ...experiments.drafting.file_kinds import names_data
     from ...experiments.files.loading import load_experiment
     from ...runs.session import new_run
+    from ..own_data import announce_draft, end_with_report, save_draft
 
     with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
         with term.request():
             changes = overrides(settings, run_keys(runner, seed, moves, address) | data_keys(label, player, drop))
-            is_data = names_data(experiment)
-        if is_data:
-            from ..own_data import play_data
-
-            play_data(Path(experiment).expanduser(), changes, out, term)
-            return
-        with term.request():
-            ready = prepare_run(stack, load_experiment(experiment, changes), out)
+            draft = None
+            if names_data(experiment):
+                draft = announce_draft(experiment, changes, out, term)
+                plan = draft.experiment()
+            else:
+                plan = load_experiment(experiment, changes)
+            ready = prepare_run(stack, plan, out)
             directory = stack.enter_context(new_run(ready, out))
-        play_run(ready, directory, term)
+        if draft:
+            save_draft(draft, term)
+        play_run(ready, directory, term, details=details, pooled=pooled)
+        if draft:
+            end_with_report(directory, term)

@@ -118,8 +118,7 @@ class DataDraft:
             self.notes.append(f"assumed: {column!r} names the sites; --set data.player=null simulates sites instead")
 
     def _choose_test_rows(self) -> None:
-        has_labels = self._layout.kind in MEDIA or self.keys["label"] is not None
-        if self._given.keys() & {"test", "test_share"} or not has_labels:
+        if self._given.keys() & {"test", "test_share"}:
             return
         own = "each site's own " if len(self._sites) > 1 else "the "
         files = self._test_files()
@@ -135,12 +134,12 @@ class DataDraft:
             self.notes.append(f"test rows: {own}{part} arrays")
         else:
             self.keys["test_share"] = TEST_SHARE
-            self.notes.append(f"test rows: a random {100 * TEST_SHARE:.0f} % of {own}rows, on which no player trains")
+            self.notes.append(f"test rows: a random {100 * TEST_SHARE:.0f} % of the rows, on which no player trains")
 
     def _test_files(self) -> list[Path]:
         """Returns the test file of each site, or nothing if one of them has no labels, as in a competition."""
         files = [site.test for site in self._sites if site.test]
-        if self._layout.kind in MEDIA:
+        if self.keys.get("label") is None:
             return files
         for file in files:
             filled = [key_of(name) for name, values in self._contents[file].columns.items() if values]
@@ -161,7 +160,7 @@ class DataDraft:
             self._encode(column, None)
             self.notes.append(f"assumed: the files that {column!r} names are the data; --drop leaves a column out")
         for array, shape in first.byte_shapes.items():
-            if needs_features(shape):
+            if needs_features(shape) and self._is_feature(array):
                 self._use_patches(array)
         if variables := list(filter(self._is_feature, first.images)):
             self._choose_decoding(variables)

@@ -76,16 +76,16 @@ def counts(draft):
         ("train/cat train/dog Test/cat val/cat val/dog", (3, 40, 20)),
         ("train/cat train/dog test", (3, 32, 8)),
         ("seg_train/seg_train/cat seg_train/seg_train/dog seg_test/seg_test/cat", (3, 40, 20)),
-        ("a/cat a/dog b/dog b/fox", (2, 64, 8)),
+        ("a/cat a/dog b/dog b/fox", (2, 64, 16)),
         ("a/cat a/dog b/dog test/cat test/dog", (2, 60, 40)),
         ("a/train/cat a/train/dog a/test/cat b/train/dog b/test/dog", (2, 60, 20)),
         ("train/a/cat train/a/dog test/a/cat train/b/dog test/b/dog", (2, 60, 20)),
-        ("a.csv b.csv README.txt codebook.csv ~$a.xlsx", (2, 64, 8)),
-        ("1/rows.csv 2/rows.csv", (2, 64, 8)),
+        ("a.csv b.csv README.txt codebook.csv ~$a.xlsx", (2, 64, 16)),
+        ("1/rows.csv 2/rows.csv", (2, 64, 16)),
         ("train.csv test.csv sample_submission.csv", (3, 40, 40)),
         ("a.csv b.csv test.csv", (2, 80, 40)),
         ("a_train.csv a_test.csv b_train.csv b_test.csv", (2, 80, 40)),
-        ("a.npz b.npz", (2, 64, 8)),
+        ("a.npz b.npz", (2, 64, 16)),
         ("train.npz valid.npz", (3, 40, 40)),
         ("data/train-00000-of-00001.parquet data/test-00000-of-00001.parquet", (3, 40, 40)),
     ],
@@ -144,6 +144,12 @@ def test_photographs_of_different_sizes():
         assert dataset.batch["x"].shape[1:] == shape
 
 
+def test_sites_with_test_tables_may_have_different_categories():
+    write("a_train.csv a_test.csv", label=[0, 1], ward=["east", "west"])
+    write("b_train.csv b_test.csv", label=[0, 1], ward=["east", "north", "south"])
+    assert counts(draft_experiment(ROOT)) == (2, 80, 40)
+
+
 def test_unlabelled_test_file_is_not_used():
     write("train.csv")
     write("test.csv", label=[""])
@@ -154,7 +160,7 @@ def test_unlabelled_test_file_is_not_used():
 
 def test_options_resolve_ambiguous_folders():
     write("a/p a/q b/r b/s")
-    assert counts(draft_experiment(ROOT, ["data.player=folder"])) == (2, 64, 8)
+    assert counts(draft_experiment(ROOT, ["data.player=folder"])) == (2, 64, 16)
     assert counts(draft_experiment(ROOT, ["data.label=folder"])) == (3, 64, 16)
 
 

@@ -137,8 +137,12 @@ class DataDraft:
             self.notes.append(f"test rows: a random {100 * TEST_SHARE:.0f} % of the rows, on which no player trains")
 
     def _test_files(self) -> list[Path]:
-        """Returns the test file of each site, or nothing if one of them has no labels, as in a competition."""
+        """Returns the test file of each site, or nothing if they cannot be scored. A note then gives the reason."""
         files = [site.test for site in self._sites if site.test]
+        if len(set(files)) > 1 and self._infers_columns():
+            # Each table would be read on its own, and the inferred kinds and categories would rarely agree.
+            self.notes.append("not used: the sites' test tables; join them into one named test, or set data.schema")
+            return []
         if self.keys.get("label") is None:
             return files
         for file in files:
@@ -147,6 +151,10 @@ class DataDraft:
                 self.notes.append(f"not used: the test files, because {file} has no {self.keys['label']!r}")
                 return []
         return files
+
+    def _infers_columns(self) -> bool:
+        lists_files = any(own.paths for own in self._contents.values())
+        return self._layout.kind is Kind.TABLE and not lists_files and "schema" not in self._given
 
     def _test_part(self) -> str | None:
         for part in ("test", "validation"):

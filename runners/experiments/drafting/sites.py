@@ -33,9 +33,14 @@ def sites_of(paths: Sequence[Path], root: Path) -> tuple[Site, ...]:
     if len(paths) == 1:
         return (Site(root.name, paths[0]),)
     parts: dict[str, dict[str, Path]] = defaultdict(dict)
-    for path, words in zip(paths, _distinguishing_words(paths, root), strict=True):
-        sites = parts[part_named(words) or "train"]
+    all_words = _distinguishing_words(paths, root)
+    is_divided = len(set(map(part_named, all_words))) > 1  # `blood_test_a` and `blood_test_b` are two sites.
+    for path, words in zip(paths, all_words, strict=True):
+        part = part_named(words) if is_divided else None
+        sites = parts[part or "train"]
         name = _site_name(words) or root.resolve().name
+        if name == "default":  # In `data.players`, this name stands for all other players.
+            name = "default-site"
         if name in sites:
             raise ExperimentError(
                 f"{sites[name]} and {path} seem to be pieces or copies of the same data; join them into one, or pass "

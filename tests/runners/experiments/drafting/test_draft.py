@@ -84,8 +84,8 @@ def counts(draft):
         ("1/rows.csv 2/rows.csv", (2, 64, 16)),
         ("train.csv test.csv sample_submission.csv", (3, 40, 40)),
         ("a.csv b.csv test.csv", (2, 80, 40)),
-        ("a_train.csv a_test.csv b_train.csv b_test.csv", (2, 80, 40)),
-        ("a.npz b.npz", (2, 64, 16)),
+        ("a_train.npz a_test.npz default_train.npz default_test.npz", (2, 80, 40)),
+        ("blood_test_a.npz blood_test_b.npz", (2, 64, 16)),
         ("train.npz valid.npz", (3, 40, 40)),
         ("data/train-00000-of-00001.parquet data/test-00000-of-00001.parquet", (3, 40, 40)),
     ],
@@ -144,10 +144,14 @@ def test_photographs_of_different_sizes():
         assert dataset.batch["x"].shape[1:] == shape
 
 
-def test_sites_with_test_tables_may_have_different_categories():
+def test_separate_test_tables_need_a_schema():
     write("a_train.csv a_test.csv", label=[0, 1], ward=["east", "west"])
     write("b_train.csv b_test.csv", label=[0, 1], ward=["east", "north", "south"])
-    assert counts(draft_experiment(ROOT)) == (2, 80, 40)
+    draft = draft_experiment(ROOT)
+    assert counts(draft) == (2, 64, 16)
+    assert "not used: the sites' test tables" in " ".join(draft.notes)
+    schema = "data.schema={columns: {ward: {kind: categorical, categories: [east, west, north, south]}}}"
+    assert counts(draft_experiment(ROOT, [schema])) == (2, 80, 40)
 
 
 def test_unlabelled_test_file_is_not_used():

@@ -5,6 +5,7 @@ from typing import Annotated
 
 import typer
 
+from ..data_options import Dropped, Label, Player, data_keys
 from ..options import (
     Address,
     AsJson,
@@ -24,7 +25,8 @@ def run(
     experiment: Annotated[
         str,
         typer.Argument(
-            help="Name of a built-in experiment (see nashgossip list), or a YAML file.",
+            help="Name of a built-in experiment (see nashgossip list), a YAML file, or your data: a table, an .npz or "
+            "Parquet file, or a folder with one such file per site or with class folders of images or recordings.",
             autocompletion=built_in("experiments"),
         ),
     ] = "digits",
@@ -56,14 +58,32 @@ def run(
     modules: Trusted = None,
     details: Details = False,
     pooled: Pooled = False,
+    label: Label = None,
+    player: Player = None,
+    drop: Dropped = None,
 ) -> None:
-    """Run an experiment, and compare the result with theory."""
+    """Run an experiment or your own data, and compare the result with training alone and with theory.
+
+    For data, the command also writes a report, and a short experiment file that you can edit.
+    """
+    from ...experiments.drafting.file_kinds import names_data
     from ...experiments.files.loading import load_experiment
     from ...runs.session import new_run
+    from ..own_data import announce_draft, end_with_report, save_draft
 
     with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
         with term.request():
-            changes = overrides(settings, run_keys(runner, seed, moves, address))
-            ready = prepare_run(stack, load_experiment(experiment, changes), out)
+            changes = overrides(settings, run_keys(runner, seed, moves, address) | data_keys(label, player, drop))
+            draft = None
+            if names_data(experiment):
+                draft = announce_draft(experiment, changes, out, term)
+                plan = draft.experiment()
+            else:
+                plan = load_experiment(experiment, changes)
+            ready = prepare_run(stack, plan, out)
             directory = stack.enter_context(new_run(ready, out))
+        if draft:
+            save_draft(draft, term)
         play_run(ready, directory, term, details=details, pooled=pooled)
+        if draft:
+            end_with_report(directory, term)

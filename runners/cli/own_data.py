@@ -1,0 +1,39 @@
+"""The steps that `nashgossip run` adds when it plays a data file or folder."""
+
+import shlex
+from collections.abc import Sequence
+from pathlib import Path
+
+from ..experiments.drafting.draft import Draft, draft_experiment
+from ..runs.run import Run
+from ..storage.paths import run_path
+from .terminal import Terminal
+
+
+def announce_draft(path: str, settings: Sequence[str], out: str | None, term: Terminal) -> Draft:
+    """Drafts an experiment for the data, and prints what was found and assumed."""
+    draft = draft_experiment(Path(path).expanduser(), settings)
+    for output in (Path(), run_path(out or "runs")):
+        if isinstance(output, Path):
+            draft.require_outside(output)
+    for note in draft.notes:
+        term.say(note)
+    return draft
+
+
+def save_draft(draft: Draft, term: Terminal) -> None:
+    """Writes the experiment file to the working directory."""
+    try:
+        file = draft.save(Path())
+    except OSError as error:  # With --out, a run needs no writable working directory.
+        term.say(f"warning: no experiment file was written ({error.strerror}); the run keeps all settings", "yellow")
+    else:
+        term.say(f"experiment file: edit {file}, and play it with: nashgossip run {shlex.quote(str(file))}")
+
+
+def end_with_report(run: Run, term: Terminal) -> None:
+    """Writes the report of a finished run."""
+    from ..exports.report import write_report  # Other runs do not need these slow imports.
+
+    with term.request():
+        term.say(f"report: {write_report(run.path)}")

@@ -641,13 +641,19 @@ def resemblance_of(game: Game, generated: Mapping[Hashable, Batch | None]) -> Re
     generated rows are missing.
     """
     rows = table_rows(game, generated)
-    if rows is None:
+    if rows is None or _only_labels_arrays(rows.columns, generated):
         return None
     training, held_out, synthetic = (
         np.select([states == PRESENT, states == UNKNOWN], [values, np.nan], np.inf)
         for (values, states), _ in (rows.training, rows.held_out, rows.generated)
     )
     return resemblance(rows.columns, np.concatenate([training, held_out]), synthetic)
+
+
+def _only_labels_arrays(columns: Sequence[Column], generated: Mapping[Hashable, Batch | None]) -> bool:
+    """Returns whether the only column is the class of images or other arrays, of whose quality it says nothing."""
+    has_arrays = any(variable.shape for rows in generated.values() if rows for variable in rows.space)
+    return has_arrays and len(columns) == 1 and columns[0].kind in ("binary", "categorical")
 
 
 def resemblance(columns: Sequence[Column], real: NDArray[np.float64], synthetic: NDArray[np.float64]) -> Resemblance:

@@ -2,9 +2,11 @@
 
 import numpy as np
 import pytest
+from PIL import Image
 
 from nashgossip.games.data.tables.columns import Column
-from nashgossip.runners.evaluation.quality.examiner import Resemblance, resemblance
+from nashgossip.runners import build_game, load_experiment
+from nashgossip.runners.evaluation.quality.examiner import Resemblance, resemblance, resemblance_of
 
 COLUMNS = [
     Column(name, name, kind)
@@ -72,3 +74,14 @@ def test_it_is_stored_with_what_is_not_known():
     stored["scores"][0][1] = stored["scores"][1][0] = None  # as JSON has it
     again = Resemblance.from_json(stored)
     assert (again.columns, again.pairs) == (0.75, None)
+
+
+def test_images_are_not_scored_by_their_labels(tmp_path):
+    rng = np.random.default_rng(0)
+    for name in ("cats", "dogs"):
+        (tmp_path / name).mkdir()
+        for k in range(10):
+            Image.fromarray(rng.integers(256, size=(8, 8), dtype=np.uint8)).save(tmp_path / name / f"{k}.png")
+    topology = {"generator": "complete", "arguments": {"n": 2}}
+    game = build_game(load_experiment({"topology": topology, "data": {"source": "images", "file": str(tmp_path)}}))
+    assert resemblance_of(game, {player: spec.parts[0] for player, spec in game.specs.items()}) is None

@@ -15,6 +15,7 @@ from ..engines.observation import LazySequence, Observation
 from .diagnosis.comparison import Array, is_certain
 from .diagnosis.outcomes import Diagnosis
 from .diagnosis.small_players import small_player_signatures
+from .diagnosis.uneven_moves import uneven_move_signatures
 from .diagnosis.verdict import diagnose_run
 from .label_flow import own_variables
 from .monitor import WINDOW, Monitor
@@ -54,6 +55,8 @@ def conclude(
     regrets = monitor.regrets()
     prediction = replayed(monitor)
     diagnosis = diagnose_run(monitor, prediction, _measured_rows(last))
+    uneven = uneven_move_signatures(game, monitor.last, phases, last.aside)
+    diagnosis = replace(diagnosis, signatures=(*uneven, *diagnosis.signatures))
     honest = _honest_figures(game, monitor, prediction)
     before = first.samples if first.time == 0 else {}
     copying = copying_of(game, last.samples, before)

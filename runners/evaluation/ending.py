@@ -3,7 +3,6 @@
 import numpy as np
 
 from .columns import examined_players
-from .diagnosis.outcomes import NOT_TESTED
 from .player_outcome import CAN_GENERATE, PlayerOutcome
 from .reference.costs import honesty_sentence
 from .results import RunResults
@@ -18,7 +17,7 @@ _ENDS = {
 }
 """The phrase that the headline uses for each outcome."""
 
-_UNTESTED = "the run ended, and convergence was not tested"
+_UNTESTED = "the run finished, and convergence was not tested"
 
 
 def ending_sentence(run: RunResults) -> str:
@@ -97,11 +96,13 @@ def _agreement_with_theory(run: RunResults) -> str:
         return ""
     if run.outcome == "converged":
         return ", as theory predicts"
+    if _is_untested(run):
+        return "; the measured errors agree with theory"
     return "; up to that point the run agrees with theory"
 
 
 def _is_untested(run: RunResults) -> bool:
-    return run.outcome == "budget reached" and run.diagnosis.reasons[:1] == (NOT_TESTED,)
+    return run.outcome == "budget reached" and not run.diagnosis.tested
 
 
 def _learned_classes(run: RunResults) -> str | None:

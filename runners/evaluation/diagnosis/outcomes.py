@@ -1,7 +1,8 @@
 """Statistical tests that classify how a run ended.
 
 `diagnose` converts the trace to time series with the module `evidence`, and the tests in this module choose the
-outcome. The module `confirmation` can object to `converged`, and `signatures` detects known failure modes.
+outcome. The module `settling` tests for convergence, `confirmation` can object to `converged`, and `signatures` detects
+known failure modes.
 """
 
 from collections.abc import Callable, Sequence
@@ -13,24 +14,21 @@ import numpy as np
 from ....games import FleetGame, Game, Prediction
 from ....games.theory.prediction import floor_limits
 from ....topology.graph import names_of
-from ..monitor import average
 from ..reference.costs import has_hostile
 from ..trace import Record
 from .comparison import Array, Comparison, SenderScores, compare, critical, fit
 from .confirmation import distances, noise_level, refusals
 from .evidence import Evidence, gather, unreached_by_real_data
+from .settling import judge_settling
 from .signatures import Signature as Signature
 from .signatures import find_signatures, misleading_senders
-from .stratified_collapse import frozen, hidden_collapse
+from .stratified_collapse import hidden_collapse
 
 OUTCOMES = ("diverging", "stalled", "collapsing", "oscillating", "converged", "budget reached")
 """The names of the ways in which a run can end, in the order in which the diagnosis tests them."""
 
 SIGNIFICANCE = 1e-3
 """The default false-alarm probability of each statistical test in the diagnosis of a run."""
-
-NOT_TESTED = "only samples of the models are known, so that convergence was not tested"
-"""The reason that is reported if the models expose nothing on which convergence can be tested."""
 
 
 @dataclass(frozen=True)
@@ -53,6 +51,7 @@ class Diagnosis:
         final_weights: whether the aggregation weights were learned, and the run was compared with the equilibrium of
             the final weights.
         by_quality: whether the players exchanged parameters, so that convergence was not tested.
+        tested: whether convergence was tested. If not, `budget reached` does not mean that the players had not settled.
     """
 
     outcome: str
@@ -66,6 +65,7 @@ class Diagnosis:
     changing_weights: bool = False
     final_weights: bool = False
     by_quality: bool = False
+    tested: bool = True
 
 
 def diagnose(
@@ -123,7 +123,8 @@ def classify(
         confirm: a function that returns the objections to a run that seems to have converged.
         significance, tolerance, senders, measured: see `diagnose`.
     """
-    settled, still, why = _settled(run, significance, tolerance, measured=measured)
+    settling = judge_settling(run, significance, tolerance, measured=measured)
+    settled = settling.converged
     swinging = None if settled or run.long_run else _oscillating(run, significance, tolerance)
     growing = _diverging(run, significance)
     tests = (
@@ -131,17 +132,19 @@ def classify(
         ("stalled", _stalled(run, significance)),
         ("collapsing", _collapsing(run, tolerance) or hidden_collapse(run, tolerance)),
         ("oscillating", swinging),
-        ("converged", why if settled else None),
+        ("converged", settling.reason if settled else None),
+        ("budget reached", settling.reason),
     )
-    outcome, reason = next(((name, text) for name, text in tests if text is not None), ("budget reached", why))
+    outcome, reason = next((name, text) for name, text in tests if text is not None)
     movement = growing or swinging
     signatures = find_signatures(
         run, movement=movement, settled=settled, significance=significance, tolerance=tolerance
     )
     if senders is not None and senders.accused:
         signatures += (misleading_senders(senders, run.game.players),)
+    reasons = (reason, *(comparison.sentence for comparison in comparisons))
     diagnosis = Diagnosis(
-        outcome, (reason, *(c.sentence for c in comparisons)), signatures, comparisons, senders, still
+        outcome, reasons, signatures, comparisons, senders, settling.stationary, tested=settling.tested
     )
     return with_objections(diagnosis, refusals(run) + (confirm(run) if outcome == "converged" else ()))
 
@@ -232,66 +235,6 @@ def _within_limits(comparison: Comparison, game: Game, prediction: Prediction) -
         f"{limits[0]:.4g} to {limits[1]:.4g}"
     )
     return replace(comparison, verdict="not compared", sentence=sentence)
-
-
-_FAR_BELOW = 10.0
-"""The factor by which the squared error must fall for a run to count as converged, if no noise floor is known."""
-
-
-def _settled(run: Evidence, significance: float, tolerance: float, *, measured: bool) -> tuple[bool, bool, str]:
-    """Tests whether a run has converged, and returns the result as a tuple of three values.
-
-    The first value is whether the run converged. The second is whether it is stationary, which means that its squared
-    error has no trend. The third is a description of the test.
-    """
-    if run.lost:
-        if (why_frozen := frozen(run)) is not None:
-            return False, True, why_frozen
-        return False, False, f"no real data reaches {names_of(run.lost)}, so there is no equilibrium"
-    if run.noise_has_died_out:
-        return True, True, "the distance to the equilibrium is 0, because stratified messages reproduce it exactly"
-    if run.squares is not None:
-        series, what = run.squares, f"distance to the {'long-run mean' if run.long_run else 'equilibrium'}"
-    elif run.means is not None:
-        end = average(run.means[run.half])
-        series = np.array([((mu - end) ** 2).mean() for mu in run.means])
-        what = "distance to the players' late mean"
-    else:
-        return False, False, NOT_TESTED
-    half = run.half
-    line = fit(run.times[half], series[half], slowest=run.slowest)
-    root = float(np.sqrt(line.level))
-    if not line.enough:
-        more = "measure more often (play.measurements)" if measured else "play longer (play.moves)"
-        why = (
-            f"the last half has too few independent records ({len(series[half])} in all) to test whether the {what}, "
-            f"{root:.3g}, still changes: {more}"
-        )
-        return False, False, why
-    limit = critical(significance / 2, line.freedom)
-    score = line.slope / line.slope_error if line.slope_error > 0 else 0.0
-    trend = f"the slope of its square over the last half is {score:+.1f} standard errors, limit ±{limit:.1f}"
-    floor = run.floor
-    if floor == 0.0:
-        constant = isinstance(run.game, Game) and all(s.step.horizon is None for s in run.game.specs.values())
-        cause = "no noise remains at the equilibrium" if constant else "the step size keeps decreasing"
-        return False, False, f"{cause}, so the {what}, {root:.3g}, keeps falling"
-    if abs(score) > limit:
-        return False, False, f"the {what} still changes, so play longer (play.moves): {trend}"
-    if floor is None or not (run.exact or root <= (1 + tolerance) * floor):
-        start = float(np.sqrt(series[0]))
-        fell = start**2 >= _FAR_BELOW * line.level
-        why = f"It fell {'' if fell else 'only '}from {start:.3g} to {root:.3g}, and no floor is known for this game"
-        return fell, True, f"the {what} no longer changes ({trend}). {why}"
-    error = float(np.hypot(line.level_error, 2 * floor * run.floor_error))
-    margin = min(limit * error, floor**2)  # bounded, so that noise alone cannot make a run pass
-    allowed = float(np.sqrt(((1 + tolerance) * floor) ** 2 + margin))
-    agrees = root <= allowed
-    why = (
-        f"It is {root:.4g}, which {'agrees with' if agrees else 'exceeds'} the predicted {floor:.4g} (up to "
-        f"{allowed:.4g} is allowed: {100 * tolerance:.0f} % and {limit:.1f} standard errors)"
-    )
-    return agrees, True, f"the {what} no longer changes ({trend}). {why}"
 
 
 _GROWTH = 4.0

@@ -22,8 +22,9 @@ from ..reference.long_run import LONG_RUN_NOTES
 from ..trace import Record
 from .comparison import SenderScores, score_senders
 from .confirmation import APPROXIMATE, beyond_noise, mean_distances
-from .evidence import Evidence, gather
+from .evidence import Evidence, gather, unreached_by_real_data
 from .outcomes import SIGNIFICANCE, Diagnosis, classify, compare_with_theory, diagnose, judge_variety, with_objections
+from .settling import exchanges_once
 from .signatures import BOTTLENECK, POOR_DATA
 from .unused_edges import unused_edges
 
@@ -42,7 +43,7 @@ def diagnose_run(monitor: Monitor, prediction: Prediction, rows: int) -> Diagnos
     if isinstance(reference.game, FleetGame):
         return diagnose(reference.game, monitor.trace, prediction)
     if reference.kind == "quality":
-        return Diagnosis("budget reached", (str(reference.reason),), by_quality=True)
+        return Diagnosis("budget reached", (str(reference.reason),), by_quality=True, tested=False)
     run = _Run(reference.game, reference, monitor, prediction, rows)
     diagnosis = _TESTS[reference.kind](run)
     for check in _CHECKS:
@@ -160,9 +161,29 @@ def _of_class_shares(run: _Run) -> Diagnosis:
     if not records or examiner is None or diagnosis.outcome == "stalled":  # measurements are too few to show a stall
         return diagnosis
     diagnosis = replace(diagnose(run.game, records, run.reference.prediction, measured=True), by_class_shares=True)
+    is_undecided = diagnosis.outcome == "budget reached" and not diagnosis.tested and not diagnosis.objections
+    if is_undecided and not exchanges_once(run.game) and not unreached_by_real_data(run.game):
+        return replace(diagnosis, reasons=(_too_few_measurements(run, len(records)), *diagnosis.reasons[1:]))
     if diagnosis.outcome != "converged":
         return diagnosis
     return with_objections(diagnosis, _class_shares(run.game, records, examiner, run.rows))
+
+
+_FEW_MOVES = 20
+"""A shorter run has too few moves for a useful test of its class shares, however often they are measured."""
+
+
+def _too_few_measurements(run: _Run, count: int) -> str:
+    """Returns why the class shares were not tested, with a remedy only if one can help."""
+    times = run.monitor.times
+    if times[-1] < _FEW_MOVES:
+        return "a run of so few moves is judged by the quality of its models"
+    # A measurement needs a record, and a move since the previous measurement.
+    can_measure_more = 2 * count <= min(len(times), times[-1])
+    remedy = "measure more often (play.measurements)"
+    if not can_measure_more:
+        remedy = "raise both play.moves and play.measurements"
+    return f"{count} measurements are too few to test convergence; for a test, {remedy}"
 
 
 def class_share_records(monitor: Monitor) -> Sequence[Record]:
@@ -252,13 +273,18 @@ def _of_last_graph(run: _Run) -> Diagnosis:
     if phase is not None and (phase.stationary or not since or whole.reasons[0] == phase.reasons[0]):
         reasons = (*phase.reasons, *compared)
         return replace(
-            whole, outcome=phase.outcome, reasons=reasons, stationary=phase.stationary, objections=phase.objections
+            whole,
+            outcome=phase.outcome,
+            reasons=reasons,
+            stationary=phase.stationary,
+            objections=phase.objections,
+            tested=phase.tested,
         )
     short = (
         f"the equilibrium last changed with the graph at time {since:.4g} of {times[-1]:.4g}, and the last phase is "
         "too short to show that the players have settled"
     )
-    return with_objections(replace(whole, reasons=compared, stationary=False, objections=()), (short,))
+    return with_objections(replace(whole, reasons=compared, stationary=False, objections=(), tested=False), (short,))
 
 
 def _edges_vary(run: _Run) -> bool:

@@ -1,0 +1,64 @@
+"""A run whose convergence was not tested is not called unsettled, and gets only advice that can help."""
+
+import networkx as nx
+import numpy as np
+import pytest
+
+from nashgossip.agents.models.tables import ConditionalGaussianModel
+from nashgossip.games import Game, Gaussian, Gossip, PlayerSpec, Space, Variable
+from nashgossip.runners import Measurements, play
+from nashgossip.topology import attach_alpha
+
+SPACE = Space((Variable("x", "real"), Variable("c", "categorical", categories=2)))
+UNTESTED = "The run finished, and convergence was not tested"
+
+
+def black_boxes(**options):
+    rng = np.random.default_rng(0)
+    specs = {}
+    for player in range(2):
+        rows = SPACE.batch({"x": rng.normal(player, 1, 30), "c": np.full(30, player)})
+        specs[player] = PlayerSpec(
+            model=lambda: ConditionalGaussianModel(SPACE, smoothing=1), data=rows, label="c", **options
+        )
+    return Game(attach_alpha(nx.complete_graph(2), 0.5), specs)
+
+
+def gaussians(apart, **options):
+    rows = np.random.default_rng(0).normal(size=(50, 2))
+    specs = {player: PlayerSpec(Gaussian((2,)), data=rows + apart * player, **options) for player in range(2)}
+    return Game(attach_alpha(nx.complete_graph(2), 0.1), specs)
+
+
+@pytest.mark.parametrize(
+    ("moves", "count", "every", "ending"),
+    [
+        (2, 2, 1, "a run of so few moves is judged by the quality of its models"),
+        (2, 50, 1, "a run of so few moves is judged by the quality of its models"),
+        (20, 2, 1, "for a test, measure more often (play.measurements)"),
+        (20, 50, 10, "for a test, raise both play.moves and play.measurements"),
+    ],
+)
+def test_too_few_measurements(moves, count, every, ending):
+    outcome = play(black_boxes(), moves=moves, every=every, measurements=Measurements(100, count))
+    assert outcome.outcome == "budget reached"
+    assert outcome.headline.startswith(f"{UNTESTED}.")
+    assert outcome.diagnosis.reasons[0].endswith(ending)
+
+
+def test_measuring_more_often_gives_a_test():
+    assert play(black_boxes(), moves=20, measurements=Measurements(100, 20)).diagnosis.tested
+
+
+def test_one_exchange_gets_no_advice():
+    once = Gossip(every=None)
+    for game in (black_boxes(gossip=once), gaussians(20, gossip=once)):
+        outcome = play(game, moves=1, measurements=Measurements(100, 50))
+        assert outcome.headline.startswith(UNTESTED)
+        assert outcome.diagnosis.reasons[0].startswith("the players exchange rows only once")
+        assert "play." not in " ".join(outcome.diagnosis.reasons)
+
+
+@pytest.mark.parametrize(("apart", "headline"), [(0, UNTESTED), (20, "The run ended before the players had settled")])
+def test_short_run_is_unsettled_only_far_above_its_floor(apart, headline):
+    assert play(gaussians(apart), moves=3).headline.startswith(headline)

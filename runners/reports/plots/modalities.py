@@ -3,9 +3,9 @@
 import math
 import re
 import textwrap
-from collections.abc import Hashable, Iterator, Mapping
+from collections.abc import Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
-from typing import Any
+from typing import Any, TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
@@ -18,6 +18,15 @@ from ...evaluation.pictures import Panels, Picture, bare_picture, show_image
 from ...evaluation.quality.examiner import Examiner
 from ...runs.samples import MOST_SHOWN, is_image, plan_sheet
 
+Sides: TypeAlias = Mapping[str, Mapping[Hashable, Batch | None]]
+"""The players' samples under the heading of each side of a figure. The last side is the end of the run."""
+
+SIDE_INCHES = 5.25
+"""The width of one side."""
+
+_SIDE_CHARACTERS = 60
+"""The number of characters of a caption that fit above one side."""
+
 _MOST_BLOCKS, _MOST_CLASSES = 12, 30
 
 _FEWEST_ROWS = 5
@@ -28,7 +37,7 @@ _LOG_MEL = re.compile(r"log-mel\(bands=(\d+), frames=(\d+)")
 
 @dataclass(frozen=True, eq=False)
 class _Block:
-    """One variable: a caption, a strip of equal height for each player, and the values before and after play."""
+    """One variable: a caption, a strip of equal height for each player, and the values of each side."""
 
     caption: str
     players: tuple[Hashable, ...]
@@ -54,46 +63,50 @@ def has_modalities(outcome: Outcome) -> bool:
     return any(spec.family is None for spec in specs)
 
 
-def draw_modalities(outcome: Outcome, titles: tuple[str, str], ax: Panels | None = None) -> Picture | None:
+def draw_modalities(outcome: Outcome, sides: Sides, ax: Panels | None = None) -> Picture | None:
     """Draws a block for each variable, with the players that generate it, before and after play.
 
     Images and log-mel spectrograms are drawn as grids of samples. Other numbers are drawn as a heat map of their class
-    means. A last line names whatever is not drawn. `titles` are the headings of the two sides.
+    means. A last line names whatever is not drawn.
     """
     assert outcome.examiner is not None  # `has_modalities` is true
     omitted: list[str] = []
-    blocks = list(_blocks(outcome, outcome.examiner, omitted))
+    blocks = list(_blocks(sides, outcome.examiner, omitted))
     omitted += [block.caption.partition(":")[0] for block in blocks[_MOST_BLOCKS:]]
     if not (blocks := blocks[:_MOST_BLOCKS]):
         return None
     names, heights = titles_of(outcome.graph), [block.inches + 0.65 for block in blocks]
-    size = 10.5, sum(heights) + 0.3
+    across = len(sides)
+    characters = _SIDE_CHARACTERS * across
+    size = SIDE_INCHES * across, sum(heights) + 0.3
     if ax is None:
         figure = Picture(figsize=size, layout="constrained")
         parts = figure.subfigures(len(blocks), squeeze=False, height_ratios=heights)[:, 0]
-        axes = [panel for part in parts for panel in part.subplots(1, 2)]
+        axes = [panel for part in parts for panel in part.subplots(1, across, squeeze=False)[0]]
         for block, part in zip(blocks, parts, strict=True):
-            part.suptitle(textwrap.fill(block.caption, 130), fontsize=10, fontweight="bold")
+            part.suptitle(textwrap.fill(block.caption, characters), fontsize=10, fontweight="bold")
     else:
-        figure, axes = bare_picture(size, 2 * len(blocks), ax=ax)
-    for block, *panels in zip(blocks, axes[::2], axes[1::2], strict=True):
+        figure, axes = bare_picture(size, across * len(blocks), ax=ax)
+    for k, block in enumerate(blocks):
+        panels = axes[k * across : (k + 1) * across]
         players = [names.get(str(player), str(player)) for player in block.players]
         panels[0].set_label(block.caption)
-        for panel, title, values in zip(panels, titles, block.values, strict=True):
+        for panel, title, values in zip(panels, sides, block.values, strict=True):
             show_image(panel, values, players, title, **block.style)
         if "aspect" in block.style:
-            panels[1].figure.colorbar(panels[1].images[0], ax=list(panels), fraction=0.02, pad=0.01)
+            panels[-1].figure.colorbar(panels[-1].images[0], ax=panels, fraction=0.02, pad=0.01)
     if omitted:
-        figure.supxlabel(textwrap.fill(f"Not drawn: {first_names(omitted, 12)}.", 150), fontsize=9)
+        figure.supxlabel(textwrap.fill(f"Not drawn: {first_names(omitted, 12)}.", characters), fontsize=9)
     return figure
 
 
-def _blocks(outcome: Outcome, examiner: Examiner, omitted: list[str]) -> Iterator[_Block]:
+def _blocks(samples: Sides, examiner: Examiner, omitted: list[str]) -> Iterator[_Block]:
     """Yields the block of each array variable, and of each set of scalar variables. Adds the rest to `omitted`."""
     holders: dict[tuple[tuple[Variable, ...], str | None], list[Hashable]] = {}
     others: dict[str, None] = {}
+    *_, final = samples.values()
     for player in examiner.game.players:
-        if not (batch := outcome.after.get(player)):
+        if not (batch := final.get(player)):
             omitted.append(f"player {player} (no samples)")
             continue
         numbers = [replace(v, publish=True) for v in batch.space if v.kind != "categorical"]
@@ -109,9 +122,7 @@ def _blocks(outcome: Outcome, examiner: Examiner, omitted: list[str]) -> Iterato
         first = variables[0]
         if len(players) > MOST_SHOWN:
             omitted.append(f"{first.name} of {len(players) - MOST_SHOWN:,} more players")
-        sides = [
-            {player: side.get(player) for player in players[:MOST_SHOWN]} for side in (outcome.before, outcome.after)
-        ]
+        sides = [{player: side.get(player) for player in players[:MOST_SHOWN]} for side in samples.values()]
         mel = _LOG_MEL.match(encoder or "")
         if mel and first.size == math.prod(shape := (int(mel[1]), int(mel[2]))):
             caption = f"{first.name}: generated log-mel spectrograms (time runs right, pitch rises, dark is loud)"
@@ -123,12 +134,12 @@ def _blocks(outcome: Outcome, examiner: Examiner, omitted: list[str]) -> Iterato
 
 
 def _grid(caption: str, name: str, sides: list[dict[Hashable, Batch | None]], examiner: Examiner) -> _Block:
-    plan = plan_sheet(sides[1], examiner, name)
+    plan = plan_sheet(sides[-1], examiner, name)
     assert plan is not None  # every player has generated this image
     plan = plan if plan.style is not None else replace(plan, lines=min(plan.lines, 2))
     sheets = [plan.pixels(side, examiner) for side in sides]
     sheets = [np.where(np.isnan(sheet), 1.0, sheet.clip(0, 1)) if sheet.ndim == 3 else sheet for sheet in sheets]
-    inches = min(4.7 * sheets[1].shape[0] / sheets[1].shape[1], 1.0 * len(plan.players) * plan.lines)
+    inches = min(4.7 * sheets[-1].shape[0] / sheets[-1].shape[1], 1.0 * len(plan.players) * plan.lines)
     style = {"cmap": "gray_r", "vmin": 0, "vmax": 1}
     return _Block(caption, plan.players, sheets, max(inches, 0.2 * len(plan.players)), style)
 
@@ -137,7 +148,7 @@ def _as_spectrograms(
     sides: list[dict[Hashable, Batch | None]], name: str, shape: tuple[int, int]
 ) -> list[dict[Hashable, Batch | None]]:
     """Returns the batches with the flat features `name` as images from 0 to 1, with the lowest band at the bottom."""
-    low, high = np.percentile(np.concatenate([batch[name] for batch in sides[1].values() if batch]), [1, 99])
+    low, high = _colour_range(batch[name] for side in sides for batch in side.values() if batch)
 
     def converted(batch: Batch) -> Batch:
         space = Space(tuple(Variable(name, "real", shape) if v.name == name else v for v in batch.space))
@@ -150,7 +161,7 @@ def _means(
     names: list[str], encoder: str | None, sides: list[dict[Hashable, Batch | None]], examiner: Examiner
 ) -> _Block:
     """Returns a heat map with a column for each number, and with a line for each class of each player."""
-    final, label = [batch for batch in sides[1].values() if batch], examiner.label
+    final, label = [batch for batch in sides[-1].values() if batch], examiner.label
     total = max((b.space[label].categories or 1 for b in final if label is not None and label in b.space), default=1)
     count, width = min(total, _MOST_CLASSES), final[0].matrix(names).shape[1]
 
@@ -164,11 +175,19 @@ def _means(
         return means
 
     maps = [np.concatenate([strip(batch) for batch in side.values()]) for side in sides]
-    known = maps[1][np.isfinite(maps[1])]
-    low, high = np.percentile(known, [1, 99]) if known.size else (0.0, 1.0)
+    low, high = _colour_range(maps)
     what = "values" if encoder is None else f"features of {encoder:.50}"
     classes = class_names_of(examiner) or range(count)
     lines = f", one line per class ({classes[0]} to {classes[min(count, len(classes)) - 1]})" if count > 1 else ""
     caption = f"{first_names(names, 4)}: means of {width:,} generated {what}{lines}; blank below {_FEWEST_ROWS} rows"
     inches = len(final) * min(0.7, max(0.3, 0.06 * (count + 1)))
-    return _Block(caption, tuple(sides[1]), maps, inches, {"aspect": "auto", "vmin": low, "vmax": high})
+    return _Block(caption, tuple(sides[-1]), maps, inches, {"aspect": "auto", "vmin": low, "vmax": high})
+
+
+def _colour_range(arrays: Iterable[NDArray[Any]]) -> tuple[float, float]:
+    """Returns the limits of a colour scale that covers each array, except for 1 % of outliers at either end."""
+    known = (values[np.isfinite(values)] for values in arrays)
+    limits = [np.percentile(values, [1, 99]) for values in known if values.size]
+    if not limits:
+        return 0.0, 1.0
+    return float(np.min(limits)), float(np.max(limits))

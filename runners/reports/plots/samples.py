@@ -19,7 +19,7 @@ from ...runs.records import evenly_spaced
 from ...runs.run import Run, as_run
 from ...runs.samples import plan_sheet, read_sheets
 from ...storage.stored import Stored
-from .modalities import draw_modalities, has_modalities
+from .modalities import SIDE_INCHES, Sides, draw_modalities, has_modalities
 
 _MOST_SHEETS = 6
 
@@ -30,7 +30,7 @@ def draw_samples(outcome: Outcome | Stored, *, ax: Panels | None = None) -> Pict
 
     The difference between the two panels reflects all training, both on the players' own data and on messages. To
     isolate the effect of the messages, set `alpha.self_weight=1` in a second run of the same length, and compare the
-    two runs.
+    two runs. The first panel is left out if the outcome has no samples from the start, as after resuming.
 
     For a `Run` or its directory, the stored sample sheets are drawn instead; see `draw_sheets`.
 
@@ -46,10 +46,7 @@ def draw_samples(outcome: Outcome | Stored, *, ax: Panels | None = None) -> Pict
         return _sheets(as_run(outcome), _MOST_SHEETS, ax)
     if not outcome.after:  # as for a game of arrays, whose millions of players must not be listed
         return None
-    sides = (
-        "at the start, before the first move",
-        f"at the end, after {_training(outcome.last.moves or outcome.last.time)}",
-    )
+    sides = _sides(outcome, len(panels_in(ax)))
     if has_modalities(outcome):
         return draw_modalities(outcome, sides, ax)
     plan = plan_sheet({p.player: outcome.after.get(p.player) for p in outcome.players}, outcome.examiner)
@@ -57,14 +54,26 @@ def draw_samples(outcome: Outcome | Stored, *, ax: Panels | None = None) -> Pict
         return None
     titles = titles_of(outcome.graph)
     names = [titles.get(str(player), str(player)) for player in plan.players]
-    count = 1 if len(panels_in(ax)) == 1 else 2
-    figure, panels = bare_picture((10.5, 0.55 + 0.52 * len(names) * plan.lines), count, ax=ax)
-    for panel, title, batches in zip(panels, sides[-count:], (outcome.before, outcome.after)[-count:], strict=True):
+    size = SIDE_INCHES * len(sides), 0.55 + 0.52 * len(names) * plan.lines
+    figure, panels = bare_picture(size, len(sides), ax=ax)
+    for panel, (title, batches) in zip(panels, sides.items(), strict=True):
         sheet = plan.pixels(batches, outcome.examiner)
         shown = np.where(np.isnan(sheet), 1.0, sheet.clip(0, 1)) if sheet.ndim == 3 else sheet
         show_image(panel, shown, names, title, cmap="gray_r", vmin=0, vmax=1)
     panels[0].set_ylabel("player", fontsize=9)
     return figure
+
+
+def _sides(outcome: Outcome, given_axes: int) -> Sides:
+    """Returns the samples that are drawn side by side. Axes that the caller gave keep their meaning in every run."""
+    end = {f"at the end, after {_training(outcome.last.moves or outcome.last.time)}": outcome.after}
+    if given_axes == 1:
+        return end
+    if any(outcome.before.values()):
+        return {"at the start, before the first move": outcome.before, **end}
+    if given_axes:
+        return {"no samples from the start": {}, **end}
+    return end
 
 
 def _training(time: float) -> str:

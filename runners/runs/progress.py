@@ -146,40 +146,39 @@ class _Silent:
 
 @contextlib.contextmanager
 def showing_play(
-    display: Progress, plan: "Experiment", players: int, *, in_process: bool = True
+    display: Progress, plan: "Experiment", players: int, *, in_process: bool = True, personal_models: int = 0
 ) -> Iterator[Callable[[float, str], None]]:
-    """Yields a function that displays the progress of a run, given the `time` of a record and a status line.
+    """Yields a function that displays the progress of a run, given the `position_of` a record and a status line.
 
     While no record arrives, a thread shows the training progress of the models. If the players run in this process
     (`in_process`), the thread also prints once how long their training will take.
     """
     from ...agents.models.protocol import busy_players, steps_taken
 
-    moves, done, playing = plan.play.moves, 0.0, in_process  # Actors report their own start.
-    arrived, over = threading.Event(), threading.Event()
+    bar = _RunBar(display, plan, players, personal_models)
+    arrived = threading.Event()
+    over = threading.Event()
 
-    def show(now: float, line: str) -> None:
-        nonlocal done, playing
-        done, playing = min(now, moves), True
+    def show(position: float, line: str) -> None:
         arrived.set()
-        display(done, moves, line)
+        bar.show_record(position, line)
 
     def watch() -> None:
-        announced = not in_process
+        may_announce = in_process and plan.play.time_limit is None  # With a limit, the number of moves is unknown.
         while not over.is_set():
             if arrived.wait(_QUIET_S):
                 arrived.clear()
             elif steps := steps_taken():
-                if not announced and (seconds := _learning_seconds(steps[0], plan, players)) > _LONG_S:
-                    announced = True
+                if may_announce and (seconds := _learning_seconds(steps[0], plan, players)) > _LONG_S:
+                    may_announce = False
                     duration = timedelta(seconds=round(seconds))
                     display.say(f"the models will train for about {duration} in total, plus the time for generation")
-                display(done, moves, _learning_line(steps))
-            elif not playing:
-                display(done, moves, "starting")
+                bar.show(_learning_line(steps))
+            elif not in_process and bar.position is None:  # Actors report their own start.
+                bar.show("starting")
             elif names := busy_players():
                 others = f" and {len(names) - 1} others" if len(names) > 1 else ""
-                display(done, moves, f"waiting for player {names[0]}{others}")
+                bar.show(f"waiting for player {names[0]}{others}")
 
     thread = threading.Thread(target=watch, name="meanwhile", daemon=True)
     thread.start()
@@ -189,6 +188,38 @@ def showing_play(
         over.set()
         arrived.set()  # wakes the thread
         thread.join()
+
+
+@final
+class _RunBar:
+    """Advances the display of a run with each record, and with each model that is fitted between two records.
+
+    Attributes:
+        position: the position of the last record, or None before the first.
+    """
+
+    def __init__(self, display: Progress, plan: "Experiment", players: int, personal_models: int) -> None:
+        from ...agents.models.protocol import finished_fits
+        from .length import WorkEstimate
+
+        self.position: float | None = None
+        self._display = display
+        self._moves = plan.play.moves
+        self._work = WorkEstimate(plan.play, players, personal_models)
+        self._finished_fits = finished_fits
+        self._fits_at_record = finished_fits()
+        self._lock = threading.RLock()  # Records and the updates between them come from different threads.
+
+    def show_record(self, position: float, line: str) -> None:
+        with self._lock:
+            self.position = position
+            self._fits_at_record = self._finished_fits()
+            self.show(line)
+
+    def show(self, line: str) -> None:
+        with self._lock:
+            share = self._work.share(self.position, self._finished_fits() - self._fits_at_record)
+            self._display(share * self._moves, self._moves, line)
 
 
 def _learning_seconds(step: "LearningProgress", plan: "Experiment", players: int) -> float:

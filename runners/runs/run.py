@@ -34,6 +34,7 @@ from ..storage.releases import RELEASES
 from ..storage.stored import Stored, directory_of
 from .directory import INCOMPLETE, QUALITY, RESEMBLANCE, WRITTEN, RunDirectory
 from .directory import RunDirectoryError as RunDirectoryError
+from .length import position_of
 from .private_copy import PrivateCopy
 from .provenance import IGNORED
 from .records import (
@@ -484,7 +485,8 @@ def _progress_sentence(run: Run) -> str:
     has_moved = len(run.run) > 0 and run.times[-1] > 0
     if not has_moved:
         return "The run has not ended; no player has moved yet."
-    done = min(1.0, float(run.times[-1]) / run.experiment.play.moves)
+    play = run.experiment.play
+    done = position_of(play, float(run.times[-1]), run.run["simulated_time"][-1].as_py()) / play.moves
     remaining = _seconds_played(run) * (1 / done - 1)
     estimate = f"; the rest takes about {_duration(remaining)}" if remaining > 0 else ""
     return f"The run has not ended: {done:.0%} is played{estimate}."

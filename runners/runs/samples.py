@@ -314,18 +314,19 @@ class Story:
     """
 
     def __init__(self, game: Game | FleetGame, examiner: Examiner | None, moves: float, run: RunPath) -> None:
-        self._run, self._moves, self._last = run, moves, -math.inf
+        self._run = run
+        self._last = -math.inf
         self._growth = max(moves, 2.0) ** (1 / _PICTURES)
         self._game = game if isinstance(game, Game) and len(game.players) <= _MOST_IN_STORY else None
         self._examiner = examiner or (None if self._game is None else Examiner(self._game))
 
-    def add(self, observed: Observation) -> None:
+    def add(self, observed: Observation, *, last: bool = False) -> None:
         """Stores a frame for this observation, if one is due and the generated rows can be shown.
 
-        After an error, no more frames are drawn.
+        The `last` observation of a run is always due. After an error, no more frames are drawn.
         """
-        due = max(self._last * self._growth, self._last + 0.5)
-        if self._game is None or self._examiner is None or observed.time < min(due, self._moves):
+        due = last or observed.time >= max(self._last * self._growth, self._last + 0.5)
+        if self._game is None or self._examiner is None or not due:
             return
         game, self._game = self._game, None  # restored below, unless drawing raises
         samples = observed.samples or _from_means(game, observed)

@@ -40,6 +40,7 @@ from ..storage.paths import RunPath
 from .checkpointing import checkpointing_of
 from .interruption import interruptible
 from .introduction import introduce
+from .length import position_of
 from .progress import Progress, optional_display, showing_play
 from .records import MOST_PLAYERS, RecordWriter, read_measurements, read_trace
 from .run import Run
@@ -208,8 +209,7 @@ class Session:
             players = self._game.players
             metrics = self._metrics(engine, steps)
             observers = stack.enter_context(open_observers(self._plan, self._run.path, players, metrics))
-            display = showing_play(self._progress, self._plan, len(players), in_process=self._traits.in_process)
-            show = stack.enter_context(display)
+            show = stack.enter_context(self._showing_play())
             try:
                 with sharing_rows():  # The final states need no copies of messages, as only their models are stored.
                     last = self._record(steps, writer, observers, show)
@@ -259,6 +259,16 @@ class Session:
         self._files.reopen(anew=self._resume is None)
         introduce(self._ready, self._run.path, self._progress)
         keep_columns(self._run.folder, self._game)
+
+    def _showing_play(self) -> contextlib.AbstractContextManager[Callable[[float, str], None]]:
+        specs = self._game.specs.values() if isinstance(self._game, Game) else ()
+        return showing_play(
+            self._progress,
+            self._plan,
+            len(self._game.players),
+            in_process=self._traits.in_process,
+            personal_models=sum(spec.personal is not None for spec in specs),
+        )
 
     def _record_writer(self) -> RecordWriter:
         """Opens the record tables. For a resumed run, the checkpoint determines which rows they keep."""
@@ -369,10 +379,11 @@ class Session:
                 writer.write_measurement(step.measurement)
             if observed.samples:
                 self._keep_samples(observed)
+            position = position_of(self._plan.play, step.record.time, step.record.simulated_time)
             with self._optional("a frame of the story animation is missing"):
-                story.add(observed)
+                story.add(observed, last=position >= self._plan.play.moves)
             observers.on_step(step)
-            show(step.record.time, _record_line(step.record, clock))
+            show(position, _record_line(step.record, clock))
         return observed
 
     def _repeat_end(self, steps: Playthrough) -> Observation:
@@ -463,7 +474,8 @@ def _record_inputs(run: Run, plan: Experiment) -> None:
 
 def _record_line(record: Record, clock: Clock) -> str:
     speed = total_moves(record.players) / max(record.seconds, 1e-9)
-    parts = [f"{speed:,.0f} moves/s"]
+    style = ",.0f" if speed >= 10 else ".2g"
+    parts = [f"{speed:{style}} moves/s"]
     if record.simulated_time is not None:
         parts.append(f"simulated {clock.duration(record.simulated_time)}")
     if record.nash_gap is not None:

@@ -105,3 +105,15 @@ def test_between_records_a_run_shows_what_its_models_do(
     with showing_play(lines, load_experiment("ring", ["moves=5"]), 3):
         assert [lines.shown.get(timeout=60) for _ in range(2)] == [(0.0, 5, line)] * 2
     assert lines.said == said
+
+
+def test_a_run_of_one_move_advances_before_its_end(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(module, "_QUIET_S", 0.001)
+    lines = Lines()
+    with showing_play(lines, load_experiment("ring", ["moves=1"]), 2) as show:
+        show(0, "first record")
+        assert lines.shown.get(timeout=60) == (1 / 3, 1, "first record")
+        with protocol.WaitingFor(list, fits=1):
+            pass
+        with protocol.WaitingFor(lambda: ["b"], fits=1):
+            assert lines.shown.get(timeout=60) == (0.5, 1, "waiting for player b")

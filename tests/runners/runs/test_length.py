@@ -1,0 +1,62 @@
+"""The length of a run with a time limit, and the progress of a run between its records."""
+
+import numpy as np
+import pytest
+
+from nashgossip.agents.models.protocol import finished_fits
+from nashgossip.runners import build_game, load_experiment, play, read_run, run_experiment
+from nashgossip.runners.engines.clocks import ROUNDS, SECONDS, Clock
+from nashgossip.runners.experiments.sections.play import PlaySection
+from nashgossip.runners.reports.run_page import render_report
+from nashgossip.runners.runs.length import WorkEstimate, length_text, position_of
+
+LIMITED = PlaySection(runner="virtual", moves=200, time_limit=10)
+
+
+def test_the_nearer_end_decides_the_position():
+    assert position_of(LIMITED, 5, 5.0) == 100
+    assert position_of(LIMITED, 150, 5.0) == 150
+    assert position_of(LIMITED, 11, 11.0) == 200
+    assert position_of(PlaySection(), 5, 5.0) == 5
+
+
+@pytest.mark.parametrize(
+    ("end", "text"),
+    [
+        (None, "at most 200 rounds, or until the time limit of 10 s"),
+        (4, "4 rounds, until the time limit of 10 s"),
+        (200, "200 rounds"),
+    ],
+)
+def test_length_names_the_limit_that_applies(end, text):
+    assert length_text(LIMITED, Clock(ROUNDS, SECONDS), end) == text
+
+
+@pytest.mark.slow
+def test_stored_run_counts_towards_its_time_limit(tmp_path):
+    settings = ["runner=virtual", "network.compute=1 s", "play.time_limit=10 s"]
+    run = run_experiment("ring", settings, out=tmp_path / "run")
+    assert "for 10 mean compute times, until the time limit of 10 s." in render_report(run)
+    (tmp_path / "run" / "summary.json").unlink()
+    assert "100% is played" in read_run(tmp_path / "run").headline
+
+
+def test_every_fit_advances_a_run_of_one_move():
+    work = WorkEstimate(PlaySection(moves=1), players=4, personal_models=2)
+    shares = [work.share(None, fits) for fits in range(4)] + [work.share(0, fits) for fits in range(7)]
+    assert shares[0] == 0
+    assert (np.diff(shares) > 0).all()
+    assert work.share(0, 1000) < work.share(1, 0) == 1
+
+
+def test_fits_do_not_pass_the_next_record():
+    work = WorkEstimate(PlaySection(moves=10, every=2), players=4, personal_models=0)
+    assert work.share(None, 1000) == work.share(0, 0)
+    assert work.share(0, 1000) == work.share(2, 0)
+
+
+def test_each_fit_of_a_move_is_counted_once():
+    game = build_game(load_experiment("ring", ["data.holdout=0", "model.start=reference"]))
+    before = finished_fits()
+    play(game, moves=2)
+    assert finished_fits() - before == 2 * len(game.players)

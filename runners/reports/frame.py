@@ -87,7 +87,7 @@ def render_page(
         style=Markup(_source("report_page.css")),
         scripts=[Markup(source) for source in sources],
         data=None if data is None else Markup(_json(data)),
-        settings=yaml.safe_dump(settings, sort_keys=False, allow_unicode=True),
+        settings=settings and yaml.safe_dump(settings, sort_keys=False, allow_unicode=True),
         live=live,
     )
     page = render(**fields)

@@ -58,7 +58,9 @@ def render_report(view: Run, *, axis: Axis | None = None) -> str:
     return page_of(view, drawing_of(view), axis=axis)
 
 
-def page_of(view: Run, drawing: Drawing | None, *, live: str | None = None, axis: Axis | None = None) -> str:
+def page_of(
+    view: Run, drawing: Drawing | None, *, live: str | None = None, axis: Axis | None = None, played: Sequence[str] = ()
+) -> str:
     """Renders the HTML page of a run, either as a standalone report or as the live dashboard.
 
     Arguments:
@@ -66,6 +68,7 @@ def page_of(view: Run, drawing: Drawing | None, *, live: str | None = None, axis
         live: a hash that identifies the current state of the run's files. A live page sends the hash when it polls for
             updates. With None, the page is a standalone report.
         axis: the horizontal axis of the curves.
+        played: sentences on a game that has no experiment. They replace the experiment's description and settings.
     """
     at, written, words_file = chosen_records(view, drawing), _written_texts(view), view.folder / "words.txt"
     if not len(at):
@@ -79,14 +82,14 @@ def page_of(view: Run, drawing: Drawing | None, *, live: str | None = None, axis
         scripts=["report_page.js", "report_table.js", *(["live_page.js"] if live else [])],
         data={**_script_data(view, at, drawing, axis), "live": live, "ended": view.ended},
         live=live is not None,
-        settings=view.experiment.model_dump(mode="json"),
+        settings={} if played else view.experiment.model_dump(mode="json"),
         name=view.experiment.name,
         outcome=view.outcome or "not ended",
         ended=view.ended,
         about=view.about and {key: value for key, value in view.about.items() if key != "consent"},
         notes=view.notes,
         headline=view.headline,
-        played=_played(view),
+        played=played or _played(view),
         predicted=_predicted(view),
         happened=happened(view),
         diagnosis=view.diagnosis,

@@ -14,6 +14,8 @@ from typing import Any, Literal, Protocol, final, runtime_checkable
 import numpy as np
 from numpy.typing import NDArray
 
+from ..topology._support.extras import is_instance
+from .errors import GameError
 from .privacy import Privacy
 from .space import Space
 from .step_size import StepSize
@@ -190,6 +192,7 @@ class ModelTraits:
     @staticmethod
     def of(model: Any) -> "ModelTraits":
         """Returns the traits of an untrained model."""
+        require_adapted(model)
         return ModelTraits(
             name=type(model).__name__,
             space=model.space,
@@ -217,6 +220,22 @@ class ModelTraits:
             stratifies=getattr(model_class, "stratifies", False) is True,
             model_class=model_class,
         )
+
+
+def require_adapted(model: Any) -> None:
+    """Raises a `GameError` that names the adapter, if a model is a plain estimator or synthesizer, or a classifier."""
+    if hasattr(model, "space"):
+        return
+    if hasattr(model, "fit") and hasattr(model, "sample"):
+        adapter = "SynthesizerModel(space, make=its_class)"
+        if hasattr(model, "get_params"):
+            adapter = "EstimatorModel(estimator, space)"
+        remedy = f"give model=lambda: agents.{adapter}, where space is that of the rows"
+    elif hasattr(model, "fit") or is_instance(model, "torch.nn", "Module"):
+        remedy = "give a classifier as personal=, beside a generative model; see docs/personal-models.md"
+    else:
+        return
+    raise GameError(f"the model is a {type(model).__name__}, expected a GenerativeModel; {remedy}")
 
 
 def class_variable_of(model: Any) -> str | None:

@@ -19,7 +19,7 @@ from .families.discrete import MOST_CELLS
 from .gossip import Gossip
 from .learned_weights import NOT_PRIVATE, LearnedWeights
 from .messages.encoding import is_lossy
-from .model_traits import ModelFactory, ModelTraits, Tabulated
+from .model_traits import ModelFactory, ModelTraits, Tabulated, require_adapted
 from .personal import Personal, standardises_arrays
 from .privacy import Privacy, PrivacyError, released_mean
 from .releases.kept import Query, Release
@@ -187,6 +187,8 @@ class PlayerSpec:
 
     def _expand_shorthands(self) -> None:
         if self.model is not None and not isinstance(self.model, ModelFactory):
+            if not isinstance(self.model, type):
+                require_adapted(self.model)
             self._set("model", ModelFactory(self.model))
         if self.personal is not None and not isinstance(self.personal, Personal):
             self._set("personal", Personal(self.personal))

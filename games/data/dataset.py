@@ -23,6 +23,7 @@ from .tables.columns import (
 )
 from .tables.conversion import Conversion
 from .tables.gap_variables import lacking_cells
+from .tables.hugging_face import is_hugging_face
 from .tables.selection import select_columns
 from .tables.stored_types import with_types
 from .values import Values, batch_with_gaps
@@ -337,7 +338,9 @@ def owner_names(path: Path, name: str, owners: NDArray[Any]) -> NDArray[np.str_]
 
 
 def has_items(source: Any) -> bool:
-    """Returns whether an object is a torch `Dataset`, or like one has `__len__` and `__getitem__` but no `__iter__`."""
+    """Returns whether an object is a `Dataset` of torch or Hugging Face, or is indexed and sized but not iterable."""
+    if is_hugging_face(source):
+        return True
     kind = type(source)
     indexed = hasattr(kind, "__getitem__") and hasattr(kind, "__len__") and not hasattr(kind, "__iter__")
     return indexed or any(base.__module__ == "torch.utils.data.dataset" for base in kind.__mro__)

@@ -14,6 +14,7 @@ from .arrays import dataset_of_arrays
 from .coding import numbered_alike
 from .dataset import Dataset
 from .errors import DatasetCorrupt, abridged, warn_misread
+from .tables.hugging_face import class_names, is_hugging_face
 
 
 def dataset_of_items(
@@ -106,6 +107,8 @@ def _published(items: Any) -> dict[str, int]:
     if isinstance(numbering, Mapping) and all(isinstance(label, Integral) for label in numbering.values()):
         return {str(name): int(label) for name, label in numbering.items()}
     names = getattr(items, "classes", None)
+    if is_hugging_face(items) and len(columns := class_names(items)) == 1:
+        (names,) = columns.values()
     if isinstance(names, list | tuple | np.ndarray) and all(isinstance(name, str) for name in names):
         return {str(name): label for label, name in enumerate(names)}
     inner = [_published(part) for part in _wrapped(items)]

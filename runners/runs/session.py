@@ -73,8 +73,9 @@ def run_experiment(
     Arguments:
         source: the name of a built-in experiment, the path of a YAML file, its content as a dictionary, or an
             `Experiment`. In a dictionary, a function, a class or a dataclass instance may stand in place of
-            `my_module:Name`. `data.source` and `data.test` may be a torch `Dataset`, a pair of arrays `(x, label)` or a
-            dictionary of arrays. Their rows are then saved in the user's cache.
+            `my_module:Name`. `data.source` and `data.test` may be a `Dataset` of torch or Hugging Face, a pair of
+            arrays `(x, label)` or a dictionary of arrays. `topology` may be a networkx graph, and a model may be a
+            torch or scikit-learn object. These are saved in the user's cache; see docs/python-objects.md.
         settings: overrides, as a dictionary or as strings `key=value`; see `load_experiment`.
         out: the run directory. The default is a new directory in `runs`.
         progress: whether to show progress in a terminal or a notebook.

@@ -28,6 +28,18 @@ def write_whole(path: RunPath, data: bytes) -> None:
 
 
 @contextmanager
+def private_file(path: Path) -> Iterator[IO[bytes]]:
+    """Like `whole_file`, for a local file that only the user can read. Its folder is created if necessary."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=path.parent) as folder:
+        draft = Path(folder, path.name)
+        draft.touch(mode=0o600)
+        with draft.open("wb") as file:
+            yield file
+        draft.replace(path)
+
+
+@contextmanager
 def whole_file(path: RunPath) -> Iterator[IO[bytes]]:
     """Opens a temporary file for writing. The file atomically replaces `path` if the block ends without an error.
 

@@ -1,5 +1,7 @@
 """The packages of the optional extras, and the advice on how to install them."""
 
+import sys
+
 _NEURAL = ("torch>=2.9", "torchmetrics>=1.4", "zuko>=1.3")
 
 EXTRAS = {
@@ -33,3 +35,8 @@ def install_command(extra: str) -> str:
     It names the packages themselves, because nashgossip is not on PyPI, and the user may have no checkout.
     """
     return "pip install " + " ".join(f'"{requirement}"' for requirement in EXTRAS[extra])
+
+
+def is_instance(value: object, module: str, name: str) -> bool:
+    """Tests for a class of an optional library, without importing it."""
+    return isinstance(value, getattr(sys.modules.get(module), name, ()))

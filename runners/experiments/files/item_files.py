@@ -1,9 +1,7 @@
-"""Saves the arrays and torch data sets of an experiment as files, so that it can be stored, resumed and distributed."""
+"""Saves the arrays and data sets of an experiment as files, so that it can be stored, resumed and distributed."""
 
 import hashlib
-import os
-from collections.abc import Mapping
-from tempfile import NamedTemporaryFile
+from collections.abc import Collection, Mapping
 from typing import Any
 
 import numpy as np
@@ -13,38 +11,82 @@ from ....games.data.coding import numbered_alike, renumbered
 from ....games.data.dataset import has_items
 from ....games.data.items import arrays_of_items, class_numbers, warn_of_numberings
 from ....games.data.strings import array_of_cells
+from ....games.data.tables.hugging_face import class_names, is_hugging_face, is_tabular
+from ....topology._support.extras import is_instance
+from ...storage.atomic import private_file
 from ..experiment import ExperimentError
+from .object_files import has_columns, table_file
+
+_UNNAMED = object()
+"""The label of an experiment without the key `data.label`. None states that there is no label."""
 
 
 def with_item_files(content: Mapping[str, Any]) -> dict[str, Any]:
-    """Returns an experiment's mapping in which `.npz` files replace the objects in `data.source` and `data.test`.
+    """Returns an experiment's mapping in which files replace the objects in `data.source` and `data.test`.
 
     The files are in the user's cache, where only the user can read them, because a run directory holds no private rows.
     """
-    content, data = dict(content), content.get("data")
-    if isinstance(data, Mapping):
-        content["data"] = _with_files(data, "", labelled="label" in data or "data.label" in content)
-    return _with_files(content, "data.", labelled=isinstance(data, Mapping) and "label" in data)
+    content = dict(content)
+    label = content.get("data.label", _UNNAMED)
+    if isinstance(data := content.get("data"), Mapping):
+        label = data.get("label", label)
+        content["data"] = {**data, **_file_keys(data.get("source"), data.get("test"), label)}
+    dotted = _file_keys(content.get("data.source"), content.get("data.test"), label)
+    return content | {f"data.{key}": value for key, value in dotted.items()}
 
 
-def _with_files(keys: Mapping[str, Any], prefix: str, *, labelled: bool) -> dict[str, Any]:
-    """Replaces the objects under the keys `source` and `test`, whose names begin with `prefix`."""
-    keys, source, test = dict(keys), f"{prefix}source", f"{prefix}test"
-    label = str(keys.get(f"{prefix}label", "label"))
-    classes: dict[str, int] = {}
-    if arrays := _arrays_in(keys.get(source)):
-        if label in arrays:
-            classes = class_numbers(keys[source], arrays[label])
-        keys |= {source: "npz", f"{prefix}file": _saved(keys[source], arrays)}
-        if "label" in arrays and not labelled:
-            keys.setdefault(f"{prefix}label", "label")
-    if arrays := _arrays_in(keys.get(test)):
-        if keys.get(source) != "npz":
-            raise ExperimentError("data.test is a set of arrays or a torch Dataset, so data.source must be one too")
-        if label in arrays:
-            arrays[label] = _test_labels(keys[test], arrays[label], classes)
-        keys[test] = {"file": _saved(keys[test], arrays)}
+def _file_keys(source: Any, test: Any, label: Any) -> dict[str, Any]:
+    """Saves the objects in `data.source` and `data.test`, and returns the keys of `data` that replace them."""
+    _require_one_split("data.source", source)
+    _require_one_split("data.test", test)
+    if _is_table(source, label):
+        return _table_keys(source, test, label)
+    return _array_keys(source, test, label)
+
+
+def _require_one_split(key: str, value: Any) -> None:
+    if is_instance(value, "datasets", "DatasetDict"):
+        raise ExperimentError(f"{key} has the splits {', '.join(map(str, value))}; give one, as in dataset['train']")
+
+
+def _is_table(source: Any, label: Any) -> bool:
+    """Returns whether a source is read by columns. A frame without the label's column is the array `x`."""
+    if is_hugging_face(source):
+        return is_tabular(source)
+    return has_columns(source) and label in list(source.columns)
+
+
+def _table_keys(source: Any, test: Any, label: Any) -> dict[str, Any]:
+    keys: dict[str, Any] = {"source": "table", "file": table_file(source)}
+    if label is _UNNAMED:
+        keys |= _default_label(source, source.column_names)
+    if has_columns(test):
+        keys["test"] = {"file": table_file(test)}
     return keys
+
+
+def _array_keys(source: Any, test: Any, label: Any) -> dict[str, Any]:
+    keys: dict[str, Any] = {}
+    if arrays := _arrays_in(source):
+        keys = {"source": "npz", "file": _saved(source, arrays)}
+        if label is _UNNAMED:
+            keys |= _default_label(source, arrays)
+    if test_arrays := _arrays_in(test):
+        if not arrays and source != "npz":
+            raise ExperimentError("data.test is a set of arrays or a Dataset, so data.source must be one too")
+        name = str(keys.get("label", label))
+        if name in arrays and name in test_arrays:
+            test_arrays[name] = _test_labels(test, test_arrays[name], class_numbers(source, arrays[name]))
+        keys["test"] = {"file": _saved(test, test_arrays)}
+    return keys
+
+
+def _default_label(source: Any, names: Collection[str]) -> dict[str, str]:
+    """Returns the key `label` for the variable of that name, or else for the only `ClassLabel`, if there is one."""
+    if "label" in names:
+        return {"label": "label"}
+    candidates = [name for name in class_names(source) if name in names] if is_hugging_face(source) else []
+    return {"label": candidates[0]} if len(candidates) == 1 else {}
 
 
 def _test_labels(tests: Any, labels: Any, classes: Mapping[str, int]) -> Any:
@@ -57,7 +99,7 @@ def _test_labels(tests: Any, labels: Any, classes: Mapping[str, int]) -> Any:
 
 
 def _arrays_in(value: Any) -> dict[str, Any]:
-    """Returns the arrays of a torch `Dataset`, an array, a pair `(x, label)` or a dictionary, and else none."""
+    """Returns the arrays of a `Dataset`, an array, a pair `(x, label)` or a dictionary, and else none."""
     if has_items(value):
         return arrays_of_items(value)
     if isinstance(value, tuple | list) and len(value) == 2:
@@ -83,8 +125,6 @@ def _saved(given: Any, arrays: dict[str, Any]) -> str:
         checksum.update(np.ascontiguousarray(array).view(np.uint8).data)
     path = cache_folder("datasets") / f"{title}-{checksum.hexdigest()[:16]}.npz"
     if not path.is_file():
-        path.parent.mkdir(parents=True, exist_ok=True)
-        with NamedTemporaryFile(dir=path.parent, delete=False) as draft:
-            np.savez(draft, **arrays)
-        os.replace(draft.name, path)
+        with private_file(path) as file:
+            np.savez(file, **arrays)
     return str(path)

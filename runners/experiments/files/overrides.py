@@ -19,6 +19,13 @@ from .plain_yaml import YamlError, read_yaml
 _SHORT_KEYS = {"rule": "changes.rule", "metrics": "cluster.metrics", "columns": "data.columns"}
 """Maps each abbreviated key that is now ambiguous to the full key that it meant in a released version."""
 
+_SYNONYMS = {
+    f"{section}.{word}": f"{section}.{key}"
+    for section, key in {"topology": "generator", "alpha": "scheme", "data": "source", "model": "kind"}.items()
+    for word in ("kind", "type", "name")
+}
+"""The key that chooses the kind of a section, by the words that users try for it. Spelling would suggest another."""
+
 _REFERENCES = ("rule", "order", "exchange", "latency", "compute")
 """The keys for which a plain value `NAME` is short for `{kind: NAME}`.
 
@@ -87,6 +94,8 @@ def put_key(content: dict[str, Any], key: str, value: Any) -> None:
 
 def unknown_key(key: str) -> str:
     """Returns the error message for an unknown key, which suggests the nearest valid key if there is one."""
+    if key in _SYNONYMS:
+        return f"unknown key {key!r}; did you mean {_SYNONYMS[key]!r}?"
     names = {short: name for name in _keys(Experiment) for short in (name.rsplit(".", 1)[-1], name)}
     near, last = difflib.get_close_matches(key, names, n=1, cutoff=0.4), key.rsplit(".", 1)[-1]
     if key.count(".") == 1 and len(elsewhere := [name for name in _keys(Experiment) if name.endswith(f".{last}")]) == 1:

@@ -15,6 +15,7 @@ from ...network.durations import Duration
 from ..experiment import ExperimentError
 from ..sections.section import given
 from .item_files import with_item_files
+from .object_files import with_object_files
 from .plain_yaml import dump_yaml
 
 Settings: TypeAlias = Mapping[str, Any] | Sequence[str]
@@ -45,8 +46,9 @@ def setting_texts(settings: Settings | None) -> list[str]:
 
 
 def plain_settings(settings: Mapping[str, Any]) -> dict[str, Any]:
-    """Returns an experiment or its overrides as plain values. Data sets become files, and plug-ins become names."""
-    return {key: plain_content(value, key) for key, value in with_item_files(settings).items()}
+    """Returns an experiment or its overrides as plain values. Objects become files, and plug-ins become names."""
+    keys = with_item_files(settings)
+    return {key: plain_content(with_object_files(value, str(key)), key) for key, value in keys.items()}
 
 
 def plain_content(value: Any, key: object = "") -> Any:

@@ -13,6 +13,7 @@ from ...experiments.experiment import Experiment, inputs_of
 from ...experiments.files.input_record import verified_search
 from ...experiments.files.inputs import Input, Search, normalised
 from ...experiments.sections.data.encoders import encoder_references, pretrained_encoder
+from ...storage.model_cache import CachedModelError, imported_names, is_cached_name
 from ...storage.paths import RunPath
 from ..directory import METRIC_CODE
 from ..results import Result
@@ -109,6 +110,9 @@ def _network_commits(plan: Experiment) -> dict[str, str]:
 def _texts(value: Any) -> Iterator[str]:
     if isinstance(value, str):
         yield value
+        if is_cached_name(value):  # The object is saved, but the user's classes in it are imported anew.
+            with suppress(CachedModelError):
+                yield from imported_names(value)
     elif isinstance(value, dict | list):
         for inner in value.values() if isinstance(value, dict) else value:
             yield from _texts(inner)

@@ -19,6 +19,7 @@ import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
+from ..extras import is_instance
 from .ownership import is_users, library_name
 from .references import definitions, referenced_values
 
@@ -71,7 +72,7 @@ def parts_of(value: Any) -> list[Any]:
         return ["module", definitions(vars(value)) if is_users(value.__name__) else value.__name__]
     if _has_no_effect(value):
         return ["without effect"]
-    if _is_instance(value, "torch.nn", "Module"):
+    if is_instance(value, "torch.nn", "Module"):
         return [kind, *_of_network(value)]
     if is_users(str(kind.__module__)):  # Its own `__getstate__` may leave out a part that matters, such as a network.
         return [kind, object.__getstate__(value), *_of_instance(value)]
@@ -109,7 +110,7 @@ def _of_instance(value: Any) -> list[Any]:
         return [value.graph, list(value.nodes(data=True)), list(value.edges(data=True))]
     if type(value) in (np.ndarray, np.memmap):
         return _of_array(value)
-    if _is_instance(value, "torch", "Tensor"):  # Its pickle holds a memory address.
+    if is_instance(value, "torch", "Tensor"):  # Its pickle holds a memory address.
         return _of_tensor(value)
     return _of_pickle(value)
 
@@ -165,16 +166,11 @@ def _of_named(value: Any, name: str) -> list[Any]:
 
 
 def _has_no_effect(value: Any) -> bool:
-    if value is sys.stdout or value is sys.stderr or _is_instance(value, "torch.utils.hooks", "RemovableHandle"):
+    if value is sys.stdout or value is sys.stderr or is_instance(value, "torch.utils.hooks", "RemovableHandle"):
         return True
     if isinstance(value, io.IOBase):
         return value.closed or not value.readable()
     return isinstance(value, _WITHOUT_EFFECT) or any(value is generator for generator in _GLOBAL_GENERATORS)
-
-
-def _is_instance(value: Any, module: str, name: str) -> bool:
-    """Tests for a class of an optional library, without importing it."""
-    return isinstance(value, getattr(sys.modules.get(module), name, ()))
 
 
 def _content(cell: types.CellType) -> list[Any]:

@@ -7,10 +7,11 @@ from inspect import Parameter, isfunction, signature
 from typing import Any, TypeAlias, get_args
 
 from ..... import agents
-from .....games import StepSize
+from .....games import Space, StepSize
 from .....games.model_traits import ModelTags, declared_tags, members_below, tags_of
 from .....topology import named
 from .....topology._support.extras import missing_extra
+from ....storage.model_cache import cached_model, is_cached_name
 from ...experiment import ExperimentError
 
 _RESERVED = ("privacy", "plan", "parts")
@@ -116,7 +117,7 @@ KindFinder: TypeAlias = Callable[[str, Collection[str]], ModelKind]
 
 
 def find_kind(name: str, options: Collection[str] = ()) -> ModelKind:
-    """Returns the kind for a built-in name, an entry point or `my_module:Name`, given the names of its options.
+    """Returns the kind for a built-in name, an entry point, `my_module:Name` or an object, given its options.
 
     Raises:
         ValueError: the name is unknown, its module is not trusted, or the model needs a package that is not installed.
@@ -174,11 +175,29 @@ BLACK_BOXES = tuple(_KINDS)
 
 
 def _load(name: str, options: Collection[str]) -> Any:
+    if is_cached_name(name):
+        return _estimator_factory(name)
     for option in options:
         if (name, option) in _VARIANTS:
             return _VARIANTS[name, option]()
     found = named("model kind", name, _KINDS)
     return found() if name in _KINDS else found
+
+
+def _estimator_factory(name: str) -> Any:
+    """Returns the factory function for a scikit-learn density estimator that was given as an object."""
+    estimator = cached_model(name)
+    if not all(hasattr(estimator, method) for method in ("fit", "sample", "get_params")):
+        raise ExperimentError(
+            f"the model {name} cannot generate rows, expected a scikit-learn estimator with `fit` and `sample`; give a "
+            "classifier as model.personal, and your own generative model by its class"
+        )
+
+    def build(space: Space, *, rows: int = 1000) -> Any:
+        return agents.EstimatorModel(estimator, space, rows=rows)
+
+    vars(build)["model_tags"] = ModelTags(numeric=True)
+    return build
 
 
 def _constructor_parameters(model: Any) -> dict[str, Parameter]:

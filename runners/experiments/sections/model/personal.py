@@ -10,6 +10,7 @@ from .....agents.personal.building import personal_variables
 from .....games import Dataset, PlayerSpec, Space
 from .....games.personal import NETWORKS, SAME, Personal
 from .....topology import named, require_name
+from ....storage.model_cache import cached_model, is_cached_name
 from ...experiment import Experiment, ExperimentError
 from ..conduct import attacks_of
 from ..data.streams import Purpose, spawned_rng
@@ -61,7 +62,7 @@ def personal_of(
 ) -> Personal:
     """Returns the personal model of the player at a position in the graph's order, over the given variables."""
     name, options = str(section.kind), {key: value for key, value in section.options.items() if key != "variables"}
-    kind: object = named("model kind", name, {known: known for known in (SAME, *NETWORKS, *BLACK_BOXES)})
+    kind = _find_personal(name)
     if name == SAME:
         options = dict(section.options)  # `Personal` refuses all of them
     elif name in NETWORKS:
@@ -81,6 +82,13 @@ def personal_of(
         label=label,
         variables=None if name == SAME else space.names,
     )
+
+
+def _find_personal(name: str) -> object:
+    """Returns the user's class, function or object. A built-in kind remains a name."""
+    if is_cached_name(name):
+        return cached_model(name)
+    return named("model kind", name, {known: known for known in (SAME, *NETWORKS, *BLACK_BOXES)})
 
 
 def _merged(common: PersonalSection, own: object, player: Hashable) -> PersonalSection:

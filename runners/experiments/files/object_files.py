@@ -1,0 +1,107 @@
+"""Replaces the graphs, tables and models in an experiment's dictionary by references to files in the user's cache.
+
+Each reference ends with a hash of the content, so a changed object gives a different experiment.
+"""
+
+import hashlib
+import io
+import re
+from collections.abc import Mapping
+from dataclasses import is_dataclass
+from typing import Any
+
+import networkx as nx
+
+from ....games.data.cache import cache_folder
+from ....games.data.tables.hugging_face import frame_of, is_hugging_face
+from ....topology import write_graph
+from ....topology._support.extras import is_instance
+from ...storage.atomic import private_file
+from ...storage.model_cache import cache_model
+from ..experiment import ExperimentError
+
+_GRAPH_SECTION = re.compile(r"(.*\.)?(topology|changes\.graphs)")
+_FILE_KEY = re.compile(r"(.*\.)?files?")
+_MODEL_KEY = re.compile(r"(.*\.)?((?<!options\.)model|model\.players\.[^.]+|personal|options\.generator)(\.kind)?")
+
+_SHORT_TITLE = re.compile(r"[^:@<\n]{1,70}")
+"""A `repr` that suits a table. One with `<` may hold a memory address, which differs between processes."""
+
+
+def with_object_files(value: Any, key: str) -> Any:
+    """Returns the value of a dotted key, with references in place of the objects in it.
+
+    Raises:
+        ValueError: an object cannot be saved, or its key takes no graph.
+    """
+    if isinstance(value, nx.Graph):
+        return _graph_reference(value, key)
+    if _MODEL_KEY.fullmatch(key) and (_is_network(value) or _is_estimator(value)):
+        name = _model_name(value)
+        return name if key.endswith(".kind") else {"kind": name}
+    if _FILE_KEY.fullmatch(key) and has_columns(value):
+        return table_file(value)
+    if isinstance(value, Mapping):
+        return {name: with_object_files(inner, f"{key}.{name}") for name, inner in value.items()}
+    if isinstance(value, list | tuple):
+        return [with_object_files(inner, key) for inner in value]
+    return value
+
+
+def has_columns(value: Any) -> bool:
+    """Returns whether a value is a pandas frame or a Hugging Face data set."""
+    return is_instance(value, "pandas", "DataFrame") or is_hugging_face(value)
+
+
+def table_file(table: Any) -> str:
+    """Saves a value that `has_columns` as Parquet, and returns the path."""
+    frame = frame_of(table) if is_hugging_face(table) else table
+    try:
+        content = frame.rename(columns=str).to_parquet(index=False)
+    except (ValueError, TypeError, NotImplementedError) as error:
+        raise ExperimentError(
+            f"the table cannot be saved ({error!s:.200}); give each column its own name and values of one type"
+        ) from error
+    return _cached_file(content, "datasets", "table-{}.parquet")
+
+
+def _graph_reference(graph: Any, key: str) -> str | dict[str, str]:
+    is_section = _GRAPH_SECTION.fullmatch(key)
+    if not is_section and not _FILE_KEY.fullmatch(key):
+        raise ExperimentError(f"{key} is a networkx graph; give it as topology, or as topology.file beside other keys")
+    content = io.BytesIO()
+    write_graph(graph, content)
+    path = _cached_file(content.getvalue(), "graphs", "graph-{}.graphml")
+    return {"file": path} if is_section else path
+
+
+def _cached_file(content: bytes, folder: str, pattern: str) -> str:
+    path = cache_folder(folder) / pattern.format(hashlib.sha256(content).hexdigest()[:16])
+    with private_file(path) as file:
+        file.write(content)
+    return str(path)
+
+
+def _is_network(value: Any) -> bool:
+    return is_instance(value, "torch.nn", "Module") and not is_dataclass(value)  # A dataclass is stored by its fields.
+
+
+def _is_estimator(value: Any) -> bool:
+    return hasattr(value, "fit") and hasattr(value, "get_params") and not isinstance(value, type)
+
+
+def _model_name(model: Any) -> str:
+    if _is_network(model):
+        return cache_model(model, type(model).__name__)
+    from sklearn.base import clone
+
+    # Players fit clones, so an earlier fit has no effect. Its state may hold private rows.
+    return cache_model(clone(model), _estimator_title(model))
+
+
+def _estimator_title(estimator: Any) -> str:
+    """Returns a text such as `StandardScaler()+SVC(C=2)`, which distinguishes estimators in the table of a study."""
+    if is_instance(estimator, "sklearn.pipeline", "Pipeline"):
+        return "+".join(_estimator_title(step) for _, step in estimator.steps)
+    text = repr(estimator)
+    return text if _SHORT_TITLE.fullmatch(text) else type(estimator).__name__

@@ -1,0 +1,157 @@
+"""Keeps model objects, such as networks and scikit-learn pipelines, in the user's cache.
+
+An experiment refers to such a model by a name like `Sequential@0123456789ab`, which ends with a hash of its code and
+state. Only this name is stored with a run. It is looked up in the cache alone, so a run from someone else cannot
+supply a pickle.
+
+A file holds three parts: a line of JSON with the `imported_names`, the user's classes and functions, and the model.
+"""
+
+import io
+import json
+import pickle
+import re
+import sys
+from functools import lru_cache
+from pathlib import Path
+from types import FunctionType
+from typing import IO, Any, final
+
+from ...games.data.cache import cache_folder
+from ...topology._support.names import UnknownNameError, UntrustedModuleError, trust, trusted
+from ...topology._support.user_code.identity import identify
+from ...topology._support.user_code.ownership import is_users
+from .atomic import private_file
+
+_NAME = re.compile(r"[^:@]+@[0-9a-f]{12}")
+
+_OWN_DEFINITIONS: dict[Path, list[Any]] = {}
+"""The user's classes and functions in each file that this process wrote.
+
+They are not unpickled here, because cloudpickle would replace the methods of a notebook's classes by frozen copies.
+"""
+
+
+class CachedModelError(UnknownNameError):
+    """A model object is missing from the cache, or cannot be loaded. Its name is not misspelt."""
+
+    def __init__(self, name: str, problem: str) -> None:
+        ValueError.__init__(
+            self,
+            f"the model {name} was given as a Python object, and {_path(name)} {problem}; copy that file from your "
+            "machine that played it, or replace the name in the stored experiment by my_module:function, which builds "
+            "the model, and add --trust my_module",
+        )
+
+
+def cache_model(model: Any, title: str) -> str:
+    """Saves the present state of a model, trusts the user's modules that define it, and returns its name.
+
+    Raises:
+        ValueError: the model cannot be pickled.
+    """
+    import cloudpickle
+
+    body = io.BytesIO()
+    pickler = _Pickler(body)
+    try:
+        pickler.dump(model)
+        definitions = cloudpickle.dumps(pickler.definitions)
+    except Exception as error:  # The user's objects can raise anything.
+        raise ValueError(
+            f"this {type(model).__name__} cannot be saved ({type(error).__name__}: {error!s:.200}); give its class, or "
+            "a function at the top level of a module that returns it"
+        ) from error
+    imported = list(filter(_is_imported, pickler.definitions))
+    trust(*(one.__module__ for one in imported), at_once=False)
+
+    name = f"{title}@{identify(model).digest[:12]}"
+    with private_file(_path(name)) as file:
+        file.write(json.dumps([f"{one.__module__}:{one.__qualname__}" for one in imported]).encode() + b"\n")
+        pickle.dump(definitions, file)
+        file.write(body.getvalue())
+    _OWN_DEFINITIONS[_path(name)] = pickler.definitions
+    return name
+
+
+def is_cached_name(name: str) -> bool:
+    """Returns whether a name has the form that `cache_model` returns."""
+    return _NAME.fullmatch(name) is not None
+
+
+def cached_model(name: str) -> Any:
+    """Returns the model of a name from `cache_model`. Callers share it, and must copy it before training.
+
+    Raises:
+        UnknownNameError: the model cannot be loaded, or needs a module of the user's that is not trusted.
+    """
+    for definition in imported_names(name):
+        module = definition.partition(":")[0]
+        if module not in trusted():
+            raise UntrustedModuleError("model kind", name, module)
+    try:
+        return _load(_path(name))
+    except Exception as error:  # Unpickling runs the code of libraries and of the user.
+        raise CachedModelError(name, f"cannot be loaded ({type(error).__name__}: {error!s:.200})") from error
+
+
+def imported_names(name: str) -> list[str]:
+    """Returns `module:Name` of each class and function that a cached model takes from the user's modules.
+
+    Raises:
+        CachedModelError: the file is missing or damaged.
+    """
+    try:
+        with _path(name).open("rb") as file:
+            return list(json.loads(file.readline()))
+    except FileNotFoundError:
+        raise CachedModelError(name, "does not exist") from None
+    except (OSError, ValueError) as error:
+        raise CachedModelError(name, f"cannot be read ({error})") from None
+
+
+def _path(name: str) -> Path:
+    return cache_folder("models") / f"{name.rpartition('@')[2]}.pickle"
+
+
+def _is_imported(definition: Any) -> bool:
+    """Returns whether another process can import a definition's module, unlike a script or a notebook."""
+    module = sys.modules.get(definition.__module__)
+    return definition.__module__ != "__main__" and getattr(module, "__spec__", None) is not None
+
+
+@lru_cache(maxsize=4)  # Each player asks for its model, and should not hold its own copy of the initial weights.
+def _load(path: Path) -> Any:
+    with path.open("rb") as file:
+        file.readline()
+        pickled_definitions = pickle.load(file)
+        definitions = _OWN_DEFINITIONS.get(path) or pickle.loads(pickled_definitions)
+        return _Unpickler(file, definitions).load()
+
+
+@final
+class _Pickler(pickle.Pickler):
+    """Replaces the user's classes and functions by their positions in `definitions`."""
+
+    def __init__(self, file: IO[bytes]) -> None:
+        super().__init__(file)
+        self.definitions: list[Any] = []
+
+    def persistent_id(self, value: Any) -> int | None:
+        if not isinstance(value, type | FunctionType) or not is_users(str(value.__module__)):
+            return None
+        if value not in self.definitions:
+            self.definitions.append(value)
+        return self.definitions.index(value)
+
+
+@final
+class _Unpickler(pickle.Unpickler):
+    """Reads what `_Pickler` wrote."""
+
+    def __init__(self, file: IO[bytes], definitions: list[Any]) -> None:
+        super().__init__(file)
+        self._definitions = definitions
+
+    def persistent_load(self, position: Any) -> Any:
+        return self._definitions[position]

@@ -58,8 +58,11 @@ def _is_table(source: Any, label: Any) -> bool:
 
 def _table_keys(source: Any, test: Any, label: Any) -> dict[str, Any]:
     keys: dict[str, Any] = {"source": "table", "file": table_file(source)}
+    columns = set(source.column_names if is_hugging_face(source) else source.columns)
     if label is _UNNAMED:
-        keys |= _default_label(source, source.column_names)
+        keys |= _default_label(source, columns)
+    if columns - {keys.get("label", label)} == {"text"}:  # A table would drop free text, and keep only the label.
+        keys["source"] = "text"
     if has_columns(test):
         keys["test"] = {"file": table_file(test)}
     return keys

@@ -131,6 +131,14 @@ def test_a_frame_with_the_label_is_a_table():
     plan = load_experiment(PAIR, {"data": {"source": frame, "label": "state"}})
     assert plan == load_experiment(PAIR, {"data": {"source": "table", "file": frame, "label": "state"}})
     assert set(build_game(plan).space(0).names) == {"heat", "state"}
+    texts = frame[["state"]].assign(text="a few words")
+    assert load_experiment(PAIR, {"data": {"source": texts, "label": "state"}}).data.source == "text"
+
+
+def test_changing_graphs_may_be_objects():
+    graphs = [nx.path_graph(3), nx.cycle_graph(3)]
+    changing = {"topology": graphs[0], "changes": {"kind": "cycle", "graphs": graphs}}
+    assert run_experiment("ring", changing | {"runner": "virtual", "moves": 3}).ended
 
 
 @pytest.mark.parametrize(

@@ -10,12 +10,19 @@ from ..messages.stratified import stratify_by
 from ..space import Batch, Space, Variable
 from .base import Array, ExponentialFamily, Rows, relative_entropy, row_counts
 from .discrete import Categorical, draw_categories
+from .real import GaussianFull
 from .strata import category_counts
 
 _INWARDS = (1e-9, 1e-6, 1e-3, 1.0)
 """The steps that are tried in turn to move class means off the boundary.
 
 Each step is a fraction of the way to the reference distribution.
+"""
+
+_MANY_STATISTICS = 500
+"""Above this size, a full Gaussian sums the statistics of each class by a matrix product, which is much faster.
+
+The product is rounded differently, so smaller families avoid it to keep recorded results reproducible.
 """
 
 
@@ -184,8 +191,20 @@ class ClassConditional(ExponentialFamily):
     def group_means(self, batch: Batch, groups: int) -> Array:
         rows = len(batch) // groups
         members = self._indicators(batch).reshape(groups, rows, -1)
-        sums = np.swapaxes(members, 1, 2) @ self.family.statistics(batch).reshape(groups, rows, -1)
+        sums = self._class_sums(batch, np.swapaxes(members, 1, 2))
         return np.concatenate([members.sum(axis=1), sums.reshape(groups, -1)], axis=1) / rows
+
+    def _class_sums(self, batch: Batch, indicators: Array) -> Array:
+        """Sums φ_f by group and class, `[groups, k, size of x]`. `indicators` has the shape `[groups, k, rows]`."""
+        groups, _, rows = indicators.shape
+        family = self.family
+        if isinstance(family, GaussianFull) and family.size > _MANY_STATISTICS:
+            x = batch.matrix(family.space.names).reshape(groups, rows, -1)
+            sums = np.empty((groups, self._k, family.size))
+            for group, c in np.ndindex(groups, self._k):
+                sums[group, c] = family.summed_statistics(x[group, indicators[group, c] > 0])
+            return sums
+        return indicators @ family.statistics(batch).reshape(groups, rows, -1)
 
     def natural(self, mu: Array) -> Array:
         shares, means = self.members(mu)
@@ -261,8 +280,12 @@ class ClassConditional(ExponentialFamily):
         """Draws one row from p_μ(x | c) for each class c in `labels`, `[..., n]`."""
         shares, means = self.members(mu)
         first = self._k * np.arange(shares[..., 0].size).reshape(shares.shape[:-1])
-        chosen = means.reshape(-1, self.family.size).take(first[..., None] + labels, axis=0)
-        rows = self.family.draw(chosen, 1, stratify_by(rng, labels))
+        members = means.reshape(-1, self.family.size)
+        chosen = first[..., None] + labels
+        if isinstance(self.family, GaussianFull):
+            rows = self.family.draw_members(members, chosen, stratify_by(rng, labels))
+        else:
+            rows = self.family.draw(members.take(chosen, axis=0), 1, stratify_by(rng, labels))
         return {self.label: labels, **{name: x.squeeze(labels.ndim) for name, x in rows.items()}}
 
     def sample_mean(self, mu: Array, n: int | NDArray[np.int64], rng: np.random.Generator) -> Array:

@@ -256,7 +256,8 @@ class GaussianFull(SingleVariable):
     """A normal vector of unknown mean m and covariance Σ: φ(x) = (x, x_a x_b for a ≤ b), μ = (m, Σ + mmᵀ).
 
     The natural parameters are θ = (Λm, −½Λ_aa, −Λ_ab for a < b), with the precision matrix Λ = Σ⁻¹. The log-partition
-    function is A(θ) = ½ mᵀΛm + ½ log det Σ, and the base measure is h = (2π)^(−k/2).
+    function is A(θ) = ½ mᵀΛm + ½ log det Σ, and the base measure is h = (2π)^(−k/2). An array with several axes,
+    such as an image, is treated as the vector of its k values.
     """
 
     kind = "real"
@@ -265,7 +266,7 @@ class GaussianFull(SingleVariable):
     def __init__(self, dimension: int | None = None, *, variable: str | Variable = "x") -> None:
         super().__init__("gaussian-full", variable, (dimension or 1,))
         name, shape, self._k = self._variable.name, self._variable.shape, self._variable.size
-        if len(shape) != 1 or dimension not in (None, self._k):
+        if not shape or dimension not in (None, self._k):
             wanted = "a vector" if dimension is None else f"a vector of {dimension} values"
             raise SpaceError(f"family {self.name!r} needs {wanted}, variable {name!r} has shape {shape}")
         self._a, self._b = np.triu_indices(self._k)
@@ -288,8 +289,12 @@ class GaussianFull(SingleVariable):
         return np.concatenate([m, second[..., self._a, self._b]], axis=-1)
 
     def statistics(self, batch: Batch) -> Array:
-        x = batch[self._variable.name]
+        x = batch[self._variable.name].reshape(len(batch), self._k)
         return np.concatenate([x, x[:, self._a] * x[:, self._b]], axis=-1)
+
+    def summed_statistics(self, x: Array) -> Array:
+        """Returns the sum of φ, `[size]`, over the rows `x`, `[n, k]`, without computing φ for each row."""
+        return np.concatenate([x.sum(axis=0), (x.T @ x)[self._a, self._b]])
 
     def group_means(self, batch: Batch, groups: int) -> Array:
         return mean_of_groups(self.statistics(batch), groups)
@@ -382,6 +387,23 @@ class GaussianFull(SingleVariable):
         noise = rng.standard_normal((*mu.shape[:-1], n, self._k))
         root = _root(sigma, symmetric=isinstance(rng, Stratified))
         return self._rows(m + np.einsum("...ab,...b->...a", root, noise))
+
+    def draw_members(self, mu: Array, chosen: NDArray[Any], rng: np.random.Generator) -> dict[str, NDArray[Any]]:
+        """Returns the same rows as `draw(mu[chosen], 1, rng)`, but factorises each covariance matrix only once.
+
+        Arguments:
+            mu: the mean parameters of several distributions, `[members, size]`.
+            chosen: the index of the distribution of each row, `[..., n]`.
+        """
+        m, sigma = self._moments(mu)
+        noise = rng.standard_normal((*chosen.shape, 1, self._k)).reshape(-1, self._k)
+        roots = _root(sigma, symmetric=isinstance(rng, Stratified))
+        ends = np.bincount(chosen.ravel()).cumsum()
+        rows_by_member = np.split(np.argsort(chosen, axis=None), ends[:-1])
+        x = np.empty(noise.shape)
+        for member, rows in enumerate(rows_by_member):
+            x[rows] = m[member] + np.einsum("ab,nb->na", roots[member], noise[rows])
+        return self._rows(x.reshape(*chosen.shape, 1, self._k))
 
     def sample_mean(self, mu: Array, n: int | NDArray[np.int64], rng: np.random.Generator) -> Array:
         m, sigma = self._moments(mu)

@@ -27,7 +27,9 @@ help: ## what can be made
 	@echo 'Variables: PYTHON, VENV, DEMO_ARGS, TEST_ARGS, BENCH_ARGS, TEST_JOBS; NASHGOSSIP_DATA is a folder to look for data in first.'
 
 demo: $(VENV)/.package ## ten players gossip their way to the equilibrium on real digits
-	@$(BIN)/nashgossip run digits $(DEMO_ARGS)
+	@$(BIN)/nashgossip run demo $(DEMO_ARGS)
+	@printf '\nNext, play your own data (class folders of images, one table per site, or an .npz file):\n' >&2
+	@echo '  $(BIN)/nashgossip run PATH' >&2
 
 test: $(VENV)/.dev ## the quick tests, which cover every module
 	@$(BIN)/pytest -n $(TEST_JOBS) --dist loadfile -m "not slow" $(TEST_ARGS)

@@ -1,4 +1,4 @@
-description: How do the size and the sampling of messages affect the game of the demo?
+description: How do the size and the sampling of messages affect the experiment digits?
 experiment: digits
 set: {play.runner: rounds, play.moves: 100}
 variants:

@@ -220,6 +220,7 @@ class _RoundNumbers(LogLocator):
 
     def tick_values(self, vmin: float, vmax: float) -> Any:
         """Returns the tick positions between two limits; see `matplotlib.ticker.Locator`."""
+        vmin, vmax = sorted((vmin, vmax))  # The axis may be inverted.
         ratio = vmax / vmin if vmin > 0 else 1.0
         steps = {(1.0, 2.0, 5.0): 2.0, (1.0, 3.0): 3.0} if ratio <= 1000 else {}
         subs = next((subs for subs, step in steps.items() if self._has_room(step, ratio, vmax)), (1.0,))

@@ -19,6 +19,7 @@ from ..storage.latex import fitting_columns
 from ..storage.paths import RunPath, run_path
 from ..storage.stored import Stored
 from ..studies.columns.clock_columns import RATES, clocks_of
+from ..studies.columns.notes import rows_of_gains
 from ..studies.columns.titles import axis_title, column_title, reference_of
 from ..studies.figures import draw_figure
 from ..studies.page import along_axis
@@ -101,6 +102,9 @@ def _of_study(study: Study) -> _Material:
     clocks, reference = clocks_of(trials := successful_trials(study)), reference_of(trials)
     # The measured and the predicted slope share the label of their axis, but need different headings.
     heads = {name: (column_title if name in RATES else axis_title)(name, clocks, reference) for name in shown}
+    for name in shown:
+        if rows := rows_of_gains([name], trials):
+            heads[name] += f" on {' or '.join(rows)}"
     excerpt = fitting_columns(words.rename(columns=heads), PAGE, at_least=len(study.varied) + 1)
     return figures, {"points": (study.frame("points"), excerpt)}
 

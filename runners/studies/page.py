@@ -16,6 +16,7 @@ from ..reports.numbers import MISSING, size_unit
 from ..storage.paths import RunPath
 from ..storage.stored import Stored
 from .columns.clock_columns import clocks_of, incomparable_columns
+from .columns.notes import as_sentence, column_notes, derived_notes
 from .columns.titles import column_title, reference_of
 from .definition.study_file import StudyError, finding_cells
 from .directory import as_study
@@ -37,6 +38,7 @@ from .results import (
     successful_trials,
     trial_count,
 )
+from .variation import common_columns, graph_columns
 
 _LEADING = 5
 """The number of columns after the varied keys that a table shows until the reader asks for all."""
@@ -106,7 +108,7 @@ def render_study(found: Study) -> str:
         "report_study.html",
         scripts=["report_table.js", *(["report_difference.js"] if choices else [])],
         data=choices,
-        leading=len(found.varied) + _LEADING,
+        leading=len(found.varied) + len(graph_columns(found)) + _LEADING,
         settings=file.model_dump(mode="json", by_alias=True),
         name=file.name,
         outcome=trial_count(found),
@@ -132,14 +134,8 @@ def render_study(found: Study) -> str:
         ),
         figures=figures,
         tuning=found.tuning and PageTable(found.tuning.caption, (cells := found.tuning.cells())[0], cells[1:]),
-        points=_table(
-            "Means over seeds ± standard error. Seeds where a value could not be measured are left out; (2 of 3) shows "
-            "how many are included",
-            found.points,
-            figure_columns(found.points.column_names),
-            first=[*found.varied, "trials", *leading_columns(found)],
-            title_of=title_of,
-        ),
+        points=_points_table(found, title_of),
+        points_notes=_points_notes(found),
         trials=_table(
             "Every finished trial",
             found.table,
@@ -184,6 +180,27 @@ def _figures(study: Study) -> tuple[list[tuple[str, Markup]], list[str]]:
         caption = caption_of(section, figure, reference_of(successful_trials(study)))
         drawn.append((caption, svg_markup(figure, caption, f"{study.file.name} {name}")))
     return drawn, notes
+
+
+def _points_table(study: Study, title_of: Callable[[str], str]) -> PageTable:
+    """Builds the table of means. The columns that distinguish graphs are the last that are visible at first."""
+    leading = ["trials", *leading_columns(study)]
+    first = list(dict.fromkeys([*study.varied, *leading[:_LEADING], *graph_columns(study), *leading[_LEADING:]]))
+    hidden = common_columns(study).difference(first)
+    return _table(
+        "Means over seeds ± standard error. Seeds where a value could not be measured are left out; (2 of 3) shows "
+        "how many are included",
+        study.points,
+        [name for name in figure_columns(study.points.column_names) if name not in hidden],
+        first=first,
+        title_of=title_of,
+    )
+
+
+def _points_notes(study: Study) -> str:
+    trials = successful_trials(study)
+    filled = [name for name in study.table.column_names if study.table.column(name).null_count < len(study.table)]
+    return " ".join(map(as_sentence, [*column_notes(filled, trials), *derived_notes(trials)]))
 
 
 def _table(

@@ -18,6 +18,9 @@ from ..storage.paths import RunPath
 from .columns.clock_columns import clocks_of, incomparable_columns
 from .columns.column_checks import measure_columns, require_columns
 from .columns.measures import built_in_measures
+from .columns.metric_references import column_name
+from .columns.notes import as_sentence, column_notes
+from .columns.setup_columns import SPECTRAL_GAP
 from .definition.study_file import ClaimFinding, FigureSection, StudyError, StudyFile, check_claim
 from .ranking.budgets import WITHIN, Budget, budget_columns, budgeted, budgets_of
 from .ranking.differences import Difference, difference_of, on_common_seeds
@@ -145,7 +148,9 @@ class Study:
         if len(rows_by(self.table.to_pylist(), "point")) < 2 or not self.varied:
             return None
         if objective is not None:
-            return _with_gaps(self, headline(objective, points, successful_trials(self), self.varied))
+            trials = successful_trials(self)
+            notes = map(as_sentence, column_notes([objective.column], trials))
+            return _with_gaps(self, " ".join([headline(objective, points, trials, self.varied), *notes]))
         if self.file.claim is not None:
             return None
         return _with_gaps(
@@ -458,6 +463,8 @@ def leading_columns(study: Study) -> list[str]:
         else:
             names += [*section.y, section.x, *section.best.values()]
     built_in = {"seconds", *measure_columns(study.file.measure)}
+    if SPECTRAL_GAP not in map(column_name, study.file.measure):  # A metric of the user may have this name.
+        built_in.add(SPECTRAL_GAP)
     if not any(options.get("single") for _, options in built_in_measures(study.file.measure)):
         names += [name for name in study._averaged if name not in built_in and not (budgets and WITHIN in name)]
     return [name for name in dict.fromkeys(names) if name in present]

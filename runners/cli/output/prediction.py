@@ -43,10 +43,10 @@ def prediction_parts(figures: Mapping[str, Any], graph: Any, changes: Sequence[C
     yield ""
     yield _prediction_table(figures["predicted"])
     if "long_run" in figures:
-        yield "shrinks: reduction of the distance to the long-run mean per move (convergence rate)"
+        yield "shrinks: reduction of the distance to the long-run mean per move"
         yield "distance: the noise floor, which remains because the graph changes and batches are finite"
         return
-    yield "shrinks: reduction of the distance to the equilibrium per move (convergence rate)"
+    yield "shrinks: reduction of the distance to the equilibrium per move"
     yield "distance: the noise floor, which remains because batches are finite"
 
 

@@ -10,6 +10,7 @@ from rich.text import Text
 
 from ...engines.clocks import mixed_clocks_note
 from ...studies.columns.clock_columns import clocks_of, incomparable_columns
+from ...studies.columns.notes import column_notes, derived_notes
 from ...studies.columns.titles import column_title, reference_of
 from ...studies.definition.study_file import finding_cells
 from ...studies.ranking.budgets import WITHIN, budgets_of
@@ -24,6 +25,7 @@ from ...studies.results import (
     successful_trials,
 )
 from ...studies.tuning.record import Tuning
+from ...studies.variation import common_columns, graph_columns
 from .cells import BORDER, bare_table
 
 _MOST_POINTS = 60
@@ -60,17 +62,26 @@ def study_table(study: Study, width: int) -> Group:
 
     If the study has an objective, the settings are ranked from the best to the worst.
 
-    The objective, the plotted columns and the user's own metrics are always shown. If they exceed the width, they
-    continue in another table. Other columns are added as long as they fit. No word or number is split across lines.
+    The objective, the plotted columns, the user's own metrics and the spectral gaps of different graphs are always
+    shown. If they exceed the width, they continue in another table. Other columns are added as long as they fit, but a
+    value that all trials share is stated only once. No word or number is split across lines.
     """
     rows = _shown_points(study)
     trials = successful_trials(study)
     clocks = clocks_of(trials)
     reference = reference_of(trials)
     columns = [_Column.of(name, column_title(name, clocks, reference), rows) for name in _study_columns(study)]
-    (first, *continued), omitted = _divide(study, columns, width)
+    common = common_columns(study) - _required(study)
+    (first, *continued), omitted = _divide(study, [column for column in columns if column.name not in common], width)
+    notes = [
+        *column_notes([column.name for column in columns if column.name not in omitted], trials),
+        *derived_notes(trials),
+        *_common_notes([column for column in columns if column.name in common]),
+    ]
 
-    lines: list[Table | Text] = [Text(_heading(study, rows), "italic"), _table(first, study.varied, width)]
+    lines: list[Table | Text] = [Text(_heading(study, rows), "italic")]
+    lines += [Text(text, "dim italic") for text in notes]
+    lines.append(_table(first, study.varied, width))
     for part in continued:
         lines += [Text(), _table(part, study.varied, width)]
     for budget in budgets_of(study.file.budget):
@@ -152,9 +163,21 @@ def _heading(study: Study, rows: Sequence[Mapping[str, Any]]) -> str:
     return f"{study.file.name}: {text}"
 
 
+def _common_notes(columns: Sequence[_Column]) -> list[str]:
+    """Returns a list with a note that states the single value of each column, if there are any columns."""
+    if not columns:
+        return []
+    return [f"in all trials: {'; '.join(f'{column.heading} {column.cells[0]}' for column in columns)}"]
+
+
+def _required(study: Study) -> set[str]:
+    """Returns the names of the columns that are shown at any width."""
+    return {*study.varied, "trials", *leading_columns(study)[:_MOST_LEADING], *graph_columns(study)}
+
+
 def _divide(study: Study, columns: list[_Column], width: int) -> tuple[list[list[_Column]], list[str]]:
     """Divides columns among tables that each begin with the varied keys. Also returns the names that are left out."""
-    required = {*study.varied, "trials", *leading_columns(study)[:_MOST_LEADING]}
+    required = _required(study)
     keys = columns[: len(study.varied)]
     tables = [list(keys)]
     omitted: list[str] = []
@@ -191,12 +214,12 @@ def _table(columns: Sequence[_Column], varied: Sequence[str], width: int) -> Tab
 def _study_columns(study: Study) -> list[str]:
     """Returns the names of the columns of a study's terminal table, in the order of display.
 
-    The varied keys come first, then the `leading_columns`, and then the other columns that have values.
+    The varied keys come first, then the `leading_columns` and `graph_columns`, and then the others that have values.
     """
     names = list(study.varied)
     if any(count < study.file.replicates for count in study.points.column("trials").to_pylist()):
         names.append("trials")
-    names += leading_columns(study)
+    names += dict.fromkeys([*leading_columns(study), *graph_columns(study)])
     incomparable = incomparable_columns(clocks_of(successful_trials(study)))
     for name in _further_columns(study):
         if name not in incomparable and column_title(name) not in map(column_title, names):

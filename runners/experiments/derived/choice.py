@@ -41,15 +41,19 @@ class DerivedSettings:
 
     def notes(self) -> list[str]:
         """Returns a list with the line that reports the settings in the syntax of `--set`, if there are any."""
-        sections = {"play": self.play, "gossip": self.gossip, "model.options": self.options}
-        sections |= {f"model.players.{name}.options": own for name, own in self.player_options.items()}
-        sections["model.personal.options"] = self.personal_options
-        settings = [
-            f"{section}.{key}={str(value).lower()}" for section, keys in sections.items() for key, value in keys.items()
-        ]
+        settings = self.assignments()
         if not settings:
             return []
         return [f"derived settings: {', '.join(settings)}"]
+
+    def assignments(self) -> list[str]:
+        """Returns each setting as `key=value`."""
+        sections = {"play": self.play, "gossip": self.gossip, "model.options": self.options}
+        sections |= {f"model.players.{name}.options": own for name, own in self.player_options.items()}
+        sections["model.personal.options"] = self.personal_options
+        return [
+            f"{section}.{key}={str(value).lower()}" for section, keys in sections.items() for key, value in keys.items()
+        ]
 
     def applied_to(self, experiment: Experiment) -> Experiment:
         """Returns the experiment with these settings. Nothing more is derived for the result."""

@@ -12,8 +12,9 @@ from .measures import PLAYER_NUMBERS, TRIAL_MEASURES, built_in_measures, user_me
 from .metric_references import column_name
 from .metrics import clashing_column
 from .run_columns import summary_columns
+from .setup_columns import DERIVED_SETTINGS, SPECTRAL_GAP
 
-_TEXTS = ("time_unit", "simulated_time_unit", "predicted_long_run")
+_TEXTS = ("time_unit", "simulated_time_unit", "predicted_long_run", "gain_rows", DERIVED_SETTINGS)
 
 _NOT_METRICS = ("trial", "point", "replicate", "seed", "outcome", "error", "runner", "reached", *_TEXTS)
 """The columns of a study's table that cannot be an objective, because they identify a trial or are not numeric."""
@@ -25,6 +26,7 @@ def table_columns(study: StudyFile, player_metrics: Collection[str] = ()) -> lis
     These exclude the columns of individual players (`players: {single: true}`) and of the user's study metrics.
     """
     of_trial = ["trial", "point", "replicate", *study.vary, "seed", "outcome", "error", "seconds"]
+    of_trial += [SPECTRAL_GAP, DERIVED_SETTINGS]
     means = [f"mean_{name}" for name in player_metrics]
     return list(dict.fromkeys([*of_trial, *measure_columns(study.measure), *means, *_within(study, player_metrics)]))
 

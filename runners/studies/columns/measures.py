@@ -38,6 +38,7 @@ from ...evaluation.columns import PLAYER_COLUMNS, Column, aggregated_players, pl
 from ...evaluation.outcome import Outcome, PlayerOutcome
 from ...evaluation.quality.honest_scores import honest, honest_measurements
 from ...evaluation.trace import aggregates_of
+from ...experiments.derived.choice import DerivedSettings
 from ...experiments.engine_settings import collapse_clock
 from ...experiments.experiment import Experiment
 from ..definition.study_file import StudyError
@@ -45,6 +46,7 @@ from .curves import BITS_PER_BYTE, BITS_TOGETHER, mean_or_none
 from .generated_rows import compare_rows
 from .metric_references import OBJECT, ROLE, reference_of
 from .run_columns import run_columns
+from .setup_columns import setup_columns
 from .smoothing import smoothed_log_likelihood
 
 Figures: TypeAlias = dict[str, Any]
@@ -69,6 +71,7 @@ class Played:
             `[records, players, parameters]`.
         published: the newest `KEPT_MESSAGES` messages of each player, if the measure `membership` needs them.
         used: the `bytes` and the `simulated_time` at each measurement, by its `time`.
+        derived: the values that were chosen for keys that the experiment left out.
     """
 
     plan: Experiment
@@ -77,6 +80,7 @@ class Played:
     late: NDArray[np.float64] | None
     published: Sequence[PublishedBatch] = ()
     used: Mapping[float, Mapping[str, Any]] = field(default_factory=dict)
+    derived: DerivedSettings = field(default_factory=DerivedSettings)
 
     def require_players(self) -> Game:
         """Returns the game, or raises `StudyError` if it is a `FleetGame`, which has no player objects."""
@@ -149,6 +153,8 @@ def measured(played: Played, measures: Mapping[str, Any]) -> Figures:
         except StudyError as error:
             raise StudyError(f"measure {name} {error}") from None
         row.update(values if isinstance(values, dict) else zip(measure.columns, values, strict=True))
+    for column, value in setup_columns(played.game, played.derived).items():
+        row.setdefault(column, value)
     return row
 
 

@@ -10,7 +10,7 @@ from ....agents.metrics.declaration import (
 from ...evaluation.columns import RUN_COLUMNS
 from ...plain_values import flat
 
-_LEFT_OUT = ("seconds", "gain.error", "gain.worst_player", "gain.rows", "gain.metric", "gain.note", "gain.cares_about")
+_LEFT_OUT = ("seconds", "gain.error", "gain.worst_player", "gain.metric", "gain.note", "gain.cares_about")
 """The run metrics that get no column in a study's table.
 
 The table does have a column `seconds`, but that column holds the duration of the whole trial.

@@ -142,7 +142,7 @@ def _play(base: Mapping[str, Any], trial: Trial, *, keep_messages: bool = False)
                 while len(late) > 1 and len(late) * late[0].size > _MOST_NUMBERS:
                     late.popleft()
     messages = () if published is None else published.batches
-    return Played(plan, ready.game, steps.outcome(), np.stack(late) if late else None, messages, used)
+    return Played(plan, ready.game, steps.outcome(), np.stack(late) if late else None, messages, used, ready.derived)
 
 
 def _unscored(played: Played) -> dict[str, str]:

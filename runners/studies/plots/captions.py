@@ -3,11 +3,13 @@
 from collections.abc import Sequence
 
 from ...evaluation.pictures import Picture
+from ..columns.notes import column_notes
 from ..columns.titles import reference_of
 from ..definition.study_file import FigureSection
 from ..results import Study, successful_trials
 from .labels import Labels
 from .layout import can_wrap
+from .trials import shown_trials
 
 
 def describe(figure: Picture, found: Study, section: FigureSection, shows: str, notes: Sequence[str]) -> None:
@@ -16,6 +18,7 @@ def describe(figure: Picture, found: Study, section: FigureSection, shows: str, 
     `shows` describes what the markers represent.
     """
     trials, notes = successful_trials(found), list(filter(None, notes))
+    notes += column_notes([section.x, *section.y], shown_trials(found, section))
     if failed := len(found.table) - len(trials):
         notes.append(f"{failed} of the study's {len(found.table)} trials failed, and no failed trial is shown")
     if notes:

@@ -4,7 +4,9 @@ from typing import Any, NamedTuple
 
 import numpy as np
 from matplotlib.axes import Axes
+from matplotlib.axis import Axis
 from matplotlib.lines import Line2D
+from matplotlib.ticker import FuncFormatter
 from numpy.typing import NDArray
 
 from ...evaluation.pictures import Panels, Picture, plain_texts, series_style
@@ -15,7 +17,7 @@ from ..definition.study_file import FigureSection
 from ..directory import as_study
 from ..results import Rows, Study, rows_by
 from .captions import describe
-from .labels import Labels, split_unit
+from .labels import Labels
 from .layout import add_legend, label_categories, new_panel, offset_of
 from .trials import categories_of, omitted_series, require_numbers, series_of, shown_trials
 from .unit_axis import with_numbers
@@ -31,8 +33,8 @@ _X = " x"
 def draw_scatter(found: Stored, section: FigureSection, *, ax: Panels | None = None) -> Picture | None:
     """Draws the measured `y` of every trial against the predicted `x`, with the diagonal and a band of ±5 %.
 
-    If all values are negative, as slopes are, logarithmic axes show their magnitude. The result is None if no trial has
-    values.
+    If all values are negative, logarithmic axes show their magnitude, except that convergence rates keep their sign.
+    The result is None if no trial has values.
 
     For `found` and `ax` see `draw_figure`.
 
@@ -56,7 +58,7 @@ def draw_scatter(found: Stored, section: FigureSection, *, ax: Panels | None = N
     grid = np.linspace(low, high, 60)
     (diagonal,) = panel.plot([low, high], [low, high], color="black", linewidth=0.8, zorder=2)
     band = panel.fill_between(grid, grid * (1 - _CLOSE), grid * (1 + _CLOSE), color="0.75", alpha=0.5, linewidth=0)
-    panel.set(xlim=(low, high), ylim=(low, high), aspect="equal")
+    panel.set(xbound=(low, high), ybound=(low, high), aspect="equal", autoscale_on=False)  # keeps inverted axes
     if is_prediction(section.x) and not any(y in section.labels or is_prediction(y) for y in section.y):
         panel.set_ylabel(f"measured {panel.get_ylabel()}")
     entries = [*_entries(plot, fillstyle="none"), (diagonal, "as predicted"), (band, "±5 %")]
@@ -151,8 +153,8 @@ def _prepare(study: Study, section: FigureSection, panel: Axes, *, diagonal: boo
     columns = ([_X, *section.y],) * 2 if diagonal else ([_X], section.y)
     signs = [-1 if log and _all_negative(rows, names) else 1 for log, names in zip(logs, columns, strict=True)]
     y_title, y_labels = labels.shared(section.y)
-    panel.set_xlabel(_negated(x_title, section.x, section) if signs[0] < 0 else x_title)
-    panel.set_ylabel(_negated(y_title, section.y[0], section) if signs[1] < 0 else y_title)
+    _label_axis(panel.xaxis, x_title, section.x, negated=signs[0] < 0)
+    _label_axis(panel.yaxis, y_title, section.y[0], negated=signs[1] < 0)
 
     parts = [(label, trials, m) for label, trials in series_of(rows, section.by) for m in range(len(section.y))]
     series = []
@@ -186,11 +188,18 @@ def _all_negative(rows: Rows, names: list[str]) -> bool:
     return bool(values) and max(values) < 0
 
 
-def _negated(title: str, column: str, section: FigureSection) -> str:
-    """Returns the label for an axis on which the negated values of a column are plotted."""
-    if column in RATES and column not in section.labels:
-        return f"{'predicted ' * title.startswith('predicted ')}convergence rate ({split_unit(title)[1]})"
-    return f"−{title}"
+def _label_axis(axis: Axis, title: str, column: str, *, negated: bool) -> None:
+    """Labels an axis. If rates are plotted `negated`, the ticks restore their sign and their direction."""
+    if negated and column in RATES:
+        axis.set_major_formatter(FuncFormatter(_negative_tick))
+        axis.set_inverted(True)
+    elif negated:
+        title = f"−{title}"
+    axis.set_label_text(title)
+
+
+def _negative_tick(magnitude: float, _: int | None) -> str:
+    return f"−{magnitude:g}"
 
 
 def _log(section: FigureSection) -> bool:

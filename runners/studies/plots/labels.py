@@ -1,19 +1,17 @@
 """The texts on the axes and in the legend of one figure."""
 
 from collections.abc import Collection, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from itertools import takewhile
 from typing import Any
 
 from ....topology._support.units import is_quantity
 from ...engines.clocks import Clock
-from ...experiments.files.overrides import put_key
-from ...plain_values import flat
 from ..columns.clock_columns import clocks_of
 from ..columns.titles import axis_title, reference_of
 from ..definition.study_file import FigureSection
 from ..results import Rows, Study
+from ..variation import full_keys
 
 _PREPOSITIONS = ("to", "of", "on", "with", "since")
 
@@ -37,7 +35,7 @@ class Labels:
     @staticmethod
     def of(study: Study, section: FigureSection, rows: Rows) -> "Labels":
         """Returns the labels of a figure that shows the given trials."""
-        return Labels(section.labels, clocks_of(rows), reference_of(rows), _full_keys(study))
+        return Labels(section.labels, clocks_of(rows), reference_of(rows), full_keys(study))
 
     def axis(self, column: str, unit: str = "") -> str:
         """Returns the axis label of a column. If `unit` is given, it replaces the unit in the default label."""
@@ -108,16 +106,3 @@ def value_text(value: Any) -> str:
     if value is None or isinstance(value, bool):
         return str(value).lower()
     return f"{value:.12g}" if isinstance(value, float) else str(value)
-
-
-def _full_keys(study: Study) -> dict[str, str]:
-    """Maps each varied key, abbreviated or not, to its full dotted key. Variants are skipped."""
-    experiment, keys = study.file.experiment, {}
-    variants = [*study.file.variants, *((experiment.get("variants") or ()) if isinstance(experiment, dict) else ())]
-    for key in study.varied:
-        if key not in variants:
-            tree: dict[str, Any] = {}
-            with suppress(ValueError):  # a group of variants in an experiment that is given by name
-                put_key(tree, key, 0)
-                (keys[key],) = flat(tree)
-    return keys

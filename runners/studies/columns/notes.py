@@ -1,0 +1,67 @@
+"""The notes with which tables and figures explain rates, gains and derived settings."""
+
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any, TypeAlias
+
+from ...evaluation.quality.gain_summary import ROWS
+from .clock_columns import RATES
+from .run_columns import SUMMARY_COLUMNS
+from .setup_columns import DERIVED_SETTINGS
+
+_Trials: TypeAlias = Sequence[Mapping[str, Any]]
+
+GAIN_ROWS = SUMMARY_COLUMNS["gain.rows"]
+
+_GAINS = {
+    *(column for name, column in SUMMARY_COLUMNS.items() if name.startswith("gain.")),
+    "mean_gain",
+    "mean_gain_auc",
+    "mean_gain_accuracy",
+    "gain_over_smoothed",
+    "gain_of_smoothing",
+}
+"""The columns that are measured on the rows which `GAIN_ROWS` names. The titles of other gains name their rows."""
+
+_ROW_NAMES: Mapping[Any, str] = {
+    "held_out": "each player's own held-out rows",
+    "test": ROWS["test"],
+    "pooled": ROWS["pooled"],
+    None: "rows that an earlier version did not record",
+}
+
+
+def column_notes(columns: Collection[str], trials: _Trials) -> list[str]:
+    """Returns the notes that a reader of these columns needs, without capitals and full stops.
+
+    >>> column_notes(["gain_mean"], [{"gain_mean": 0.5, "gain_rows": "test"}])
+    ['gains over training alone are measured on the test rows']
+    """
+    notes = []
+    if any(column in RATES for column in columns):
+        notes.append("the convergence rate is the slope of the log-distance, so lower is faster")
+    rows = rows_of_gains(columns, trials)
+    if len(rows) == 1:
+        notes.append(f"gains over training alone are measured on {rows[0]}")
+    elif rows:
+        notes.append(f"gains may not be comparable: some are measured on {', and some on '.join(rows)}")
+    return notes
+
+
+def rows_of_gains(columns: Collection[str], trials: _Trials) -> list[str]:
+    """Describes each kind of rows on which a trial measured one of the gains among the columns."""
+    gains = _GAINS.intersection(columns)
+    kinds = {trial.get(GAIN_ROWS) for trial in trials if any(trial.get(gain) is not None for gain in gains)}
+    return [name for kind, name in _ROW_NAMES.items() if kind in kinds]
+
+
+def derived_notes(trials: _Trials) -> list[str]:
+    """Returns a list with a note on the settings that the trials derived, if there are any."""
+    settings = {trial.get(DERIVED_SETTINGS) for trial in trials}
+    if len(settings) > 1:
+        return [f"derived settings differ between trials; see {DERIVED_SETTINGS} in table.parquet"]
+    return [f"derived settings: {text}" for text in settings if text]
+
+
+def as_sentence(note: str) -> str:
+    """Returns a note with a capital letter and a full stop."""
+    return f"{note[0].upper()}{note[1:]}."

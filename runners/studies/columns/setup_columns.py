@@ -1,0 +1,21 @@
+"""The columns that describe the game which a trial played: its spectral gap and its derived settings."""
+
+from typing import Any
+
+from ....games import FleetGame, Game
+from ....topology import spectral_gap
+from ...experiments.derived.choice import DerivedSettings
+
+SPECTRAL_GAP = "spectral_gap"
+DERIVED_SETTINGS = "derived_settings"
+
+_MOST_PLAYERS = 300
+"""Beyond this size, the eigenvalues can take longer than a trial, so only the measure `graph` computes them."""
+
+
+def setup_columns(game: Game | FleetGame, derived: DerivedSettings) -> dict[str, Any]:
+    """Returns the values of the columns for one trial, with None for those that do not apply."""
+    gap = None
+    if isinstance(game, Game) and len(game.players) <= _MOST_PLAYERS:
+        gap = spectral_gap(game.graph)
+    return {SPECTRAL_GAP: gap, DERIVED_SETTINGS: ", ".join(derived.assignments()) or None}

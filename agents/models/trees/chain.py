@@ -131,6 +131,7 @@ class Chain:
         rows: float,
         declared: DeclaredRules,
         rng: np.random.Generator,
+        effect_scale: float = 1.0,
     ) -> "Chain":
         """Fits the coding and the conditional distribution of every column, and returns the resulting chain.
 
@@ -146,6 +147,7 @@ class Chain:
             rows: the number of rows from which the number of bins is chosen.
             declared: the declared rules. Combinations of two codes that they exclude get the probability 0.
             rng: the random generator that breaks ties between splits.
+            effect_scale: the scale of the effects of numeric columns on the label; see `Logistic.fit`.
         """
         rules = find_rules(fields, cells, real)
         bins = int(np.clip(_BINS * np.sqrt(rows), 6, 32))
@@ -167,7 +169,7 @@ class Chain:
             pairs = ((i, allowed.get((min(i, j), max(i, j)))) for i in earlier)
             masks = [(i, mask if i < j else mask.T.copy()) for i, mask in pairs if mask is not None]
             masks += [(i, mask) for (i, k), mask in ruled.items() if k == j and position[i] < position[j]]
-            logistic = Logistic.fit(data, j, tree) if j == label else None
+            logistic = Logistic.fit(data, j, tree, effect_scale) if j == label else None
             links.append(_calibrated(Link(j, tree, logistic, masks, np.ones(len(codings[j]))), data))
         return Chain(codings, links, [(rule.first, rule.second) for rule in rules if rule.kind == "precedes"])
 
@@ -243,10 +245,11 @@ class Chain:
             possible &= ~both | (values[:, first] <= values[:, second])
         return Drawn(Cells(values, states), log_weights, possible)
 
-    def class_probabilities(self, cells: Cells) -> Array:
+    def class_probabilities(self, cells: Cells, prior_ratios: Array | None = None) -> Array:
         """Returns the probability of each class for each row, `[n, classes]`.
 
         The label is the last column of the chain. Cells that are unknown do not affect the prediction.
+        `prior_ratios`, `[classes]`, multiply the fitted probabilities, which changes the class prior.
         """
         cells, _ = _through_curves(self, cells, None)
         link, codes = self.links[-1], _encode(self.codings, cells)
@@ -260,6 +263,8 @@ class Chain:
         for column, mask in link.masks:
             p *= np.where(mask[codes[:, column]] | ~used[:, column, None], 1.0, link.novelty)
         p = p[:, : self.codings[link.column].values] + 1e-300
+        if prior_ratios is not None:
+            p *= prior_ratios
         return np.asarray((1 - link.novelty) * p / p.sum(axis=1, keepdims=True) + link.novelty / p.shape[1])
 
     def state(self) -> dict[str, Any]:

@@ -43,8 +43,11 @@ class Logistic:
     starts: NDArray[np.int64]
 
     @staticmethod
-    def fit(data: Coded, target: int, tree: Tree) -> "Logistic":
-        """Fits the logistic regression, by finding the maximum a posteriori effects with L-BFGS."""
+    def fit(data: Coded, target: int, tree: Tree, effect_scale: float = 1.0) -> "Logistic":
+        """Fits the logistic regression, by finding the maximum a posteriori effects with L-BFGS.
+
+        `effect_scale` multiplies the prior standard deviations for the bins of numeric columns.
+        """
         from scipy.optimize import minimize
 
         rows = np.flatnonzero(data.observed[:, target])
@@ -62,7 +65,9 @@ class Logistic:
         hot = sparse.csr_array((np.ones(codes.size), (codes + starts[:-1]).ravel(), pointers), (len(rows), starts[-1]))
         transposed = hot.T.tocsr()
         shares = transposed @ weights / weights.sum()
-        blocks = [_basis(coding, shares[starts[j] : starts[j + 1]]) for j, coding in enumerate(data.codings)]
+        blocks = [
+            _basis(coding, shares[starts[j] : starts[j + 1]], effect_scale) for j, coding in enumerate(data.codings)
+        ]
         blocks[target] = np.zeros((sizes[target], 0))
         blocks.append(_LEAF * np.eye(sizes[-1]))
         blocks = [
@@ -111,7 +116,7 @@ class Logistic:
         return np.asarray(softmax(logits, axis=1))
 
 
-def _basis(coding: Coding, shares: Array) -> Array:
+def _basis(coding: Coding, shares: Array, effect_scale: float) -> Array:
     """Returns the matrix that maps the regression parameters of one column to the log-odds effect of each code.
 
     The matrix is scaled so that the parameters have a standard normal prior.
@@ -122,6 +127,6 @@ def _basis(coding: Coding, shares: Array) -> Array:
     amounts = shares[:bins] / (shares[:bins].sum() or 1.0)
     rank = np.sqrt(12) * (np.cumsum(amounts) - amounts / 2 - 0.5)
     steps = np.tri(bins, bins - 1, -1) * np.sqrt(np.clip(np.diff(rank), 0.2, 1.0))
-    smooth = np.c_[_SLOPE * rank, _STEP * steps]
+    smooth = effect_scale * np.c_[_SLOPE * rank, _STEP * steps]
     smooth = np.vstack([smooth - amounts @ smooth, np.zeros((len(coding) - bins, smooth.shape[1]))])
     return np.hstack([smooth, _CATEGORY * np.eye(len(coding))[:, coding.apart]])

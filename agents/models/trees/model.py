@@ -2,6 +2,7 @@
 
 import copy
 from collections.abc import Sequence
+from typing import Any, get_args
 
 import numpy as np
 from numpy.typing import NDArray
@@ -15,6 +16,7 @@ from ..accounting import PrivacyPlan, ReleaseAccountant
 from ..protocol import Array, Source, State, not_learned, require_at_least
 from . import inference
 from .chain import Chain
+from .class_prior import Prior, prior_ratios
 from .release import fewest_rows, private_rows
 
 _RECEIVED = 2.0
@@ -42,12 +44,17 @@ class TreeModel:
             categorical.
         leaf: the minimum size of a leaf of a tree, as an equivalent number of private rows. Larger values reveal less
             about single rows.
+        prior: the class prior of `class_probabilities` once labelled rows have been received. `fitted` is the class
+            shares of all training rows, `received` is those of the received rows, and `equal` treats all known classes
+            alike. Generated rows and densities do not depend on it.
+        effect_scale: the expected size of the effects of numeric columns on the label's log-odds. Larger values
+            regularise the logistic regression less.
         privacy: a differential privacy budget. The private rows are then read once, through noisy marginals.
         plan: the privacy plan, which gives the public number of private rows. If None, the private rows are counted.
 
     Raises:
         SpaceError: `label` is not a scalar categorical variable of the space.
-        ValueError: `leaf` is below 2.
+        ValueError: `leaf` is below 2, `effect_scale` is not a positive number, or `prior` is unknown.
 
     Source: Reiter, *Using CART to generate partially synthetic public use microdata*, 2005, for sequential trees;
     Agarwal et al., *Hierarchical shrinkage*, 2022, for the histograms.
@@ -70,12 +77,21 @@ class TreeModel:
         *,
         label: str | None = None,
         leaf: int = 10,
+        prior: Prior = "fitted",
+        effect_scale: float = 1.0,
         privacy: Privacy | None = None,
         plan: PrivacyPlan | None = None,
     ) -> None:
         if label is not None and label not in space.labels:
             raise SpaceError(f"the class {label!r} is not a scalar categorical variable among {', '.join(space.names)}")
         require_at_least(2, leaf=leaf)
+        if prior not in get_args(Prior):
+            raise ValueError(f"prior is {prior!r}, expected 'fitted', 'received' or 'equal'")
+        if not 0 < effect_scale < np.inf:
+            raise ValueError(f"effect_scale is {effect_scale!r}, expected a positive number")
+        self._effect_scale = effect_scale
+        self._prior = prior
+        self._prior_ratios: Array | None = None
         self.space, self._grid, self._leaf, self._plan = space, Grid(space), leaf, plan
         self._rules = DeclaredRules(self._grid.fields)
         self._label_name = label
@@ -116,7 +132,12 @@ class TreeModel:
             rows=weights.sum() / max(unit, kish),
             declared=self._rules,
             rng=rng,
+            effect_scale=self._effect_scale,
         )
+        if self._label >= 0:
+            self._prior_ratios = prior_ratios(
+                self._prior, self._class_weights(mine, shares), self._class_weights(others, _row_weights(received))
+            )
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
         """Draws n rows."""
@@ -169,7 +190,7 @@ class TreeModel:
         """
         if self._label < 0:
             raise SpaceError("this model has no class variable; name one as its `label`")
-        return self._fitted.class_probabilities(self._grid.cells([batch]))
+        return self._fitted.class_probabilities(self._grid.cells([batch]), self._prior_ratios)
 
     def state(self) -> State:
         """Returns the fitted trees and histograms, for a checkpoint.
@@ -177,7 +198,9 @@ class TreeModel:
         With a privacy budget, the state also has the synthetic rows that were sampled from the noisy marginals and that
         replace the private rows.
         """
-        state = {"chain": None if self._chain is None else self._chain.state()}
+        state: dict[str, Any] = {"chain": None if self._chain is None else self._chain.state()}
+        if self._prior_ratios is not None:
+            state["prior_ratios"] = self._prior_ratios.copy()
         if self.accountant is None:
             return state
         released = None if self._released is None else [array.copy() for array in self._released]
@@ -187,6 +210,7 @@ class TreeModel:
         """Restores the model from a result of `state()`."""
         state = copy.deepcopy(state)
         self._chain = None if state["chain"] is None else Chain.load(state["chain"])
+        self._prior_ratios = state.get("prior_ratios")
         if self.accountant is not None:
             self.accountant.load(state["privacy"])
             released = state["privacy"]["released"]
@@ -197,6 +221,13 @@ class TreeModel:
         if self._chain is None:
             raise not_learned("TreeModel")
         return self._chain
+
+    def _class_weights(self, cells: Cells, weights: Array) -> Array:
+        """Returns the total weight of the rows of each class, `[classes]`."""
+        labelled = cells.states[:, self._label] == PRESENT
+        classes = cells.values[labelled, self._label].astype(np.int64)
+        count = self._fitted.codings[self._label].values
+        return np.asarray(np.bincount(classes, weights[labelled], count), np.float64)
 
     def _ranks(self) -> NDArray[np.int64]:
         """Returns the order, from 1, in which columns keep their values when a row is mended."""

@@ -7,6 +7,7 @@ from ....games import PlayerSpec
 from ....games.model_traits import ModelFactory, members_below
 from ....games.personal import NETWORKS
 from ..experiment import Experiment, left_out
+from .table_options import table_options
 
 Options: TypeAlias = dict[str, Any]
 
@@ -21,6 +22,8 @@ def model_options(experiment: Experiment, specs: Mapping[Hashable, PlayerSpec]) 
     """Returns the derived options of all players' models, and those of single players by name."""
     if _leaves_covariance_open(experiment) and _have_one_array(specs.values()):
         return {"covariance": "shared", **_capacity(experiment, specs.values())}, {}
+    if of_trees := table_options(experiment, specs.values()):
+        return of_trees, {}
     rates = {str(player): _fine_tuning_rate(spec) for player, spec in specs.items()}
     by_player = {name: {"rate": rate} for name, rate in rates.items() if rate is not None}
     if by_player and not experiment.model.players:

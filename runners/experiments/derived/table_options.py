@@ -1,0 +1,83 @@
+"""The derived options of the table model under label skew."""
+
+from collections.abc import Collection
+from typing import Any
+
+import numpy as np
+
+from ....agents import TreeModel
+from ....agents.models.protocol import Array
+from ....agents.models.trees.class_prior import Prior
+from ....games import PlayerSpec
+from ....games.personal import Personal
+from ..experiment import Experiment
+from ..sections.model.lookup import kind_finder
+
+_SMALLEST_SKEW = 0.1
+"""The excess over chance at which the mean distance of the players' class shares from the pooled ones is label skew."""
+
+_REMAINING_SKEW = 1 / 3
+"""Roughly the part of the skew that remains in the rows that a player receives on a sparse graph."""
+
+_EFFECT_SCALE = 2.5
+"""Each hop redraws the labels from a logistic regression, so its regularisation adds up for distant classes."""
+
+
+def table_options(experiment: Experiment, players: Collection[PlayerSpec]) -> dict[str, Any]:
+    """Returns the options that trees need under label skew, without those that the experiment gives."""
+    if experiment.privacy.has_budget or not all(map(_has_trees_without_copy, players)):
+        return {}
+    prior = _prior_under_skew(players)
+    if prior is None:
+        return {}
+    wanted = {"prior": prior, "effect_scale": _EFFECT_SCALE}
+    open_options = _open_options(experiment)
+    return {name: value for name, value in wanted.items() if name in open_options}
+
+
+def _prior_under_skew(players: Collection[PlayerSpec]) -> Prior | None:
+    """Returns the prior that is likely to be closest to the pooled class shares, or None if there is no label skew.
+
+    The pooled shares themselves would be the best prior, but no player knows them.
+    """
+    labelled = [(spec, shares) for spec in players if (shares := _class_shares(spec)) is not None and spec.rows]
+    tasks = {(spec.label, len(shares)) for spec, shares in labelled}
+    if len(tasks) != 1:
+        return None
+    rows = np.array([spec.rows for spec, _ in labelled], np.float64)
+    return _closest_prior(np.array([shares for _, shares in labelled]), rows)
+
+
+def _closest_prior(shares: Array, rows: Array) -> Prior | None:
+    """Chooses by total variation distances, from the players' class shares, `[N, classes]`, and row counts, `[N]`."""
+    pooled = np.average(shares, axis=0, weights=rows)
+    skew = np.abs(shares - pooled).sum(axis=1).mean() / 2
+    by_chance = np.sqrt(pooled * (1 - pooled) / rows[:, None]).sum(axis=1).mean() / 2
+    if skew - by_chance < _SMALLEST_SKEW:
+        return None
+    imbalance = np.abs(pooled - 1 / len(pooled)).sum() / 2
+    return "equal" if imbalance < _REMAINING_SKEW * skew else "received"
+
+
+def _has_trees_without_copy(spec: PlayerSpec) -> bool:
+    """Returns whether a player has trees, and no personal copy of them, whose prior should stay the player's own."""
+    has_copy = isinstance(spec.personal, Personal) and spec.personal.like_generator
+    return spec.traits is not None and issubclass(spec.traits.model_class, TreeModel) and not has_copy
+
+
+def _open_options(experiment: Experiment) -> set[str]:
+    """Returns the options that can be set for all players."""
+    model = experiment.model
+    given = set(model.options).union(*(own.get("options", {}) for own in model.players.values()))
+    if "label" in given or any("kind" in own for own in model.players.values()):
+        return set()
+    kind = kind_finder(experiment)(model.kind, model.options)
+    if not kind.declared:  # Another constructor may set the options itself.
+        return set()
+    return set(kind.options) - given
+
+
+def _class_shares(spec: PlayerSpec) -> Array | None:
+    if spec.class_shares is None and spec.summary is not None:
+        return spec.summary.class_shares
+    return spec.class_shares

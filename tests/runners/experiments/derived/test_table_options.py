@@ -1,0 +1,71 @@
+"""The derived options of trees, and a small version of the study benchmarks/studies/defaults/tables.yaml."""
+
+import numpy as np
+import pandas as pd
+import pytest
+from scipy.stats import norm
+
+from nashgossip.runners import load_experiment, run_experiment
+from nashgossip.runners.experiments.files.loading import dump_experiment, parse_experiment
+from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.runners.experiments.remote_rows import answer_here
+
+from ...cli.pictures import no_pictures as no_pictures
+
+ROWS = 2400
+HALVES = np.arange(ROWS) % 2
+FIFTHS = (np.arange(ROWS) % 5 == 0).astype(int)
+SEPARATION = 1.0
+SCALE = {"effect_scale": 2.5}
+
+
+def experiment(folder, y, *settings, skewed=True):
+    """Returns a ring of four with two Gaussian classes. Under skew, two neighbours own each class."""
+    rng = np.random.default_rng(0)
+    side = y if skewed else rng.permutation(y)
+    columns = {"x": rng.normal(SEPARATION * y), "y": y, "owner": 2 * side + rng.integers(2, size=ROWS)}
+    pd.DataFrame(columns).to_csv(folder / "own.csv", index=False)
+    data = {"source": "table", "file": str(folder / "own.csv"), "label": "y", "player": "owner"}
+    return load_experiment({"topology": {"generator": "ring", "arguments": {"n": 4}}, "data": data}, settings)
+
+
+@pytest.mark.parametrize(
+    ("y", "settings", "options"),
+    [
+        (HALVES, (), {"prior": "equal", **SCALE}),
+        (FIFTHS, (), {"prior": "received", **SCALE}),
+        (HALVES, ("model.kind=trees",), {"prior": "equal", **SCALE}),
+        (HALVES, ("model.options.prior=fitted",), {"prior": "fitted", **SCALE}),
+        (HALVES, ("model.players={'0': {options: {effect_scale: 1}}}",), {"prior": "equal"}),
+        (HALVES, ("model.players={'0': {kind: naive-bayes}}",), {}),
+        (HALVES, ("model.personal.kind=same",), {}),
+        (HALVES, ("data.rules_version=3",), {}),
+    ],
+)
+def test_options_under_label_skew_are_derived_and_stored(y, settings, options, tmp_path):
+    plan = prepare(experiment(tmp_path, y, *settings), answer_here, examined=False).plan
+    assert plan.model.options == options
+    assert prepare(parse_experiment(dump_experiment(plan)), examined=False).derived.notes() == []
+
+
+def test_no_option_is_derived_without_label_skew(tmp_path):
+    assert prepare(experiment(tmp_path, HALVES, skewed=False), examined=False).plan.model.options == {}
+
+
+def test_no_option_is_derived_from_rows_under_a_privacy_budget(tmp_path):
+    (tmp_path / "schema.yaml").write_text(
+        "columns: {x: {kind: real, bounds: [-5, 6], decimals: 2}, y: {kind: categorical, categories: [0, 1]}}"
+    )
+    private = experiment(tmp_path, HALVES, "privacy.epsilon=5", f"data.schema={tmp_path / 'schema.yaml'}")
+    assert prepare(private, examined=False).plan.model.options == {}
+
+
+@pytest.mark.slow
+def test_defaults_reach_the_bayes_accuracy_and_the_fitted_prior_does_not(tmp_path):
+    def accuracy(name, *settings):
+        plan = experiment(tmp_path, HALVES, "data.test_share=0.75", *settings)
+        return run_experiment(plan, out=tmp_path / name).summary["accuracy"]["mean"]
+
+    best = norm.cdf(SEPARATION / 2)
+    error = np.sqrt(best * (1 - best) / (0.75 * ROWS))
+    assert accuracy("derived") > best - 2 * error > accuracy("fitted", "model.options.prior=fitted")

@@ -8,6 +8,7 @@ from ....games.model_traits import ModelFactory, members_below
 from ....games.personal import NETWORKS
 from ..experiment import Experiment, left_out
 from .capacity import capacity, has_too_many_clusters
+from .table_options import table_options
 
 Options: TypeAlias = dict[str, Any]
 
@@ -20,6 +21,8 @@ def model_options(experiment: Experiment, specs: Mapping[Hashable, PlayerSpec]) 
             return {"covariance": "shared", **capacity(experiment, players)}, {}
         if has_too_many_clusters(experiment, players):
             return capacity(experiment, players), {}
+    if of_trees := table_options(experiment, players):
+        return of_trees, {}
     rates = {str(player): _fine_tuning_rate(spec) for player, spec in specs.items()}
     by_player = {name: {"rate": rate} for name, rate in rates.items() if rate is not None}
     if by_player and not experiment.model.players:

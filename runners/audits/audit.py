@@ -611,17 +611,27 @@ def mahalanobis(
     Sources: Mahalanobis, On the generalized distance in statistics, 1936; Ledoit & Wolf, A well-conditioned estimator
     for large-dimensional covariance matrices, 2004.
     """
-    from sklearn.covariance import LedoitWolf  # imported late, as it takes a second
-
     synthetic, synthetic_classes = encoder.encode(published), _classes(published, label)
     rows = np.concatenate([encoder.encode(members), encoder.encode(others)])
     classes, score = np.concatenate([_classes(members, label), _classes(others, label)]), np.empty(len(rows))
     for c in np.unique(classes):
         alike = synthetic[synthetic_classes == c]
-        model = LedoitWolf().fit(alike if len(alike) > 1 else synthetic)
-        # With two rows the covariance is singular, and a distance of 0 can become NaN by rounding.
-        score[classes == c] = -np.sqrt(np.nan_to_num(model.mahalanobis(rows[classes == c])))
+        score[classes == c] = -_mahalanobis_distances(rows[classes == c], alike if len(alike) > 1 else synthetic)
     return RowScores(score[: len(members)], score[len(members) :])
+
+
+def _mahalanobis_distances(rows: Matrix, sample: Matrix) -> Matrix:
+    """Returns the distance of each row from a sample. scikit-learn's own method takes minutes for images."""
+    from scipy.linalg import cholesky, solve_triangular
+    from sklearn.covariance import LedoitWolf  # imported late, as it takes a second
+
+    model = LedoitWolf(store_precision=False).fit(sample)
+    if model.shrinkage_ < 1e-5:  # The covariance may be singular, and a distance of 0 can become NaN by rounding.
+        return np.asarray(np.sqrt(np.nan_to_num(model.mahalanobis(rows))))
+    distinct, positions = np.unique(rows, axis=0, return_inverse=True)  # Equal rows must get equal scores.
+    root = cholesky(model.covariance_, lower=True)
+    whitened = solve_triangular(root, (distinct - model.location_).T, lower=True)
+    return np.asarray(np.linalg.norm(whitened, axis=0)[positions.ravel()])
 
 
 def _classes(batch: Batch, label: str | None) -> NDArray[np.int64]:

@@ -16,7 +16,7 @@ experiment:
     holdout: 0.035  # The attacks need rows that a player has not trained on.
   model:
     personal: {kind: mlp, sample: 1}
-  gossip: {every: null, balanced: true, encoding: compact-16}
+  gossip: {every: null, balanced: true, encoding: compact-32}
   play: {runner: rounds, moves: 1, samples: 6000, measure: 0}
 seeds: 3
 curves: false

@@ -8,6 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Game, Prediction
+from ....games.families.composite import ClassConditional
 from ....games.theory.equilibrium import ClosedForm
 from ....games.theory.message_noise import has_plain_noise, message_variances
 from ....games.theory.prediction import ABOVE_NOISE, Mode
@@ -464,7 +465,7 @@ def score_senders(
     measured and the expected mean parameters. The squared estimate divided by its variance approximately follows an F
     distribution. The two degrees of freedom are the number of independent statistics, and the number of sample paths
     from which Σ was estimated. The effect of the most significant sender is then subtracted, and the test is repeated
-    on the residual. Each statistic is scaled by its noise.
+    on the residual. Each statistic is scaled by its noise, and those of rare classes count less.
 
     Arguments:
         replay: the replay of the run, with `level` and `covariance`.
@@ -500,6 +501,8 @@ def score_senders(
         variance = message_variances(game, closed_form)
         stratified = {k: game.specs[p].samples for k, p in enumerate(game.players) if game.specs[p].stratified}
     unit = np.sqrt(np.maximum(variance.mean(axis=0), _SINGULAR * variance.max()) / variance.mean())
+    if game is not None:
+        unit *= _rare_class_factors(closed_form, game)
     clear *= variance[heard].mean(axis=1) / (variance[heard] / unit**2).mean(axis=1)
     residual, scores, accused = (mean - replay.level) / unit, np.ones(n), list[tuple[int, ...]]()
     while len(heard) and len(accused) < n // 2:
@@ -513,8 +516,27 @@ def score_senders(
             family, at[heard[best]], unit, stratified.get(heard[best]), balanced=balanced
         )
         scaled = 1 + (ratios[best] - 1) * np.sqrt(degrees / skewed)  # match a χ² with the same skewness
-        if n * fdtrc(skewed, drawn, scaled) > FALSE_ALARMS or ratios[best] < _REST * scores.max() * bool(accused):
+        p_value = fdtrc(skewed, drawn, max(scaled, 0.0))  # It would be NaN for a negative value.
+        if n * p_value > FALSE_ALARMS or ratios[best] < _REST * scores.max() * bool(accused):
             break
         accused.append(tuple(heard[degrees * (ratios[best] - ratios) < _AS_LIKELY].tolist()))
         residual = residual - pushed[:, best, None] * bias[best]
     return SenderScores(scores, tuple(accused))
+
+
+_NORMAL_ROWS = 10
+"""The number of rows of a class in a message from which on their sampling noise is approximately normal."""
+
+
+def _rare_class_factors(closed_form: ClosedForm, game: Game) -> Array:
+    """Returns the factor by which the scale of each statistic exceeds its noise, `[d]`.
+
+    Most messages have no row of a rare class. Relative to this small noise, a few such rows would look like a bias.
+    """
+    family = closed_form.family
+    if not isinstance(family, ClassConditional):
+        return np.ones(family.size)
+    shares = family.class_shares(closed_form.equilibrium).mean(axis=0)
+    rows = shares * np.mean([spec.samples for spec in game.specs.values()])
+    factors = np.sqrt(_NORMAL_ROWS / rows.clip(_SINGULAR, _NORMAL_ROWS))
+    return np.concatenate([factors, np.repeat(factors, family.family.size)])

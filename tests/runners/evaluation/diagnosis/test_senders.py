@@ -7,7 +7,7 @@ import pytest
 
 from nashgossip.games import Bernoulli, Game, PlayerSpec
 from nashgossip.games.adversaries import Occasion, Speech
-from nashgossip.runners import Duration, Network, play
+from nashgossip.runners import Duration, Network, build_game, load_experiment, play
 from nashgossip.runners.evaluation.diagnosis.comparison import RunningMean
 from nashgossip.runners.evaluation.diagnosis.signatures import MISLEADING
 from nashgossip.topology import attach_alpha, generate_graph
@@ -61,6 +61,22 @@ def test_of_leaves_that_one_hub_hears_nobody_can_tell_who_it_is() -> None:
 @pytest.mark.slow
 def test_two_of_them_are_both_named() -> None:
     assert accused(1, 2, 6) == {2, 6}
+
+
+@pytest.mark.slow
+def test_classes_that_no_player_has_cause_no_false_alarm() -> None:
+    split = {"kind": "label", "options": {"classes_per_player": 2}}
+    experiment = {
+        "topology": {"generator": "complete", "arguments": {"n": 3}},
+        "data": {"source": "digits", "options": {"binarize": 0.5}, "split": split},
+        "model": {"family": "class-conditional-bernoulli", "smoothing": 1.0},
+        "play": {"samples": 200},
+    }
+    honest = build_game(load_experiment(experiment))
+    for seed in (0, 7, 16, 24):  # Two runs draw unusually many rows of these classes, and two unusually few.
+        assert play(honest, seed=seed, moves=12).diagnosis.senders.accused == ()
+    hostile = build_game(load_experiment(experiment, ["conduct.players={1: {kind: poisoner, how: flip}}"]))
+    assert play(hostile, moves=12).diagnosis.senders.accused == ((1,),)
 
 
 @pytest.mark.parametrize("records", [1, 2, 3, 7, 8, 100])

@@ -200,6 +200,7 @@ class Playthrough:
         self._runner = engine.traits.name
         self._seed = seed
         self._moves = moves
+        self._time_limit = engine.traits.time_limit
         self._cares_about = cares_about
         self._clock = Clock.of(engine)
         if examiner is None and isinstance(game, Game):
@@ -229,7 +230,11 @@ class Playthrough:
     @property
     def ended(self) -> bool:
         """Whether the run has reached its end, either in this iteration or in the records from before a resume."""
-        return self._monitor.last is not None and self._monitor.last.time >= self._moves
+        last = self._monitor.last
+        if last is None:
+            return False
+        at_limit = self._time_limit is not None and (last.simulated_time or 0.0) >= self._time_limit
+        return at_limit or last.time >= self._moves
 
     def __iter__(self) -> Iterator[Step]:
         for step in self._steps():

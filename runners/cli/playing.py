@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from ..evaluation.outcome import Outcome
     from ..experiments.experiment import Experiment
     from ..experiments.prepare import Prepared
+    from ..reports.answer.content import Answer
     from ..runs.run import Run
     from ..runs.session import Session
 
@@ -92,11 +93,13 @@ def show_run(
     term: Terminal,
     *,
     incomplete: bool = False,
+    rebuilt: bool = False,
     details: bool = False,
 ) -> None:
     """Writes the plots of a run, and prints its results. The program then fails if the storage refused a file.
 
-    `incomplete` is whether it refused one at the end of play.
+    `incomplete` is whether it refused one at the end of play. An outcome that was `rebuilt` from the records lacks
+    the spent privacy budget, so the answer then comes from the stored results.
     """
     from ..reports.figures import draw_run
 
@@ -109,7 +112,9 @@ def show_run(
             written = False
         term.say(f"no figure: {type(error).__name__}: {error}", "yellow")
     closing = _closing_lines(ready, directory, pictures, details=details)
-    _print_results(outcome, directory, term, closing, details=details)
+    with term.request():
+        answer = _answer(outcome, directory, rebuilt=rebuilt)
+    _print_results(outcome, answer, term, closing, details=details)
     if incomplete:
         term.fail(f"not all results are stored; free disk space, then run: {_resume_command(directory)}", 1)
     for line in closing:
@@ -131,18 +136,23 @@ def _closing_lines(ready: "Prepared", directory: "Run", pictures: Sequence[Any],
     return lines
 
 
+def _answer(outcome: "Outcome", directory: "Run", *, rebuilt: bool) -> "Answer":
+    from ..reports.answer.building import answer_of_outcome, answer_of_run
+    from ..runs.driver_scores import read_scores
+
+    if rebuilt and directory.ended:
+        return answer_of_run(directory)
+    return answer_of_outcome(outcome, read_scores(directory))
+
+
 def _print_results(
-    outcome: "Outcome", directory: "Run", term: Terminal, closing: Sequence[str], *, details: bool
+    outcome: "Outcome", answer: "Answer", term: Terminal, closing: Sequence[str], *, details: bool
 ) -> None:
     """Prints the answer. Without `details`, it leaves room on the screen for the lines `closing`."""
-    from ..reports.answer.building import answer_of_outcome
-    from ..runs.driver_scores import read_scores
     from .output.answer import answer_table, lines_left, short_summary
     from .output.players import player_table
     from .output.summary import main_warnings, run_summary
 
-    with term.request():
-        answer = answer_of_outcome(outcome, read_scores(directory))
     parts: list[Any] = []
     if details:
         if answer.comparisons:

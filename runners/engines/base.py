@@ -35,6 +35,7 @@ class Traits:
         ray_run: the name of the run on a Ray cluster, or None if the engine does not use Ray.
         mean_outage: the mean duration of a failure of a player or a link, in simulated time. It is infinite if a
             failure may be permanent.
+        time_limit: the simulated time at which a run ends even if moves remain, or None.
     """
 
     name: str
@@ -48,6 +49,7 @@ class Traits:
     array_schedule: FleetSchedule | None = None
     ray_run: str | None = None
     mean_outage: float = float("inf")
+    time_limit: float | None = None
 
 
 @dataclass(frozen=True)

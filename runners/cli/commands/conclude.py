@@ -46,4 +46,4 @@ def conclude(
                 outcome = Session(ready, stored, progress).conclude()
         if pooled:
             add_pooled(outcome, ready, stored, term)
-        show_run(outcome, ready, stored, term, details=details)
+        show_run(outcome, ready, stored, term, rebuilt=True, details=details)

@@ -150,6 +150,7 @@ class Virtual(BuiltInEngine):
             in_seconds=network.in_seconds or isinstance(self.deadline, Timed),
             wall_clock=False,
             mean_outage=_mean_outage(network),
+            time_limit=cast("float | None", self.time_limit),
         )
 
     def _usage(self, game: Game | FleetGame, measurements: Measurements | None = None) -> Usage:

@@ -81,3 +81,11 @@ for _ in range(4):
 """
     done = subprocess.run([sys.executable, "-c", program, "--version"], capture_output=True, text=True, check=True)
     assert done.stdout.count("nashgossip") == 4
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("no_pictures")
+def test_a_private_run_that_is_shown_again_states_its_budget():
+    budget = ["--set", "privacy={epsilon: 4, clip: 3}"]
+    assert "Privacy spent" in call("run", "ring", "--moves", "2", "--out", "run", *budget).output
+    assert "Privacy spent" in call("conclude", "run").output

@@ -2,9 +2,11 @@
 
 import numpy as np
 import pytest
+from typer.testing import CliRunner
 
 from nashgossip.agents.models.protocol import finished_fits
 from nashgossip.runners import build_game, load_experiment, play, read_run, run_experiment
+from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines.clocks import ROUNDS, SECONDS, Clock
 from nashgossip.runners.experiments.sections.play import PlaySection
 from nashgossip.runners.reports.run_page import render_report
@@ -39,6 +41,18 @@ def test_stored_run_counts_towards_its_time_limit(tmp_path):
     assert "for 10 mean compute times, until the time limit of 10 s." in render_report(run)
     (tmp_path / "run" / "summary.json").unlink()
     assert "100% is played" in read_run(tmp_path / "run").headline
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("command", ["conclude", "resume"])
+def test_run_that_reached_its_time_limit_gets_its_summary_back(command, tmp_path, monkeypatch):
+    monkeypatch.setattr("nashgossip.runners.reports.figures.draw_run", lambda *_, **__: [])
+    settings = ["runner=virtual", "network.compute=1 s", "play.time_limit=3 s"]
+    moves = run_experiment("ring", settings, out=tmp_path / "run").summary["moves"]
+    (tmp_path / "run" / "summary.json").unlink()
+    result = CliRunner().invoke(app, [command, str(tmp_path / "run")], catch_exceptions=False)
+    assert result.exit_code == 0, result.output
+    assert read_run(tmp_path / "run").summary["moves"] == moves
 
 
 def test_every_fit_advances_a_run_of_one_move():

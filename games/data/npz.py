@@ -20,6 +20,9 @@ _PARTS = {"train": "train", "test": "test", **dict.fromkeys(("val", "valid", "va
 
 _Arrays = dict[str, NDArray[Any]]
 
+UNUSED_PARTS = "not trained on: the"
+"""The start of the note that suggests a part of a file as test rows."""
+
 
 def load_npz(
     file: str | Path,
@@ -91,7 +94,7 @@ def load_npz(
         joined[str(player)] = owners[part]
     dataset = dataset_of_arrays(path, joined, label, player=player if player in joined else None, rows=rows, **options)
     others = [name for name in parts if name != part]
-    note = f"not trained on: the {' and '.join(others)} arrays, which data.test={{part: {others[-1]}}} can evaluate"
+    note = f"{UNUSED_PARTS} {' and '.join(others)} arrays, which data.test={{part: {others[-1]}}} can evaluate"
     return replace(dataset, notes=(*dataset.notes, note)) if part == "train" else dataset
 
 

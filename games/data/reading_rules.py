@@ -66,6 +66,8 @@ class DataRule(StrEnum):
     """The pixels of all sources are brought to one scale."""
     COMMON_TEST_ROWS = auto()
     """Players with separate files are all tested on the rows that `data.test_share` takes from these files."""
+    KNOWN_TEST_COLUMNS = auto()
+    """A test table gets the kinds and categories of its player's table, also if each source is read on its own."""
 
     # From the data to the models
     BOUNDS_IN_FILE_UNITS = auto()

@@ -12,6 +12,7 @@ import numpy as np
 from ...games import Batch, Dataset, FleetGame, Game
 from ...games.data.errors import PICKLE_SUFFIXES
 from ...games.data.images import media_type
+from ...games.data.npz import UNUSED_PARTS
 from ...games.data.parquet_images import has_images
 from ...games.data.splits import owner_notes
 from ...games.data.tables.files.cells import TABLE_SUFFIXES
@@ -147,9 +148,12 @@ def data_notes(experiment: Experiment, players: Sequence[Hashable], parts: Mappi
     notes = list(dict.fromkeys(note for part in parts.values() for note in part.notes))
     if experiment.data.sources.isdisjoint(OWN_FILES) and not reads_own_census(experiment):
         return tuple(notes)
-    for _, members in groups_of(experiment, players):
+    for own, members in groups_of(experiment, players):
         dataset = parts[members[0]].dataset
-        notes += [*dataset.notes, *owner_notes(dataset, [str(players[k]) for k in members])]
+        test = own.get("test", experiment.data.test)
+        tests_on_part = isinstance(test, dict) and "part" in test
+        notes += [note for note in dataset.notes if not (tests_on_part and note.startswith(UNUSED_PARTS))]
+        notes += owner_notes(dataset, [str(players[k]) for k in members])
         if dataset.classed.any() and any(_has_unlabelled_rows(parts[k]) for k in members):
             count = int((~dataset.classed).sum())
             notes.append(

@@ -131,12 +131,14 @@ class Experiment(Section):
             return {**value, "model": {**model, "kind": DEFAULT_MIXTURE}}
         if all(own.get("source") != "table" for own in entries):
             return value
-        from .sections.data.media_tables import opens_media  # Other experiments load without the readers of tables.
+        from .sections.data.media_tables import lists_only_media  # Other experiments load without the table readers.
 
-        if opens_media(without_versions(value)["data"]):
+        if _exchange_of(value) != "data":
+            return {**value, "model": {**model, "kind": "naive-bayes"}}
+        has_tree_options = bool(model.get("options"))
+        if not has_tree_options and lists_only_media(without_versions(value)["data"]):
             return {**value, "model": {**model, "kind": DEFAULT_MIXTURE}}
-        averages = _exchange_of(value) != "data"
-        return {**value, "model": {**model, "kind": "naive-bayes" if averages else "trees"}}
+        return {**value, "model": {**model, "kind": "trees"}}
 
     @model_validator(mode="before")
     @classmethod

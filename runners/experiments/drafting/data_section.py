@@ -7,6 +7,8 @@ from typing import Any, final
 from ....games.data.errors import abridged
 from ....games.data.tables.columns import key_of
 from ..experiment import ExperimentError
+from ..files.loading import experiment_of
+from ..sections.data.loading import load_groups
 from .contents import contents_of
 from .file_kinds import MEDIA, Kind
 from .image_form import common_size, has_colour, needs_features
@@ -139,9 +141,8 @@ class DataDraft:
     def _test_files(self) -> list[Path]:
         """Returns the test file of each site, or nothing if they cannot be scored. A note then gives the reason."""
         files = [site.test for site in self._sites if site.test]
-        if len(set(files)) > 1 and self._infers_columns():
-            # Each table would be read on its own, and the inferred kinds and categories would rarely agree.
-            self.notes.append("not used: the sites' test tables; join them into one named test, or set data.schema")
+        if len(set(files)) > 1 and self._infers_columns() and (conflict := self._conflict_of_tables()):
+            self.notes.append(f"not used: the sites' test tables, because {conflict}")
             return []
         if self.keys.get("label") is None:
             return files
@@ -155,6 +156,20 @@ class DataDraft:
     def _infers_columns(self) -> bool:
         lists_files = any(own.paths for own in self._contents.values())
         return self._layout.kind is Kind.TABLE and not lists_files and "schema" not in self._given
+
+    def _conflict_of_tables(self) -> str | None:
+        """Returns why the sites' tables cannot each be read on its own, which a test table for each site implies."""
+        given = self._given.get("players", {})
+        entries = {
+            name: {"source": "table", **own, **given.get(name, {})} for name, own in self.keys["players"].items()
+        }
+        data = {**self.keys, **self._given, "players": entries}
+        probe = {"name": "sites", "data": data, "topology": {"generator": "complete"}, "model": {"kind": "trees"}}
+        try:
+            load_groups(experiment_of(probe), list(entries.values()))
+        except ExperimentError as error:
+            return str(error)
+        return None
 
     def _test_part(self) -> str | None:
         for part in ("test", "validation"):

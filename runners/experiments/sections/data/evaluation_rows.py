@@ -2,6 +2,7 @@
 
 import logging
 from collections.abc import Hashable, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
@@ -10,7 +11,9 @@ import numpy as np
 from .....games import Dataset
 from .....games.data.classes import without_label
 from .....games.data.matching import coded_like
+from .....games.data.reading_rules import DataRule
 from .....games.data.tables.known_columns import load_table_like
+from .....topology import UnknownNameError
 from ...experiment import Experiment, ExperimentError
 from .agreement import custom_tests_like, tests_like
 from .class_numbers import classes_in, warn_of_untrained_classes
@@ -21,6 +24,7 @@ from .keys import OWN_FILES
 from .label_values import labelled_like
 from .loading import (
     groups_of,
+    has_schema,
     load_groups,
     load_unmatched,
     naming_options,
@@ -121,10 +125,33 @@ def _separate_tests(experiment: Experiment, groups: _Groups) -> Sequence[Dataset
         found = list(_split_tests(experiment, groups, private))
     for k, own in enumerate(groups):
         if (test := own.get("test", section.test)) is not None:
-            tests = read_group(experiment, entry_of_tests(experiment, own, test))
             like = private[k].select(np.arange(0)) if private else None
-            found[k] = _scorable(tests_like(experiment, tests, like))
+            found[k] = _scorable(_tests_of_entry(experiment, entry_of_tests(experiment, own, test), like))
     return found
+
+
+def _tests_of_entry(experiment: Experiment, entry: dict[str, Any], like: Dataset | None) -> Dataset:
+    """Loads one group's test rows, and matches them to its private rows `like`, if the driver has these."""
+    if like is not None and _has_inferred_columns(experiment, entry, like):
+        with suppress(UnknownNameError):  # A table with only some of the columns is scored on these, below.
+            return _table_like(experiment, entry, like)
+    return tests_like(experiment, read_group(experiment, entry), like)
+
+
+def _has_inferred_columns(experiment: Experiment, entry: dict[str, Any], like: Dataset) -> bool:
+    """Returns whether test rows and private rows are plain tables, whose kinds could be inferred differently."""
+    if DataRule.KNOWN_TEST_COLUMNS not in experiment.data.rules or has_schema(experiment):
+        return False
+    if not is_table(experiment, entry) or entry.keys() & {"unlabelled", "variable"}:
+        return False
+    columns = {column.name for column in like.columns if column.variable == column.name}
+    return not _has_arrays(like) and all((v.gap_of or v.name) in columns for v in like.batch.space)
+
+
+def _table_like(experiment: Experiment, entry: dict[str, Any], like: Dataset) -> Dataset:
+    with naming_options("data.test"):
+        rows = load_table_like(like, **file_options(experiment, entry)[1])
+    return with_noise(experiment, rows, entry)
 
 
 def _tests_in_tables(
@@ -138,9 +165,7 @@ def _tests_in_tables(
         options = {key: value for key, value in own.items() if key not in of_own_file} | test
         key = repr((sorted(options.items()), like.columns))
         if key not in tests:
-            with naming_options("data.test"):
-                rows = load_table_like(like, **file_options(experiment, options)[1])
-            tests[key] = with_noise(experiment, rows, options)
+            tests[key] = _table_like(experiment, options, like)
         found.append(tests[key])
     return found
 

@@ -1,5 +1,6 @@
 """Reads integer labels, such as −10, 0 and 10, as the names of classes, as tables and folders do."""
 
+import re
 from collections.abc import Iterable, Sequence
 
 from .....games import Dataset
@@ -11,6 +12,9 @@ from .blind import is_blind
 from .class_numbers import classes_in
 from .keys import OWN_FILES
 from .sources import label_name, may_adapt
+
+_PLUG_IN = re.compile(r'"[\w.]+:[\w.]+"')
+"""Matches a name `my_module:Name` in JSON."""
 
 
 def with_label_values(experiment: Experiment, datasets: Sequence[Dataset], tests: Iterable[Dataset]) -> list[Dataset]:
@@ -80,10 +84,22 @@ def _found_names(experiment: Experiment, datasets: Sequence[Dataset], tests: Ite
 
 def _keeps_positions(experiment: Experiment, datasets: Sequence[Dataset], names: set[str]) -> bool:
     """Returns whether the labels leave no class empty, or the experiment refers to classes by their numbers."""
-    if len(names) < 2 or isinstance(experiment.data.split.options.get("assignment"), list):
+    if len(names) < 2 or _may_use_numbers(experiment):
         return True
     positions = max(one.classes or 0 for one in datasets if _is_numbered(one))
     return positions <= len(names) and names == set(map(str, range(len(names))))
+
+
+def _may_use_numbers(experiment: Experiment) -> bool:
+    """Returns whether a listed split or the user's code, such as a network, may rely on the numbers in the file."""
+    split = experiment.data.split
+    if isinstance(split.options.get("assignment"), list):
+        return True
+    sections = [
+        section.model_dump_json() for section in (split, experiment.model, experiment.conduct, experiment.verifier)
+    ]
+    sections.append(experiment.play.model_dump_json(include={"metrics"}))
+    return any(map(_PLUG_IN.search, sections))
 
 
 def _labels_in(dataset: Dataset) -> Iterable[str]:

@@ -144,13 +144,19 @@ def test_photographs_of_different_sizes():
         assert dataset.batch["x"].shape[1:] == shape
 
 
-def test_separate_test_tables_need_a_schema():
-    write("a_train.csv a_test.csv", label=[0, 1], ward=["east", "west"])
-    write("b_train.csv b_test.csv", label=[0, 1], ward=["east", "north", "south"])
+def test_each_site_is_tested_on_its_own_table():
+    write("a_train.csv b_train.csv", label=[0, 1], ward=["east", "west", ""], visits=range(20))
+    write("a_test.csv b_test.csv", label=[0, 1], ward=["west"], visits=[0, 1])
+    assert counts(draft_experiment(ROOT)) == (2, 80, 40)
+
+
+def test_separate_test_tables_need_a_schema_if_the_kinds_of_the_sites_differ():
+    write("a_train.csv a_test.csv", label=[0, 1], visits=[0, 1])
+    write("b_train.csv b_test.csv", label=[0, 1], visits=range(20))
     draft = draft_experiment(ROOT)
     assert counts(draft) == (2, 64, 16)
     assert "not used: the sites' test tables" in " ".join(draft.notes)
-    schema = "data.schema={columns: {ward: {kind: categorical, categories: [east, west, north, south]}}}"
+    schema = "data.schema={columns: {visits: {kind: real, bounds: [0, 20], decimals: 0}}}"
     assert counts(draft_experiment(ROOT, [schema])) == (2, 80, 40)
 
 

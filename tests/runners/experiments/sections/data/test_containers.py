@@ -12,6 +12,7 @@ from nashgossip import load_experiment, run_experiment
 from nashgossip.games.data.errors import DatasetCorrupt, DatasetWarning
 from nashgossip.runners import classify, generate
 from nashgossip.runners.experiments.building import build_game
+from nashgossip.runners.experiments.data_view import view_data
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.files.loading import load_stored
 from nashgossip.runners.experiments.prepare import prepare
@@ -175,6 +176,20 @@ def test_a_test_table_is_read_with_the_columns_of_the_private_rows(schema):
     np.testing.assert_equal(tests.gaps, expected.gaps)
 
 
+def test_the_test_table_of_one_player_is_read_with_its_columns():
+    rows = ROWS.assign(visits=ALL)
+    rows.to_csv("all.csv", index=False)
+    rows[:2].to_csv("test.csv", index=False)  # On their own, these visits would be binary.
+    entry = {"file": "all.csv", "test": {"file": "test.csv"}}
+    experiment = plan({"source": "table", "label": "label", "players": {"default": entry}})
+    expected = load_data(experiment, **entry).select(ALL[:2])
+    (tests,) = load_tests(experiment, [0])
+    for name, values in expected.batch.arrays.items():
+        assert tests.batch[name] == pytest.approx(values)
+    ROWS.to_csv("test.csv", index=False)
+    assert set(load_tests(experiment, [0])[0].batch.space.names) == set(ROWS)
+
+
 def test_cells_of_a_test_table_that_do_not_fit():
     rows = ROWS.assign(visits=ALL % 4, dose=[f"{k}.5 mg" for k in ALL])
     rows.to_csv("all.csv", index=False)
@@ -223,6 +238,19 @@ def test_labels_are_collected_only_where_that_is_allowed():
         load_data(plan(archive("doubtful", CLASSES - 1)))
 
 
+def four_logits():
+    import torch
+
+    return torch.nn.Sequential(torch.nn.Flatten(), torch.nn.Linear(9, 4))
+
+
+def test_own_code_gets_the_labels_as_the_file_numbers_them():
+    data = archive("all", CLASSES + 1)
+    assert load_data(plan(data)).classes == 3
+    rows = load_data(plan(data, model={"personal": {"kind": four_logits}}))
+    assert (rows.classes, rows.labels.tolist()) == (4, (CLASSES + 1).tolist())
+
+
 @pytest.mark.parametrize("marker", [-1, 255])
 def test_an_integer_may_mark_unlabelled_rows(marker):
     data = archive("some", np.where(CLASSES == 2, marker, CLASSES))
@@ -262,6 +290,20 @@ def test_a_table_of_paths_gets_the_default_model_of_images():
     entry = {"source": "table", "file": paths("all", CLASSES)["file"]}
     assert plan({"players": {"default": entry}}).model.kind == "low-rank-mixture"
     assert plan({"players": {"default": entry | {"drop": ["x"]}}}).model.kind == "trees"
+
+
+def test_a_table_of_paths_keeps_a_table_model_where_the_mixture_would_be_refused():
+    data = {"players": {"default": {"source": "table", "file": paths("all", CLASSES)["file"]}}}
+    assert plan(data, play={"exchange": "fedavg"}).model.kind == "naive-bayes"
+    pd.read_csv("all.csv").assign(make=ROWS["make"]).to_csv("all.csv", index=False)
+    assert plan(data).model.kind == "trees"
+
+
+def test_test_arrays_are_suggested_only_if_they_are_unused():
+    np.savez("all", x_train=PIXELS, y_train=CLASSES, x_test=PIXELS, y_test=CLASSES)
+    data = {"source": "npz", "file": "all.npz", "label": "y"}
+    assert "can evaluate" in " ".join(view_data(plan(data)).notes)
+    assert "can evaluate" not in " ".join(view_data(plan(data | {"test": {"part": "test"}})).notes)
 
 
 def test_arrays_are_selected_like_columns():

@@ -18,7 +18,7 @@ _PLUG_IN = re.compile(r'"[\w.]+:[\w.]+"')
 
 
 def with_label_values(experiment: Experiment, datasets: Sequence[Dataset], tests: Iterable[Dataset]) -> list[Dataset]:
-    """Returns the players' data sets with one class for each integer label, unless the labels are 0, 1, … anyway.
+    """Returns the players' data sets with one class for each integer label, if these are sparse or negative.
 
     The labels are those that occur in `datasets` and `tests`, and `tests` is iterated only if the classes change.
     If `data.classes` is set, nothing changes here, because `in_agreement` applies it.
@@ -83,11 +83,14 @@ def _found_names(experiment: Experiment, datasets: Sequence[Dataset], tests: Ite
 
 
 def _keeps_positions(experiment: Experiment, datasets: Sequence[Dataset], names: set[str]) -> bool:
-    """Returns whether the labels leave no class empty, or the experiment refers to classes by their numbers."""
+    """Returns whether most numbers occur as labels, or the experiment refers to classes by their numbers.
+
+    Labels such as 1, …, k keep their empty class, because programs take the position of a probability for its label.
+    """
     if len(names) < 2 or _may_use_numbers(experiment):
         return True
     positions = max(one.classes or 0 for one in datasets if _is_numbered(one))
-    return positions <= len(names) and names == set(map(str, range(len(names))))
+    return max(positions, max(map(int, names)) + 1) < 2 * len(names)
 
 
 def _may_use_numbers(experiment: Experiment) -> bool:

@@ -245,10 +245,12 @@ def four_logits():
 
 
 def test_own_code_gets_the_labels_as_the_file_numbers_them():
-    data = archive("all", CLASSES + 1)
-    assert load_data(plan(data)).classes == 3
+    assert load_data(plan(archive("dense", CLASSES + 1))).classes == 4
+    sparse = np.where(CLASSES == 2, 3, 0)
+    data = archive("all", sparse)
+    assert load_data(plan(data)).classes == 2
     rows = load_data(plan(data, model={"personal": {"kind": four_logits}}))
-    assert (rows.classes, rows.labels.tolist()) == (4, (CLASSES + 1).tolist())
+    assert (rows.classes, rows.labels.tolist()) == (4, sparse.tolist())
 
 
 @pytest.mark.parametrize("marker", [-1, 255])

@@ -6,6 +6,10 @@ recorded:
     - 'It reaches {100 * accuracy_mean("fashion")} % on Fashion-MNIST with {bytes("fashion") / 1e6} MB'
   private-images:
     - 'the game on the complete graph | {100 * accuracy_mean("mnist", "tight")} | {100 * accuracy_mean("fashion", "tight")} | {100 * accuracy_mean("mnist", "loose")} | {100 * accuracy_mean("fashion", "loose")} |'
+  cifar10-patches:
+    - '| CIFAR-10 | 10 | {100 * accuracy_mean()} | {membership_auc()} |'
+  blood-cells-patches:
+    - '| blood cells | 8 | {100 * accuracy_mean()} | {membership_auc()} |'
 unrecorded:
   nashgossip study benchmarks/studies/images/leak.yaml: 84.8 0.540 85.7 0.545 85.7 0.595 87.0 0.672
   nashgossip study private-images --vary graph=ring --vary budget=tight: 95.4 80.6

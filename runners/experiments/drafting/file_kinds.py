@@ -1,5 +1,6 @@
 """Recognises data files by their names, and lists those in a folder."""
 
+import os
 import re
 from collections import defaultdict
 from collections.abc import Iterator
@@ -41,11 +42,12 @@ def names_data(argument: str) -> bool:
     """Returns whether an argument names local data, and not a built-in experiment or an experiment file."""
     if not argument or argument in built_in_list("experiments") or "://" in argument:
         return False
-    path = Path(argument).expanduser()
-    if path.is_dir():
+    # Unlike pathlib, os.path accepts names that no file can have. The reader of experiments refuses those.
+    path = Path(os.path.expanduser(argument))
+    if os.path.isdir(path):
         return True
     if has_generic_suffix(path):
-        return path.is_file() and not _holds_experiment(path)
+        return os.path.isfile(path) and not _holds_experiment(path)
     return kind_of(path) is not None or _suffix(path) in _UNREAD_SUFFIXES
 
 

@@ -6,7 +6,7 @@ from ..games import Batch, Space
 from ..games.messages.balanced import ClassWeights, balanced_counts, checked_shares
 from ..games.model_traits import class_variable_of
 from .deferred_calls import flush
-from .models.protocol import ModelError, Request
+from .models.protocol import GenerativeModel, ModelError, Request
 
 
 def generate_balanced(request: Request) -> tuple[Batch, ClassWeights]:
@@ -35,3 +35,11 @@ def generate_balanced(request: Request) -> tuple[Batch, ClassWeights]:
     if not np.array_equal(rows[label], labels):
         raise ModelError(str(player), move, f"{asked.method} changed {label!r}, expected rows of the given classes")
     return rows, ClassWeights(label, shares)
+
+
+def weight_bytes(model: GenerativeModel) -> int:
+    """Returns the bytes that the weights add to a model's class-balanced message."""
+    label = class_variable_of(model)
+    if label is None:  # `generate_balanced` reports this.
+        return 0
+    return model.space[label].categories * np.dtype(np.float64).itemsize

@@ -2,13 +2,32 @@
 
 from collections.abc import Callable, Container, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import final
+from typing import NamedTuple, final
 
 from ..games import Space
 from ..games.former_edges import former_peers
 from .blueprint import Blueprint
-from .edges import FormerNeighbour
+from .edges import Edges, FormerNeighbour
 from .player import Player
+
+
+class Connection(NamedTuple):
+    """The self-weight and the edges of a player. By default the player is isolated."""
+
+    self_weight: float = 1.0
+    edges: Edges = Edges({}, {}, {}, {})
+
+    def apply(self, player: Player, graph: int) -> None:
+        """Calls `Player.connect`. `graph` is the index of the graph."""
+        edges = self.edges
+        player.connect(
+            self.self_weight,
+            edges.neighbours,
+            edges.listeners,
+            graph,
+            former_neighbours=edges.former_neighbours,
+            former_listeners=edges.former_listeners,
+        )
 
 
 @dataclass(frozen=True, eq=False)
@@ -40,17 +59,16 @@ class Placement:
             former_peers(self.former_listeners, old.listeners, blueprint.listeners, absent),
         )
 
+    @property
+    def connection(self) -> Connection:
+        """The self-weight and the edges, without the rest of the blueprint."""
+        new = self.blueprint
+        edges = Edges(new.neighbours, new.listeners, self.former_neighbours, self.former_listeners)
+        return Connection(new.self_weight, edges)
+
     def apply(self, player: Player, graph: int) -> None:
         """Connects the player to the senders and receivers of this placement. `graph` is the index of the graph."""
-        new = self.blueprint
-        player.connect(
-            new.self_weight,
-            new.neighbours,
-            new.listeners,
-            graph,
-            former_neighbours=self.former_neighbours,
-            former_listeners=self.former_listeners,
-        )
+        self.connection.apply(player, graph)
 
 
 @final

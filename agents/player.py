@@ -20,10 +20,11 @@ from ..games.player_spec import MAX_ROWS
 from .deferred_calls import run_batched
 from .edges import Edges, FormerNeighbour, Neighbour
 from .exchange.building import exchanger_of, exchanging_spec
-from .exchange.interface import Exchanger, Work
+from .exchange.interface import Exchanger
 from .exchange.plan import ExchangePlan
 from .exchange.rows.mixture import training_mixture
 from .exchange.rows.move_log import MOST_LOGGED, log_as_array
+from .forecast import Forecast, Work
 from .mailbox import Mailbox, Received
 from .messages import Message
 from .models.protocol import GenerativeModel, ModelError, Source, State
@@ -114,7 +115,7 @@ class Player:
         self.exchanger: Exchanger = exchanger_of(self, plan)
         self.speaker = self.exchanger.speaker
         moves = partial(getattr, self, "moves")
-        owner = Owner(name, spec, self.data, model, self.key, moves, self.speaker.use_sampler)
+        owner = Owner(name, spec, self.data, model, self.key, moves, self.speaker.peers.use_sampler)
         self.weighting: Weighting | None = weighting_of(owner, weighting)
         self.metrics = {key: Plugin("player metric", cast("Any", metric)) for key, metric in spec.metrics.items()}
 
@@ -165,6 +166,10 @@ class Player:
     def next_work(self) -> Work:
         """Returns what the next move will compute, from which an engine derives its simulated duration."""
         return self.exchanger.next_work(self)
+
+    def forecast(self) -> Forecast:
+        """Returns what is certain about the next moves, so that a simulated clock need not wait for them."""
+        return self.exchanger.forecast(self)
 
     @property
     def sends_rows(self) -> bool:

@@ -4,7 +4,7 @@ from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from operator import index
-from typing import Any, Literal, TypeAlias, final
+from typing import Any, TypeAlias, final
 
 import numpy as np
 
@@ -12,11 +12,11 @@ from ..games import Batch, PlayerSpec, Space, SpaceError
 from ..games.adversaries import Occasion
 from ..games.messages.balanced import ClassWeights
 from ..games.messages.rounding import round_rows
-from ..games.peer_sampling import ByPosition, PeerContext, PeerSampler, load_sampler
+from .forecast import Forecast, SizeOf, Work
 from .mailbox import Mailbox, Received
 from .messages import Message
 from .models.protocol import ModelError
-from .plugins import Plugin
+from .peer_choice import PeerChoice
 from .saved_rows import saved_rows
 
 Generate: TypeAlias = Callable[[int], tuple[Batch, ClassWeights | None]]
@@ -57,6 +57,7 @@ class Speaker:
 
     Attributes:
         listeners: maps each receiver to the variables that it is sent.
+        peers: the choice of the receivers, and of the neighbours that are asked.
         sequence: the sequence number of the next publication. A number may be skipped if the model fails to generate.
         rounding: a function that rounds rows to the floating-point precision of the message encoding, or None if the
             encoding is lossless. For an honest player, this rounding is applied by the `generate` function that the
@@ -78,22 +79,14 @@ class Speaker:
         self._samples = spec.samples
         self._gossip = spec.gossip
         self._attack = spec.conduct
-        self._sampler: Plugin | None = None  # the default without a fan-out takes all peers, and is not called
-        if spec.gossip.fan_out is not None or spec.gossip.order != "random":
-            self._sampler = Plugin("peer sampler", load_sampler(spec.gossip.order))
-        self._move = 0
+        self.peers = PeerChoice(name, spec.gossip, streams, mailbox.ages)
         self.listeners: Mapping[Hashable, Space] = {}
         self._may_ask: Mapping[Hashable, Space] = {}  # the listeners, and former ones
-        self._turns = {"listeners": 0, "neighbours": 0}
         self._first: Batch | None = None
         self.sequence = 0
         self.rounding: Callable[[Batch], Batch] | None = None
         if "rounding" in streams:
             self.rounding = partial(round_rows, encoding=spec.gossip.encoding, rng=streams["rounding"])
-
-    def use_sampler(self, sampler: PeerSampler) -> None:
-        """Replaces the peer sampler of the gossip policy."""
-        self._sampler = Plugin("peer sampler", sampler, shared=False)
 
     def connect(self, listeners: Mapping[Hashable, Space], former: Mapping[Hashable, Space] | None = None) -> None:
         """Sets the players that receive this player's messages; see `Player.connect`.
@@ -121,18 +114,14 @@ class Speaker:
             generate: a function that generates n rows from the model, or None while the model is not ready.
         """
         gossip = self._gossip
-        self._move = number
-        due = number == 0 if gossip.every is None else number % gossip.every == 0
-        if not due:
+        addressees = self.peers.addressees(number, () if generate is None else self.listeners, neighbours)
+        if addressees is None:
             return Move(number, {})
-        if gossip.echo:
-            neighbours = [other for other in neighbours if other != self._name]
-        requests = self._choose("neighbours", tuple(neighbours)) if gossip.pulls else ()
+        listeners, requests = addressees
         if generate is None:
             return Move(number, {}, requests)
 
         # All listeners of an audience receive the same rows. An empty audience generates rows for the echo only.
-        listeners = self.receivers(number) if gossip.pushes else ()
         if listeners and not gossip.fresh:
             return self.send(number, [(listeners, generate)], requests)
         audiences: list[tuple[Hashable, ...]] = [(listener,) for listener in listeners]
@@ -142,8 +131,14 @@ class Speaker:
 
     def receivers(self, number: int) -> tuple[Hashable, ...]:
         """Chooses the players to which move `number` pushes a message."""
-        self._move = number
-        return self._choose("listeners", tuple(self.listeners))
+        return self.peers.receivers(number, self.listeners)
+
+    def forecast(self, neighbours: Iterable[Hashable], work: Work, size_of: SizeOf) -> Forecast:
+        """Returns the forecast of a player that has a message whenever its gossip policy chooses a receiver."""
+        peers = self.peers.detached()
+        if peers is None or self._attack is not None:
+            return Forecast(work)
+        return Forecast(work, peers.addressees, size_of, tuple(self.listeners), tuple(neighbours), self._may_ask)
 
     def send(
         self, number: int, audiences: Iterable[tuple[Sequence[Hashable], Generate]], requests: tuple[Hashable, ...]
@@ -178,13 +173,8 @@ class Speaker:
 
         If the player is an attacker, the state also has the entry `first`, with the first batch of rows that it sent.
         """
-        sampler = {} if self._sampler is None else self._sampler.state(self._name, self._move)
-        return {
-            **({} if isinstance(sampler, dict) and not sampler else {"sampler": sampler}),
-            **({} if self._first is None else {"first": saved_rows(self._first)}),
-            "sequence": self.sequence,
-            "turns": dict(self._turns),
-        }
+        first = {} if self._first is None else {"first": saved_rows(self._first)}
+        return {**first, "sequence": self.sequence, **self.peers.state()}
 
     def load(self, state: Mapping[str, Any]) -> None:
         """Restores the sender from a result of `state()`.
@@ -192,11 +182,8 @@ class Speaker:
         The argument may be the whole state of the player. The number of moves is then read from its entry `moves`.
         """
         self.sequence = index(state["sequence"])
-        self._turns = {side: index(state["turns"][side]) for side in self._turns}
         self._first = self._space.batch(state["first"]) if "first" in state else None
-        self._move = state.get("moves", 0)
-        if self._sampler is not None:
-            self._sampler.load(state.get("sampler", {}), self._name, self._move)
+        self.peers.load(state)
 
     def _speak(self, number: int, generate: Generate) -> tuple[Batch, ClassWeights | None, int, int] | None:
         """Generates the next rows to send, or returns None if an attack sends nothing.
@@ -246,46 +233,3 @@ class Speaker:
                 )
             messages[listener] = message
         return messages
-
-    def _choose(self, side: str, peers: tuple[Hashable, ...]) -> tuple[Hashable, ...]:
-        """Calls the peer sampler, validates its result, and returns the chosen peers.
-
-        `side` is `listeners` to choose the receivers of a message, or `neighbours` to choose the players that are sent
-        a pull request.
-        """
-        sampler = self._sampler
-        name = self._name
-        move = self._move
-        if sampler is None or not peers:
-            return peers
-        count = min(self._gossip.fan_out or len(peers), len(peers))
-        turn = self._turns[side]
-        action: Literal["send", "ask"] = "send" if side == "listeners" else "ask"
-        context = PeerContext(name, move, action, peers, count, turn, self._streams["gossip"], self._mailbox.ages)
-        result = sampler.call(name, move, context)
-        if count < len(peers):
-            self._turns[side] = (turn + count) % len(peers)
-        chosen = self._named_peers(result, peers, sampler)
-        if len(chosen) > count and not isinstance(sampler.function, ByPosition):
-            raise sampler.error(name, move, f"it returned {len(chosen)} peers, expected at most the fan-out of {count}")
-        return chosen
-
-    def _named_peers(self, result: Any, peers: tuple[Hashable, ...], sampler: Plugin) -> tuple[Hashable, ...]:
-        """Returns the distinct peers that the result of a sampler names. The result is one name or several."""
-        # Names are looked up, because a NumPy integer is equal to the node that it stands for but is another type.
-        known = {peer: peer for peer in peers}
-
-        def is_peer(value: Any) -> bool:
-            try:
-                return value in known
-            except TypeError:
-                return False
-
-        single = is_peer(result) or isinstance(result, str) or not np.iterable(result)
-        names = [result] if single else list(result)
-        for one in names:
-            if not is_peer(one):
-                listed = ", ".join(map(repr, peers[:10]))
-                cause = f"it returned {one!r:.60}, which is not among the peers ({listed})"
-                raise sampler.error(self._name, self._move, cause)
-        return tuple(dict.fromkeys(known[one] for one in names))

@@ -3,7 +3,7 @@
 import asyncio
 import os
 import pickle
-from collections.abc import Callable, Hashable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Hashable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, TypeVar, final
 
@@ -24,6 +24,7 @@ from .compact import Compact
 from .host import Host
 from .plan import HostPlan, Report
 from .side_thread import SideThread
+from .simulated.play import SimulatedPlay
 from .synchronous import Parcel, SynchronousPlay
 from .transport import Envelope, Outbox, Packet, pack
 
@@ -78,7 +79,8 @@ class PlayerActor:
             plan, self._host, self._failures, self._checkpointer, self._outbox, self._thread
         )
         self._starting = asyncio.Lock()
-        self._begun = self._checkpointer.resume()
+        self._simulated: SimulatedPlay | None = None
+        self._begun = plan.simulated or self._checkpointer.resume()
         if self._begun and not plan.synchronous and plan.restarted():
             self._gossip.start()
 
@@ -246,6 +248,25 @@ class PlayerActor:
         """
         await self._rounds.go_on(number, lambda: self._checkpointer.go_back(number))
         self._begun = True
+
+    # --- play in simulated time -----------------------------------------------------------------------------------
+
+    async def begin_attempt(self, attempt: int) -> None:
+        """Begins an attempt at a run in simulated time, with players that have not moved. An earlier attempt ends."""
+        async with self._starting:
+            if self._simulated is not None:
+                self._simulated.close()
+                await self._thread.run(self._host.rebuild)
+                if self._plan.settled is not None:
+                    self._plan.settled()
+            self._simulated = SimulatedPlay(self._plan, self._host, self._thread, attempt)
+        self._plan.tell("begun", players=len(self._host.players), process=os.getpid())
+
+    async def simulate(self, attempt: int, method: Callable[..., Awaitable[T]], *arguments: Any) -> T | None:
+        """Calls a method of `SimulatedPlay`. Returns None if the actor is not in this attempt, as after a restart."""
+        if self._simulated is None or self._simulated.attempt != attempt:
+            return None
+        return await method(self._simulated, *arguments)
 
     # --- queries of the supervisor --------------------------------------------------------------------------------
 

@@ -86,7 +86,7 @@ class Host:
             else:
                 envelopes += envelopes_of(name, move)
                 for observer, rows in move.revealed:
-                    self._record(name, observer, rows)
+                    self.record(name, observer, rows)
         return envelopes
 
     def deliver(self, envelopes: Iterable[Envelope]) -> list[Envelope]:
@@ -151,9 +151,10 @@ class Host:
                 self.sent[envelope.sender] += 1
                 self.bytes[envelope.sender] += size
             if self._of_rows:
-                self._record(envelope.sender, envelope.listener, envelope.message)
+                self.record(envelope.sender, envelope.listener, envelope.message)
 
-    def _record(self, sender: Hashable, listener: Hashable, message: Message) -> None:
+    def record(self, sender: Hashable, listener: Hashable, message: Message) -> None:
+        """Adds rows that a player has disclosed to the archive, if there is one."""
         if self._archive is not None:
             with self._counting:
                 self._archive.add(sender, listener, message)
@@ -226,6 +227,11 @@ class Host:
         self.bytes = Counter({names[position]: count for position, count in state["bytes"]})
         if self._archive is not None:
             self._archive.load(state["published"])
+
+    def rebuild(self) -> None:
+        """Replaces each present player by a new one, which has not moved yet."""
+        for name in self.players:
+            self.players[name] = self._place(self._blueprints[self.graph_index][name].build(), self.graph_index)
 
     def restart(self, player: Hashable, state: State) -> None:
         """Rolls one player back to the state that it has in a saved `state()` of the host; see `take_back`.

@@ -108,6 +108,7 @@ class HostPlan:
             their blueprints has cached.
         graph_index: the index of the initial graph.
         trusted: the modules from which the players may load names; see `topology.trust`.
+        simulated: whether the actor plays in simulated time. The driver then decides which checkpoint it loads.
     """
 
     index: int
@@ -131,6 +132,7 @@ class HostPlan:
     shared: Callable[[], bool] = lambda: True
     graph_index: int = 0
     trusted: tuple[str, ...] = ()
+    simulated: bool = False
 
     def tell(self, event: str, player: Hashable = None, *, level: str = "info", **fields: Any) -> None:
         """Logs an event of the actor or of one of its players.

@@ -7,10 +7,11 @@ what a move does with them. Engines call only the player, so they play every met
 from abc import ABC, abstractmethod
 from collections import Counter, deque
 from collections.abc import Collection, Hashable, Mapping, Sequence
-from typing import Any, ClassVar, NamedTuple, Protocol, TypeAlias
+from typing import Any, ClassVar, Protocol, TypeAlias
 
 from ...games import Batch, PlayerSpec
 from ..edges import Edges, FormerNeighbour, Neighbour
+from ..forecast import Forecast, Work
 from ..mailbox import Mailbox, Received
 from ..messages import Message
 from ..models.protocol import GenerativeModel, Source, State
@@ -69,8 +70,12 @@ class Exchanger(ABC):
         """Returns the received rows from which a model may learn. Without `commit`, the call changes nothing."""
 
     @abstractmethod
-    def next_work(self, player: "Participant") -> "Work":
+    def next_work(self, player: "Participant") -> Work:
         """Returns what the next move will compute."""
+
+    @abstractmethod
+    def forecast(self, player: "Participant") -> Forecast:
+        """Returns what is certain about the next moves. A scheduler waits for whatever is left open."""
 
     @abstractmethod
     def state(self, player: "Participant") -> State:
@@ -79,18 +84,6 @@ class Exchanger(ABC):
     @abstractmethod
     def load(self, player: "Participant", state: State) -> None:
         """Restores these entries from the state of the player."""
-
-
-class Work(NamedTuple):
-    """What a move computes, from which a simulated clock derives its duration.
-
-    Arguments:
-        idle: whether the move computes nothing.
-        examples: the number of examples on which a personal network trains, or 0 if there is none.
-    """
-
-    idle: bool = False
-    examples: int = 0
 
 
 class Participant(Protocol):

@@ -15,7 +15,7 @@ def loads_averaged_models(load: Callable[[Any, Mapping[str, Any]], None]) -> Cal
     @wraps(load)
     def loading(simulation: Any, state: Mapping[str, Any]) -> None:
         nodes, saved = simulation._nodes, state.get("players") if isinstance(state, Mapping) else None
-        of_rows = next(iter(nodes.values())).sends_rows
+        of_rows = all(player.sends_rows for player in nodes.values())
         if of_rows or not isinstance(saved, list) or any("exchange" in one for one in saved):
             return load(simulation, state)
         fresh = simulation.state()

@@ -46,6 +46,11 @@ def cluster_usage(game: Game | FleetGame, mode: str = "asynchronous", **_: objec
     return Usage.of(Setup("ray", "synchronous" if mode == "synchronous" else "asynchronous"), game)
 
 
+def is_simulated(clock: str, mode: str, network: object, deadline: object, time_limit: object) -> bool:
+    """Returns whether `ray` plays these arguments in simulated time."""
+    return clock == "simulated" or mode == "neighbours" or (network, deadline, time_limit) != (None, None, None)
+
+
 def fleet_usage(
     game: Game | FleetGame, schedule: FleetSchedule | None = None, measurements: Measurements | None = None, **_: object
 ) -> Usage:

@@ -7,10 +7,11 @@ from typing import TypeAlias
 
 import numpy as np
 
-from ....games import Batch, BatchError
+from ....games import Batch, BatchError, Space
 from ....games.adversaries import Poisoner
 from ....games.exchange.context import Vector
 from ...edges import Edges
+from ...forecast import Forecast
 from ...mailbox import Mailbox
 from ...messages import Message
 from ...models.protocol import State
@@ -83,6 +84,11 @@ class ParameterExchanger(Exchanger):
         self._sent_to = tuple(name for name, sent in was_sent if sent)
         self.speaker.load(state)
 
+    def _sending_forecast(self, player: Participant) -> Forecast:
+        """Returns the forecast of a player that sends one vector to each chosen receiver in every move."""
+        size_of = partial(_fixed_size, self.space.row_bytes)
+        return self.speaker.forecast(player.neighbours, self.next_work(player), size_of)
+
     def _require_parameters(self, content: Batch) -> None:
         """Raises `BatchError` unless a message holds one vector that the method can merge."""
         if len(content) != 1:
@@ -121,3 +127,7 @@ class ParameterExchanger(Exchanger):
             rows = self.local.generate_with(self.own, number)
             message = Message.of(rows, sender=player.name, sequence=number)
             self._revealed = tuple((one, message) for one in observers if one != player.name)
+
+
+def _fixed_size(size: int, space: Space) -> int:
+    return size

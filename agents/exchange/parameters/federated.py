@@ -13,14 +13,18 @@ Source: McMahan et al., *Communication-Efficient Learning of Deep Networks from 
 """
 
 from collections.abc import Hashable
+from dataclasses import replace
+from functools import partial
 from typing import NamedTuple, final
 
 from ....games import Batch
 from ....games.exchange.context import Vector
+from ...forecast import Forecast, Work
 from ...messages import Message
+from ...peer_choice import Addressees
 from ...sender import Move
 from ...streams import PURPOSES, keyed_stream
-from ..interface import Participant, Work
+from ..interface import Participant
 from .base import ParameterExchanger
 from .payload import packed, parameters_in
 
@@ -59,6 +63,15 @@ class Client(ParameterExchanger):
         """Returns the work of one local training, or none if the server has not sampled this client."""
         trains = self.own is None or player.mailbox.has_unread
         return Work(idle=not trains, examples=self.local.learner.examples)
+
+    def forecast(self, player: Participant) -> Forecast:
+        """Returns the forecast of one move, because only the arrival of a global model causes another upload."""
+        forecast = replace(self._sending_forecast(player), lasting=False)
+        if forecast.choose is None:
+            return forecast
+        server = (self._plan.server,)
+        receivers = () if forecast.work.idle else server
+        return replace(forecast, choose=partial(_always, (receivers, server)))
 
 
 class _Round(NamedTuple):
@@ -101,6 +114,10 @@ class Server(ParameterExchanger):
         """Returns no work."""
         return Work(idle=True)
 
+    def forecast(self, player: Participant) -> Forecast:
+        """Returns that moves send nothing, and leaves the answers open."""
+        return Forecast(self.next_work(player), partial(_always, ((), ())))
+
     def _current_round(self, player: Participant) -> _Round:
         """Returns the round. It is prepared again after a move, an upload, or a checkpoint that has replaced `own`."""
         round_ = self._round
@@ -127,3 +144,7 @@ class Server(ParameterExchanger):
         rng = keyed_stream(*player.key, PURPOSES.index("gossip"), player.moves)
         count = max(1, round(self.method.fraction * len(clients)))
         return frozenset(clients[k] for k in rng.permutation(len(clients))[:count])
+
+
+def _always(addressees: Addressees, *_: object) -> Addressees:
+    return addressees

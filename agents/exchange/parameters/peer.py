@@ -4,12 +4,14 @@ D-PSGD, gossip learning and push-sum share this move. Their files in `games/exch
 """
 
 from collections.abc import Hashable
+from dataclasses import replace
 from typing import final
 
 from ....games import Batch
 from ....games.exchange.context import Vector
+from ...forecast import Forecast, Work
 from ...sender import Move
-from ..interface import Participant, Work
+from ..interface import Participant
 from .base import ParameterExchanger
 
 
@@ -51,6 +53,10 @@ class Peer(ParameterExchanger):
     def next_work(self, player: Participant) -> Work:
         """Returns the work of one local training."""
         return Work(examples=self.local.learner.examples)
+
+    def forecast(self, player: Participant) -> Forecast:
+        """Returns the receivers and sizes of all later messages."""
+        return replace(self._sending_forecast(player), skips_offline=self.method.skips_offline)
 
     def _merged(self, player: Participant, number: int, own: Vector) -> Vector:
         """Returns the merged parameters, or `own` if the model cannot have them."""

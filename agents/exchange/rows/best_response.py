@@ -1,19 +1,22 @@
 """The move of the game: fit the model to the private and the received rows, then send rows that it generates."""
 
 from collections.abc import Hashable, Sequence
+from dataclasses import replace
 from functools import partial
 from typing import final
 
-from ....games import Batch
+from ....games import Batch, Space
 from ....games.messages.balanced import ClassWeights
-from ...balancing import generate_balanced
+from ....games.messages.encoding import Encoding, message_bytes
+from ...balancing import generate_balanced, weight_bytes
 from ...deferred_calls import call_model, flush
 from ...edges import Edges
+from ...forecast import Forecast, Work
 from ...mailbox import Mailbox
 from ...messages import Message
 from ...models.protocol import ModelError, Request, Source, State
 from ...sender import Generate, Move, Speaker
-from ..interface import Exchanger, Participant, ReceivedRows, Work
+from ..interface import Exchanger, Participant, ReceivedRows
 from .mixture import training_mixture
 from .small_players import train_if_enough_rows
 
@@ -87,6 +90,15 @@ class BestResponse(Exchanger):
         """Returns the work of an ordinary move."""
         return _ONE_FIT
 
+    def forecast(self, player: Participant) -> Forecast:
+        """Returns the receivers and sizes of all later messages, as soon as the model can generate rows."""
+        if self._generator(player) is None:
+            return Forecast(_ONE_FIT)
+        spec = player.spec
+        weights = weight_bytes(player.model) if spec.balanced else 0
+        size_of = partial(_message_size, spec.samples, spec.gossip.encoding, weights)
+        return replace(self.speaker.forecast(player.neighbours, _ONE_FIT, size_of), answers=True)
+
     def state(self, player: Participant) -> State:
         """Returns the state of the sender. The rest of the game's state is in the model and the mailbox."""
         return self.speaker.state()
@@ -109,6 +121,12 @@ class BestResponse(Exchanger):
         if player.spec.balanced:
             return generate_balanced(request)
         return call_model(request), None
+
+
+def _message_size(rows: int, encoding: Encoding, weights: int, space: Space) -> int | None:
+    if encoding != "plain" and any(variable.kind == "count" for variable in space):
+        return None  # The largest count determines the bytes of a value.
+    return message_bytes(space, rows, encoding) + weights
 
 
 def _unseen(variables: Sequence[str], sources: Sequence[Source]) -> tuple[str, ...]:

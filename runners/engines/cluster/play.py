@@ -1,14 +1,16 @@
 """The driver of the Ray engine.
 
 In asynchronous play, a supervisor observes the actors while they gossip. In synchronous play, the supervisor calls the
-actors for each phase of a round.
+actors for each phase of a round. In simulated time, the scheduler of `virtual` directs them; see `simulated`.
 """
 
 import time
 import uuid
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
+from functools import partial
 from typing import Literal
 
 import ray
@@ -18,7 +20,11 @@ from ....agents.personal.building import require_personal
 from ....games import Game
 from ....topology import GraphSequence
 from ....topology._support.ignored import warn_unknown
-from ..arguments import cluster_usage
+from ...network.settings import Network
+from ..arguments import cluster_usage, is_simulated
+from ..local.loop import Timetable, require_times
+from ..local.simulation import Simulation
+from ..local.waiting import Mode, require_mode
 from ..observation import Measurements, Observation, require_whole
 from ..usage import checked
 from .capacity import estimate_start, require_room
@@ -33,6 +39,7 @@ from .placement import find_shortage
 from .provisioning import provide, require_whole_devices
 from .ray_internals import warnings_of_ray
 from .session import RAY_START_S, nodes_to_start, ray_session
+from .simulated.run import SimulatedRun
 
 _INTERVAL_S, _INTERVAL_PER_PLAYER_S = 0.1, 5e-4
 """The minimum and the per-player value of the default interval between observations, in seconds.
@@ -50,11 +57,18 @@ def cluster(
     every: float | None = None,
     measurements: Measurements | None = None,
     keep_states: bool = False,
-    mode: Literal["asynchronous", "synchronous"] = "asynchronous",
+    mode: Mode = "asynchronous",
     graphs: GraphSequence | None = None,
     deployment: Deployment | None = None,
+    network: Network | None = None,
+    deadline: float | None = None,
+    time_limit: float | None = None,
+    clock: Literal["auto", "simulated", "real"] = "auto",
 ) -> Iterator[Observation]:
-    """Plays a game in Ray actors, which gossip directly with each other or play rounds that this process directs.
+    """Plays a game in Ray actors, in real or in simulated time.
+
+    In simulated time, `seed`, `moves`, `every`, `mode` and `graphs` have the same meaning as for `virtual`, and give
+    its observations. The following descriptions of these arguments apply to real time.
 
     Arguments:
         seed: the seed of all random streams. Synchronous play gives exactly the same states as the engine `rounds`.
@@ -68,6 +82,8 @@ def cluster(
         graphs: a sequence of graphs in which players may join and leave, with times in moves.
         deployment: the placement of the actors, the players per actor, their move rate, and the failure policy. By
             default the actors use the open Ray session or start a session on this machine, and a failure ends the run.
+        network, deadline, time_limit: as for `virtual`.
+        clock: `simulated`, `real`, or `auto` for real time unless another argument needs simulated time.
 
     Yields:
         An observation before the first move, one at each interval of `every`, and one at the end.
@@ -81,12 +97,56 @@ def cluster(
         TooLargeError: the cluster cannot provide the requested resources, or has no room for so many processes.
         ValueError: `moves` is not a whole number of at least 1. In synchronous play, the same is required of `every`.
     """
-    warn_unknown("mode", mode, ("asynchronous", "synchronous"), treated_as="asynchronous")
-    synchronous = mode == "synchronous"
     require_personal(game)
     require_exchange(game)
-    require_whole(moves=moves, every=(every or 1) if synchronous else 1)
     deployment = deployment or Deployment()
+    measurements = measurements or Measurements()
+    if is_simulated(clock, mode, network, deadline, time_limit):
+        timetable = Timetable(moves, 1.0 if every is None else every, measurements, keep_states, time_limit)
+        require_times(moves, timetable.every, time_limit, mode)
+        require_mode(mode, deadline, changing=graphs is not None)
+        network = network or Network()
+        simulation = partial(Simulation, game, seed, network, graphs, timed=True, mode=mode, deadline=deadline)
+        yield from _in_simulated_time(game, seed, deployment, simulation, timetable)
+        return
+
+    warn_unknown("mode", mode, ("asynchronous", "synchronous"), treated_as="asynchronous")
+    synchronous = mode == "synchronous"
+    require_whole(moves=moves, every=(every or 1) if synchronous else 1)
+    with (
+        _provided(game, deployment, moves, graphs) as deployment,
+        ActorPool(Layout(game, seed, deployment, graphs, synchronous=synchronous)) as pool,
+    ):
+        supervisor = Supervisor(pool, measurements, moves, keep_states=keep_states)
+        with warnings_of_ray(supervisor.journal.warned):
+            supervisor.start()
+            if synchronous:
+                yield from SynchronousPlay(supervisor, deployment, moves, int(every or 1))
+            else:
+                pause = every or max(_INTERVAL_S, _INTERVAL_PER_PLAYER_S * len(game.players))
+                yield from _asynchronously(supervisor, deployment, moves, pause)
+
+
+def _in_simulated_time(
+    game: Game, seed: int, deployment: Deployment, new_simulation: Callable[..., Simulation], timetable: Timetable
+) -> Iterator[Observation]:
+    if deployment.on_failure == "skip":
+        raise ValueError("on_failure is skip, which would change a run in simulated time; use fail or restart")
+    resume = deployment.persistence.resume
+    # The actors are placed as for a new run, because each can load its players from any checkpoint.
+    deployment = replace(deployment, rate=None, persistence=replace(deployment.persistence, resume=None))
+    with (
+        _provided(game, deployment, timetable.moves) as deployment,
+        ActorPool(Layout(game, seed, deployment, simulated=True)) as pool,
+    ):
+        yield from SimulatedRun(pool, new_simulation, timetable, resume)
+
+
+@contextmanager
+def _provided(
+    game: Game, deployment: Deployment, moves: int, graphs: GraphSequence | None = None
+) -> Iterator[Deployment]:
+    """Opens a Ray session with room for the actors, and yields the deployment that is fitted to its nodes."""
     if deployment.on_failure == "restart" and deployment.storage is None:
         raise ValueError(
             "on_failure is restart, but there is no storage for checkpoints; set the deployment's storage, or use "
@@ -113,16 +173,7 @@ def cluster(
             require_room(estimate, resources)
         for note in gpu_notes(game, deployment, sum(node.gpus for node in there)):
             deployment.persistence.say(note)
-        layout = Layout(game, seed, deployment, graphs, synchronous=synchronous)
-        with ActorPool(layout) as pool:
-            supervisor = Supervisor(pool, measurements or Measurements(), moves, keep_states=keep_states)
-            with warnings_of_ray(supervisor.warned):
-                supervisor.start()
-                if synchronous:
-                    yield from SynchronousPlay(supervisor, deployment, moves, int(every or 1))
-                else:
-                    pause = every or max(_INTERVAL_S, _INTERVAL_PER_PLAYER_S * len(game.players))
-                    yield from _asynchronously(supervisor, deployment, moves, pause)
+        yield deployment
 
 
 def _announced(

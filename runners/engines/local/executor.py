@@ -1,86 +1,77 @@
-"""Computes the moves of a simulation in this process."""
+"""The interface between a simulation and the place where its moves are computed."""
 
-from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
-from contextlib import AbstractContextManager, contextmanager, nullcontext
-from functools import partial
-from typing import Any, final
+from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
+from contextlib import AbstractContextManager
+from typing import Any, Protocol, TypeAlias
 
-from ....agents import Move, Player, blueprints
-from ....agents.deferred_calls import DeferredCalls
-from ....agents.garbage import allocating_in_bulk
-from ....games import Game
+from ....agents import Message, Player, State
+from ....agents.forecast import Work
+from ....agents.metrics.view_table import ViewTable
+from ....agents.placement import Connection
+from ..observation import Measurements
+from .transfers import Payload
+from .world import Delivery
 
-_TOGETHER = 128
-"""The number of moves of exponential families that are batched. So few players stay in the CPU cache."""
+OnDelivery: TypeAlias = Callable[[Hashable, Hashable, Message], None]
+"""A callback that gets the sender, the receiver and the message of a delivery."""
+
+Sent: TypeAlias = tuple[Hashable, Sequence[tuple[Hashable, Payload]], Sequence[Hashable]]
+"""A player, its messages with their receivers, and the neighbours to which it sends a pull request."""
 
 
-@final
-class LocalExecutor:
-    """Builds the players of a game, and makes their moves. Calls to similar models are computed in batches.
+class Executor(Protocol):
+    """Lets players act on the events of a simulation, either in this process or in Ray actors.
 
-    Arguments:
-        game, seed, each, alone: as for `Simulation`.
-        edges: the number of edges along which messages can travel.
+    An executor may compute an action later than it is called, if each player acts in the order of the calls.
 
     Attributes:
-        nodes: the players by name, followed by the server if there is one.
+        nodes: the players that are in this process, followed by the server if there is one.
+        on_delivery: a callback for the rows that these players disclose; see `Simulation.on_delivery`.
     """
 
-    def __init__(self, game: Game, seed: int, edges: int, *, each: Callable[..., Iterable[Any]], alone: bool) -> None:
-        self._each = each
-        self._alone = alone
-        self._has_attackers = any(spec.conduct is not None for spec in game.specs.values())
-        self._allocating: Callable[[], AbstractContextManager[None]]
-        if all(spec.model is None for spec in game.specs.values()):
-            # The models of families create no reference cycles, and gain nothing from large batches.
-            self._allocating = allocating_in_bulk
-            self._together = _TOGETHER
-            self._calls = DeferredCalls(most=2 * _TOGETHER)
-        else:
-            self._allocating = nullcontext
-            self._together = len(game.specs) + 1
-            # About two moves per player may be deferred. A move trains once, and generates at most once per receiver.
-            self._calls = DeferredCalls(most=4 * (len(game.graph) + edges))
-        with self._allocating():
-            self.nodes = {blueprint.name: blueprint.build() for blueprint in blueprints(game, seed)}
+    nodes: dict[Hashable, Player]
+    on_delivery: OnDelivery | None
 
-    @contextmanager
-    def batching(self) -> Iterator[None]:
-        """Allows calls to models to be deferred until the block ends."""
-        with self._allocating(), self._calls:
-            yield
+    def watch(self, offline: Collection[Hashable]) -> None:
+        """Takes the collection of offline players, which the simulation keeps up to date."""
 
-    def move(self, names: Sequence[Hashable], first: bool) -> list[tuple[Hashable, Move]]:
-        """Makes the moves that end at the same moment, and returns each with the name of its player.
+    def moves_of(self, name: Hashable) -> int:
+        """Returns the number of moves that a player has made."""
 
-        Arguments:
-            first: whether the players make their first publication, which is move 0.
-        """
-        if len(names) == 1 and self._each is map:  # This is the common case in asynchronous play.
-            player = self.nodes[names[0]]
-            self._learn(first, player)
-            return [self._publish(first, player)]
-        moves = []
-        for k in range(0, len(names), self._together):
-            moves += self._move_group([self.nodes[name] for name in names[k : k + self._together]], first)
-        return moves
+    def next_work(self, name: Hashable) -> Work:
+        """Returns what a player's next move will compute."""
 
-    def _move_group(self, players: Sequence[Player], first: bool) -> list[tuple[Hashable, Move]]:
-        """Lets all players train before any of them generates rows, so that similar models can be batched."""
-        if self._each is not map:
-            self._calls.flush()  # Other threads do not defer, so a model would train before answering requests.
-        list(self._each(partial(self._learn, first), players))
-        if len(players) == 1:
-            return [self._publish(first, players[0])]
-        if not self._has_attackers:
-            return list(self._each(partial(self._publish, first), players))
-        # Attackers come last: an attack may read its rows, which flushes all deferred calls.
-        honest_first = sorted(players, key=lambda player: player.spec.conduct is not None)
-        moves = dict(self._each(partial(self._publish, first), honest_first))
-        return [(player.name, moves[player.name]) for player in players]
+    def batching(self) -> AbstractContextManager[None]:
+        """Returns a block in which actions may be collected into batches."""
 
-    def _learn(self, first: bool, player: Player) -> None:
-        player.learn(0 if first else player.moves + 1, alone=self._alone)
+    def move(self, names: Sequence[Hashable], first: bool) -> Iterable[Sent]:
+        """Makes the moves that end at the same moment. With `first`, they are first publications, or move 0."""
 
-    def _publish(self, first: bool, player: Player) -> tuple[Hashable, Move]:
-        return player.name, player.publish(0 if first else player.moves + 1)
+    def answer(self, requests: Iterable[tuple[Hashable, Hashable]]) -> Iterable[Sent]:
+        """Answers pull requests, which are pairs of the requesting player and its neighbour."""
+
+    def deliver(self, deliveries: Iterable[Delivery]) -> None:
+        """Lets players receive messages."""
+
+    def connect(self, name: Hashable, connection: Connection, graph: int) -> None:
+        """Gives a player its edges in the graph with the index `graph`."""
+
+    def views(self, has_read: Callable[[Hashable], bool]) -> ViewTable:
+        """Returns a view of each player. `has_read` is `World.has_read`."""
+
+    def measure(
+        self, measurements: Measurements, absent: Collection[Hashable], *, first: bool, last: bool
+    ) -> dict[str, Any]:
+        """Measures the players that are not absent, and returns the results as fields of an `Observation`."""
+
+    def final_states(self) -> dict[Hashable, State]:
+        """Returns `Observation.states`."""
+
+    def state(self) -> dict[str, Any]:
+        """Returns the entries that the executor adds to the state of the simulation."""
+
+    def load(self, state: Mapping[str, Any]) -> None:
+        """Restores the players from the state of the simulation."""
+
+    def restore_payload(self, sender: Hashable, state: Sequence[Any]) -> Payload:
+        """Restores a message in transit."""

@@ -79,9 +79,24 @@ def virtual(
         ModelError: a model failed.
         ValueError: the network or the graphs do not fit the game.
     """
-    _require_times(moves, every, time_limit, mode)
+    require_times(moves, every, time_limit, mode)
     simulation = Simulation(game, seed, network or Network(), graphs, timed=True, mode=mode, deadline=deadline)
     simulation.on_delivery = on_delivery
+    timetable = Timetable(moves, every, measurements or Measurements(), keep_states, time_limit)
+    yield from simulate(simulation, timetable, resume, on_observation=on_observation, on_pause=on_pause)
+
+
+def simulate(
+    simulation: Simulation,
+    timetable: "Timetable",
+    resume: Resume | None,
+    *,
+    on_observation: Callable[[Simulation], None] | None,
+    on_pause: Callable[[Simulation], None] | None,
+) -> Iterator[Observation]:
+    """Plays a simulation to its end, wherever its moves are computed. The other arguments are those of `virtual`."""
+    every = timetable.every
+    time_limit = timetable.time_limit
 
     def advance(until: float) -> None:
         # A pause runs the deferred calls. Pauses are at fixed times, so that saving at one cannot change the results.
@@ -93,8 +108,7 @@ def virtual(
 
     if resume is not None:
         simulation.load(_saved_state(resume))
-    schedule = _Schedule(moves, every, measurements or Measurements(), keep_states, time_limit)
-    for observation in schedule.observations(simulation, advance, resumed=resume is not None):
+    for observation in timetable.observations(simulation, advance, resumed=resume is not None):
         yield observation
         at_limit = time_limit is not None and (observation.simulated_time or 0.0) >= time_limit
         if on_observation is not None and not at_limit:  # A finished run has nothing to resume.
@@ -157,15 +171,15 @@ def rounds(
 
     if resume is not None:
         simulation.load({**_saved_state(resume), "every": every})
-    schedule = _Schedule(moves, every, measurements or Measurements(), keep_states)
+    timetable = Timetable(moves, every, measurements or Measurements(), keep_states)
     try:
-        yield from schedule.observations(simulation, advance, resumed=resume is not None)
+        yield from timetable.observations(simulation, advance, resumed=resume is not None)
     finally:
         pool.shutdown(wait=False, cancel_futures=True)  # An interrupted run does not wait for training to finish.
 
 
 @dataclass(frozen=True)
-class _Schedule:
+class Timetable:
     """When a run is observed and measured, and when it ends. The arguments are those of `virtual`."""
 
     moves: int
@@ -202,7 +216,8 @@ def _saved_state(resume: Resume) -> Mapping[str, Any]:
     return resume() if callable(resume) else resume
 
 
-def _require_times(moves: int, every: float, time_limit: float | None, mode: Mode) -> None:
+def require_times(moves: int, every: float, time_limit: float | None, mode: Mode) -> None:
+    """Raises ValueError unless these arguments of `virtual` are valid."""
     require_whole(moves=moves)
     if not (np.isfinite(every) and every > 0):
         raise ValueError(f"every is {every}, expected a finite number of units of time above 0")

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any, final
 
 from .event_queue import TRANSMIT, EventQueue
-from .transfers import Transfer
+from .transfers import RestorePayload, Transfer
 
 _TIE = 1 + 1e-12
 
@@ -175,7 +175,7 @@ class SharedLinks:
             ],
         }
 
-    def load(self, state: Mapping[str, Any], names: Sequence[Hashable]) -> None:
+    def load(self, state: Mapping[str, Any], names: Sequence[Hashable], payload: RestorePayload) -> None:
         """Restores the shared links and their queued transfers from the result of `state()`."""
         self._links = {number: _SharedLink(link.rate) for number, link in self._links.items()}
         for number, served, updated, ends, event, active in state["links"]:
@@ -183,6 +183,6 @@ class SharedLinks:
             self._links[number] = _SharedLink(self._links[number].rate, served, updated, ends, event, heap)
         self._connections = {}
         for started, links, saved in state["connections"]:
-            transfers = [Transfer.from_state(names, content, fields) for content, fields in saved]
+            transfers = [Transfer.from_state(names, content, fields, payload) for content, fields in saved]
             edge = self._order[transfers[0].sender], self._order[transfers[0].receiver]
             self._connections[edge] = _Connection(transfers, started, links)

@@ -1,6 +1,6 @@
 """The simulation, in which players train and publish, and the simulated network delivers their messages.
 
-`World` schedules the events, `LocalExecutor` computes the moves, and `Simulation` connects the two. It supports any
+`World` schedules the events, an `Executor` computes the moves, and `Simulation` connects the two. It supports any
 clocks and any network. In `rounds` all clocks tick together and nothing else takes time. A message takes this path:
 
     Player.publish → Exchanger.publish → Speaker → World.send … World.until → Player.receive → Mailbox
@@ -13,29 +13,26 @@ import time as wall
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from functools import lru_cache, partial
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 
-from ....agents import Message, Player, blueprints
+from ....agents import blueprints
 from ....agents.exchange.plan import require_exchange, server_of
-from ....agents.metrics.view_table import ViewTable
-from ....agents.personal.building import has_personal, require_personal
-from ....agents.placement import Placements
+from ....agents.personal.building import require_personal
+from ....agents.placement import Connection, Placements
 from ....games import Game
 from ....games.phases import present_game
 from ....topology import GraphSequence
 from ...network.settings import Network, edges_of
 from ...storage.checkpoints import CheckpointError
-from ..observation import Measurements, Observation, measured
+from ..observation import Measurements, Observation
 from .event_queue import MOVE
-from .executor import LocalExecutor
+from .executor import Executor, OnDelivery
+from .local_executor import LocalExecutor
 from .traffic import Traffic
 from .waiting import Mode, require_mode
-from .world import Delivery, Event, World
-
-OnDelivery: TypeAlias = Callable[[Hashable, Hashable, Message], None]
-"""A callback that gets the sender, the receiver and the message of a delivery."""
+from .world import Event, World
 
 
 class Simulation:
@@ -50,6 +47,7 @@ class Simulation:
         alone: whether players train on their private rows only.
         timed: whether observations report the simulated time.
         mode, deadline: the rule by which players wait for each other, and the longest wait in a round; see `Virtual`.
+        executor: where the moves are computed. By default the players are built in this process, as `players`.
 
     Raises:
         ValueError: the network or the graphs name players or edges that are not in the game.
@@ -70,6 +68,7 @@ class Simulation:
         timed: bool = False,
         mode: Mode = "asynchronous",
         deadline: float | None = None,
+        executor: Executor | None = None,
     ) -> None:
         require_mode(mode, deadline, changing=graphs is not None)
         require_personal(game)
@@ -80,29 +79,25 @@ class Simulation:
         if server is not None:
             edges = {edge for player in game.graph for edge in ((player, server), (server, player))}
 
-        self._executor = LocalExecutor(game, seed, len(edges), each=each, alone=alone)
+        self._executor: Executor = executor or LocalExecutor(game, seed, len(edges), each=each, alone=alone)
         self._nodes = self._executor.nodes
-        self.players = self._nodes if server is None else {name: self._nodes[name] for name in game.graph}
+        self.players = {name: player for name, player in self._nodes.items() if not player.serves}
         self._world = World(
-            self._nodes,
+            game.graph if server is None else [*game.graph, server],
             edges,
             seed,
             network.with_server(server),
             graphs,
-            _moves_of(self._nodes),
+            self._executor.moves_of,
             mode,
             deadline,
             server=server,
-            work_of=partial(_work_of, self._nodes, network) if timed else None,
+            work_of=partial(_work_of, self._executor, network) if timed else None,
         )
-        for player in self._nodes.values():
-            player.offline = self._world.offline
+        self._executor.watch(self._world.offline)
 
-        self._alone = alone
-        self._personal = has_personal(game)
         self._unit = network.compute.average if timed else None
         self._message_size = network.message_size
-        self._on_delivery: OnDelivery | None = None
         self._observed_at = 0.0  # The time on the clock at the last observation.
         self.began = wall.perf_counter()
         self._graphs = graphs
@@ -112,11 +107,11 @@ class Simulation:
     @property
     def on_delivery(self) -> OnDelivery | None:
         """The callback of an audit. It gets the delivered messages that hold rows, and the rows of `Move.revealed`."""
-        return self._on_delivery
+        return self._executor.on_delivery
 
     @on_delivery.setter
     def on_delivery(self, callback: OnDelivery | None) -> None:
-        self._on_delivery = callback
+        self._executor.on_delivery = callback
         for player in self._nodes.values():
             player.audited = callback is not None
 
@@ -126,7 +121,7 @@ class Simulation:
         with self._executor.batching():
             for kind, data in events:
                 if kind == "deliver":
-                    self._deliver(data)
+                    self._executor.deliver(data)
                     traffic.add(data)
                 elif kind in ("move", "open"):
                     self._move(data, first=kind == "open")
@@ -137,25 +132,14 @@ class Simulation:
         self._world.counts.update(traffic.counts())
 
     def _move(self, names: Sequence[Hashable], *, first: bool) -> None:
-        for name, move in self._executor.move(names, first):
-            self._world.send(name, (*move.messages.items(), *move.more))
-            if move.requests:
-                self._world.request(name, move.requests)
-            if self._on_delivery is not None:
-                for observer, rows in move.revealed:
-                    self._on_delivery(name, observer, rows)
+        for name, messages, requests in self._executor.move(names, first):
+            self._world.send(name, messages)
+            if requests:
+                self._world.request(name, requests)
 
     def _answer(self, requests: Iterable[tuple[Hashable, Hashable]]) -> None:
-        for asker, neighbour in requests:
-            answer = self._nodes[neighbour].answer(asker)
-            if answer is not None:
-                self._world.send(neighbour, [(asker, answer)], answer=True)
-
-    def _deliver(self, deliveries: Iterable[Delivery]) -> None:
-        for sender, receiver, message, in_transit in deliveries:
-            self._nodes[receiver].receive(message, in_transit)
-            if self._on_delivery is not None and self._nodes[sender].sends_rows:
-                self._on_delivery(sender, receiver, message)
+        for neighbour, messages, _ in self._executor.answer(requests):
+            self._world.send(neighbour, messages, answer=True)
 
     def _connect(self) -> None:
         """Updates the neighbours and weights of all players to the current graph."""
@@ -164,9 +148,9 @@ class Simulation:
             return
         number = graphs.number_at(self._world.graph_at)
         for name, placement in self._placements.at(number).items():
-            placement.apply(self.players[name], number)
+            self._executor.connect(name, placement.connection, number)
         for name in graphs.absent[number]:
-            self.players[name].connect(1.0, {}, {}, number)
+            self._executor.connect(name, Connection(), number)
 
     @property
     def time(self) -> float:
@@ -235,37 +219,30 @@ class Simulation:
         """
         answers = {}
         if measurements is not None:
-            answers = measured(
-                self._present(), measurements, first=first, last=last, streamed=not self._alone, personal=self._personal
-            )
+            absent = () if self._graphs is None else self._graphs.absent_at(self._world.graph_at)
+            answers = self._executor.measure(measurements, absent, first=first, last=last)
+        views = self._executor.views(self._world.has_read)
         return Observation(
             time=self.time,
             seconds=wall.perf_counter() - began,
             messages=self.counts["delivered"],
             bytes=self.counts["bytes"],
-            players=ViewTable.of_players(list(self.players.values()), map(self._world.has_read, self.players)),
+            players=views,
             undelivered=self.counts["lost"] + self.counts["missed"] + self.counts["replaced"],
             close=measurements is not None,
-            states={name: p.state() for name, p in self.players.items()} if last and keep_states else {},
+            states=self._executor.final_states() if last and keep_states else {},
             simulated_time=None if self._unit is None else self._world.time * self._unit,
             **answers,
         )
 
-    def _present(self) -> dict[Hashable, Player]:
-        """Returns the players of the current graph."""
-        absent = () if self._graphs is None else self._graphs.absent_at(self._world.graph_at)
-        return {name: player for name, player in self.players.items() if name not in absent}
-
     def state(self) -> dict[str, Any]:
         """Returns the complete state, including messages in transit. Players are identified by index."""
-        players = self._nodes.values()
         return {
             **self._world.state(),
             "every": self.every,
             "observed_at": self._observed_at,
             "seconds": wall.perf_counter() - self.began,
-            "players": [player.state() for player in players],
-            "heard": [player.logged for player in players],
+            **self._executor.state(),
         }
 
     def load(self, state: Mapping[str, Any]) -> None:
@@ -286,12 +263,9 @@ class Simulation:
         self.every = state["every"]
         self.began = wall.perf_counter() - state["seconds"]
         self._observed_at = state["observed_at"]
-        self._world.load(state)
+        self._world.load(state, self._executor.restore_payload)
         self._connect()
-        for player, saved in zip(self._nodes.values(), state["players"], strict=True):
-            player.load(saved)
-        for player, log in zip(self._nodes.values(), state["heard"], strict=False):
-            player.logged = log
+        self._executor.load(state)
 
 
 def _possible_edges(game: Game, network: Network, graphs: GraphSequence | None) -> set[tuple[Hashable, Hashable]]:
@@ -316,13 +290,9 @@ def _placements(game: Game, graphs: GraphSequence, seed: int) -> Placements:
     return Placements(lambda k: built(graphs.graphs[k], graphs.absent[k]), graphs.absent)
 
 
-def _moves_of(players: Mapping[Hashable, Player]) -> Callable[[Hashable], int]:
-    return lambda name: players[name].moves
-
-
-def _work_of(players: Mapping[Hashable, Player], network: Network, name: Hashable) -> float:
+def _work_of(executor: Executor, network: Network, name: Hashable) -> float:
     """Returns the duration of a player's next move, relative to `network.compute`."""
-    work = players[name].next_work()
+    work = executor.next_work(name)
     if work.idle:
         return 0.0
     if network.example_time is None or not work.examples:

@@ -5,7 +5,7 @@ from collections import deque
 from collections.abc import Sequence
 from typing import final
 
-from ....agents import Message
+from .transfers import Payload
 from .world import Delivery
 
 
@@ -21,7 +21,7 @@ class Traffic:
         self._message_size = message_size
         self._messages = 0
         self._bytes = 0
-        self._unsized: deque[Message] = deque()  # Their sizes are known once their rows are generated.
+        self._unsized: deque[Payload] = deque()  # Their sizes are known once their rows are generated.
 
     def add(self, deliveries: Sequence[Delivery]) -> None:
         """Counts the messages that have arrived at one moment."""

@@ -1,10 +1,27 @@
 """A message or a pull request in transit."""
 
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, final
+from typing import Any, Protocol, TypeAlias, final
 
-from ....agents import Message
+
+class Payload(Protocol):
+    """What the network needs of a `Message`. If the players are in other processes, it carries only a ticket."""
+
+    @property
+    def nbytes(self) -> int:
+        """The size in bytes."""
+
+    @property
+    def size_is_pending(self) -> bool:
+        """Whether reading `nbytes` would wait for the sender's model."""
+
+    def state(self) -> list[Any]:
+        """Returns the form in which a checkpoint stores the payload."""
+
+
+RestorePayload: TypeAlias = Callable[[Hashable, Sequence[Any]], Payload]
+"""A function that restores a payload from its sender and its `state()`."""
 
 
 @final
@@ -23,7 +40,7 @@ class Transfer:
 
     sender: Hashable
     receiver: Hashable
-    message: Message | None
+    message: Payload | None
     sent: int = 0
     round: int = 0
     lost: bool = False
@@ -38,7 +55,9 @@ class Transfer:
         return content, [self.sent, self.round, self.lost]
 
     @staticmethod
-    def from_state(names: Sequence[Hashable], content: Sequence[Any], fields: Sequence[Any]) -> "Transfer":
+    def from_state(
+        names: Sequence[Hashable], content: Sequence[Any], fields: Sequence[Any], payload: RestorePayload
+    ) -> "Transfer":
         """Restores a transfer from its `state()`."""
         sender, receiver = names[content[0]], names[content[1]]
-        return Transfer(sender, receiver, Message.from_state(sender, content[2:]) if content[2:] else None, *fields)
+        return Transfer(sender, receiver, payload(sender, content[2:]) if content[2:] else None, *fields)

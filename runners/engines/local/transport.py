@@ -12,7 +12,7 @@ from ...network.durations import Duration
 from ...network.settings import Link, Network
 from .event_queue import DELIVER, REQUEST, EventQueue
 from .shared_links import SharedLinks
-from .transfers import Transfer
+from .transfers import RestorePayload, Transfer
 from .waiting import Waiting
 
 Edge: TypeAlias = tuple[Hashable, Hashable]
@@ -158,7 +158,7 @@ class Transport:
             **({} if self._shared is None else {"shared": self._shared.state()}),
         }
 
-    def load(self, state: Mapping[str, Any]) -> None:
+    def load(self, state: Mapping[str, Any], payload: RestorePayload) -> None:
         """Restores the state of the transport from the result of `state()`."""
         names = list(self._order)
         self.cut = {(names[a], names[b]) for a, b in state["cut"]}
@@ -168,7 +168,7 @@ class Transport:
             path = self._new_path((names[a], names[b]))
             path.turn, path.last_arrival = turns.get((a, b), 0), arrivals.get((a, b), 0.0)
         if self._shared is not None:
-            self._shared.load(state["shared"], names)
+            self._shared.load(state["shared"], names, payload)
 
 
 @dataclass(eq=False, slots=True)

@@ -13,7 +13,7 @@ from typing import Any, Literal, TypeAlias, final, get_args
 from ..compatibility import Setup
 from ..usage import Usage
 from .event_queue import BEGIN, EventQueue
-from .transfers import Transfer
+from .transfers import RestorePayload, Transfer
 
 Mode: TypeAlias = Literal["asynchronous", "synchronous", "neighbours"]
 """The rule for waiting before the next move: no waiting, a global barrier, or a barrier among neighbours."""
@@ -131,13 +131,13 @@ class Waiting:
             "held": [list(transfer.state(order)) for held in self._held.values() for transfer in held],
         }
 
-    def load(self, state: Mapping[str, Any], names: Sequence[Hashable]) -> None:
+    def load(self, state: Mapping[str, Any], names: Sequence[Hashable], payload: RestorePayload) -> None:
         """Restores the waiting players and the held messages from the result of `state()`."""
         self.computing, self._ready = ({names[k] for k in state[key]} for key in ("computing", "ready"))
         self.completed, self.round_of = state["completed"], dict(zip(names, state["round_of"], strict=True))
         self._held = {player: [] for player in names}
         for content, fields in state["held"]:
-            self.hold(Transfer.from_state(names, content, fields))
+            self.hold(Transfer.from_state(names, content, fields, payload))
 
 
 @final
@@ -247,9 +247,9 @@ class GlobalBarrier(Waiting):
         serving = {"awaited": self.awaited} if self.awaited < 0 else {}
         return {**super().state(), "round": self.round, "pending": self._pending, "ends": self._ends, **serving}
 
-    def load(self, state: Mapping[str, Any], names: Sequence[Hashable]) -> None:
+    def load(self, state: Mapping[str, Any], names: Sequence[Hashable], payload: RestorePayload) -> None:
         """Restores the barrier from the result of `state()`."""
-        super().load(state, names)
+        super().load(state, names, payload)
         self.round, self._pending, self._ends = state["round"], state["pending"], state["ends"]
         self.awaited = state.get("awaited", self.round)
 
@@ -393,9 +393,9 @@ class NeighbourBarrier(Waiting):
             "ends": [self._ends.get(player) for player in (*self._order, None)],
         }
 
-    def load(self, state: Mapping[str, Any], names: Sequence[Hashable]) -> None:
+    def load(self, state: Mapping[str, Any], names: Sequence[Hashable], payload: RestorePayload) -> None:
         """Restores the barrier from the result of `state()`."""
-        super().load(state, names)
+        super().load(state, names, payload)
         self._done = {player: k for player, k in zip(names, state["done"], strict=True) if k is not None}
         self._total = sum(self._done.values())
         self._pending = {p: Counter(dict(pairs)) for p, pairs in zip(names, state["pending"], strict=True)}

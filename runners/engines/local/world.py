@@ -7,13 +7,12 @@ from functools import cache
 from operator import itemgetter
 from typing import Any, TypeAlias, final
 
-from ....agents import Message
 from ....agents.streams import stream
 from ....topology import GraphSequence
 from ...network.durations import CheckedDuration, Duration, identity_of
 from ...network.settings import Link, Network
 from .event_queue import BEGIN, CHANGE, DELIVER, MOVE, OBSERVE, REQUEST, SERVE, TRANSMIT, EventQueue
-from .transfers import Transfer
+from .transfers import Payload, RestorePayload, Transfer
 from .transport import Transport
 from .waiting import GlobalBarrier, Mode, NeighbourBarrier, Waiting
 
@@ -25,8 +24,8 @@ pairs of the requesting player and its neighbour. For `deliver`, the data is a l
 `graph` has no data, and means that the graph has changed. The new graph is the graph at time `World.graph_at`.
 """
 
-Delivery: TypeAlias = tuple[Hashable, Hashable, Message, int]
-"""The sender, the receiver, the message, and the number of moves that the receiver has made since it was sent."""
+Delivery: TypeAlias = tuple[Hashable, Hashable, Any, int]
+"""The sender, the receiver, the `Payload`, and the number of moves that the receiver has made since it was sent."""
 
 _KINDS = {MOVE: "move", REQUEST: "request", DELIVER: "deliver", TRANSMIT: "transmit", BEGIN: "begin"}
 _KINDS[SERVE] = "request"
@@ -276,7 +275,7 @@ class World:
             for t in transfers
         ]
 
-    def send(self, sender: Hashable, messages: Iterable[tuple[Hashable, Message]], *, answer: bool = False) -> None:
+    def send(self, sender: Hashable, messages: Iterable[tuple[Hashable, Payload]], *, answer: bool = False) -> None:
         """Schedules the delivery of messages to their receivers.
 
         `answer` is whether the messages answer a pull request. An answer belongs to the round of the requesting player,
@@ -479,46 +478,48 @@ class World:
         kind, *data = event if what == CHANGE else (_KINDS[what], *event)
         return kind, [*(self._order[player] for player in data[: _PLAYERS_IN[kind]]), *data[_PLAYERS_IN[kind] :]], []
 
-    def _restored(self, names: Sequence[Hashable], kind: str, saved: Sequence[Any], fields: Sequence[Any]) -> Any:
+    def _restored(
+        self, names: Sequence[Hashable], kind: str, saved: Sequence[Any], fields: Sequence[Any], payload: RestorePayload
+    ) -> Any:
         """Rebuilds a pending event from the form in which `_saved` stored it in a checkpoint."""
         if kind == "transmit":
             return saved[0]
         if kind == "begin":
             return None if saved[0] is None else names[saved[0]]
         if kind in ("request", "deliver"):
-            one = Transfer.from_state(names, saved, fields)
+            one = Transfer.from_state(names, saved, fields, payload)
             if not self._instant:
                 return one
             return (one.sender, one.receiver) if kind == "request" else (one.sender, one.receiver, one.message, 0)
         data = *(names[k] for k in saved[: _PLAYERS_IN[kind]]), *saved[_PLAYERS_IN[kind] :]
         return data if kind == "move" else (kind, *data)
 
-    def load(self, state: Mapping[str, Any]) -> None:
+    def load(self, state: Mapping[str, Any], payload: RestorePayload) -> None:
         """Restores the `state()` of a world with the same game, seed and network."""
         names = list(self._order)
         self.progress = state["progress"]
         self.graph_at = state["graph_at"]
         self.counts.clear()
         self.counts.update(state["counts"])
-        self._load_queue(state, names)
+        self._load_queue(state, names, payload)
         self._load_presence(state["presence"], names)
         for player, pace, wire in zip(names, state["pace"], state["wire"], strict=True):
             self._pace(player).bit_generator.state = pace
             self._wire(player).bit_generator.state = wire
         self._turn = dict(zip(names, state["turn"], strict=True))
-        self._transport.load(state)
+        self._transport.load(state, payload)
         if self._waiting is not None:
-            self._waiting.load(state["waiting"], names)
+            self._waiting.load(state["waiting"], names, payload)
         if self._postponed is not None:
             self._postponed = {names[k]: [names[j] for j in asked] for k, *asked in state.get("postponed", ())}
         for one, saved in zip(self._instances.values(), state.get("durations", ()), strict=True):
             one.plugin.load(saved, "any", int(self.time))
 
-    def _load_queue(self, state: Mapping[str, Any], names: Sequence[Hashable]) -> None:
+    def _load_queue(self, state: Mapping[str, Any], names: Sequence[Hashable], payload: RestorePayload) -> None:
         self._queue.reset(state["time"])
         for at, priority, k, kind, saved in sorted(state["queue"], key=itemgetter(0, 1, 2)):
             fields = () if self._instant else state["transit"][k]
-            self._queue.at(at, priority).append(self._restored(names, kind, saved, fields))
+            self._queue.at(at, priority).append(self._restored(names, kind, saved, fields, payload))
         if self._graphs is not None and not isinstance(self._waiting, GlobalBarrier):
             # An extended run has graph changes that the saved run had not scheduled.
             known = max([self.graph_at, *(saved[0] for *_, kind, saved in state["queue"] if kind == "graph")])

@@ -8,7 +8,8 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import blueprints
-from nashgossip.agents.exchange.interface import Exchanger, Work
+from nashgossip.agents.exchange.interface import Exchanger
+from nashgossip.agents.forecast import Forecast, Work
 from nashgossip.agents.sender import Speaker
 from nashgossip.games import Game, Gaussian, PlayerSpec
 from nashgossip.runners import Network, rounds, virtual
@@ -47,6 +48,9 @@ class Maximum(Exchanger):
 
     def next_work(self, player):
         return Work(examples=100)
+
+    def forecast(self, player):
+        return Forecast(self.next_work(player))
 
     def state(self, player):
         return {"largest": self.largest, **self.speaker.state()}

@@ -33,6 +33,8 @@ class Layout:
         deployment: the number of players per process, and the failure policy.
         graphs: a sequence of graphs that replace the game's own graph.
         synchronous: whether the actors play in rounds.
+        simulated: whether the actors play in simulated time. They then roll back together, as in rounds, and learn of
+            other graphs from the scheduler.
 
     Attributes:
         homes: a mapping from each player to the number of its actor.
@@ -52,8 +54,11 @@ class Layout:
         graphs: GraphSequence | None = None,
         *,
         synchronous: bool = False,
+        simulated: bool = False,
     ) -> None:
-        self.deployment, self.synchronous = deployment, synchronous
+        self.deployment = deployment
+        self.synchronous = synchronous or simulated
+        self.simulated = simulated
         self.game, self._seed = game, seed
         self.server = server_of(game)
         self.pulls = self.server is not None or any(spec.gossip.pulls for spec in game.specs.values())
@@ -148,9 +153,11 @@ class Layout:
         `services` holds three functions that the actor calls. `find` returns the handle of another actor, `put` stores
         a large payload, and `restarted` returns whether the actor replaces a process that died.
         """
-        deployment, name = self.deployment, f"actor-{index:05d}"
+        deployment = self.deployment
         here = [[row[self._positions[p]] for p in self._members[index]] for row in self._blueprints_by_graph]
         involved = {p for row in here for one in row for p in (one.name, *one.neighbours, *one.listeners)}
+        if self.simulated:
+            involved = set(self.homes)
         positions = {p: self._positions[p] for p in sorted(involved, key=self._positions.__getitem__)}
         storage, kept = deployment.storage, deployment.persistence.kept
         return HostPlan(
@@ -166,14 +173,31 @@ class Layout:
             pulls=self.pulls,
             policy=deployment.on_failure,
             restarts=deployment.restarts,
-            store=None if storage is None else CheckpointStore(storage / "checkpoints", name),
+            store=self.store(index),
             checkpoint_seconds=deployment.checkpoint_seconds,
-            log=None if storage is None else Journal(storage / "logs" / f"{name}.jsonl"),
+            log=None if storage is None else Journal(storage / "logs" / f"{_name(index)}.jsonl"),
             archive=None if kept is None else kept.among(involved if self.server is None else self.homes),
             graph_index=self.first_graph,
             trusted=trusted(),
+            simulated=self.simulated,
             **services,
         )
+
+    def store(self, index: int) -> CheckpointStore | None:
+        """Returns the checkpoints of the actor with this index, or None if the run has no storage."""
+        storage = self.deployment.storage
+        return None if storage is None else CheckpointStore(storage / "checkpoints", _name(index))
+
+    @property
+    def _sharing(self) -> int | None:
+        """The argument `sharing` of `blueprints`, which limits the threads of a model.
+
+        Ray already limits a process to the CPUs that it requested. The number of threads can change rounding, so
+        simulated time keeps the limit of `virtual`, unless the user has requested CPUs.
+        """
+        requests = [self.deployment.cpus, *(own.cpus for own in self.deployment.players.values())]
+        wants_threads = any(cpus is not None and cpus > 1 for cpus in requests)
+        return None if self.simulated and not wants_threads else 1
 
     @cached_property
     @allocating_in_bulk()
@@ -181,6 +205,9 @@ class Layout:
         built = dict[Any, Sequence[Blueprint]]()
         for graph in dict.fromkeys(self._graphs):  # A cycle repeats its graphs.
             played = self.game if graph is self.game.graph else game_on(self.game, graph)
-            # Ray limits the threads of a process to the CPUs that it requested.
-            built[graph] = blueprints(played, self._seed, self.deployment.source, sharing=1)
+            built[graph] = blueprints(played, self._seed, self.deployment.source, sharing=self._sharing)
         return [built[graph] for graph in self._graphs]
+
+
+def _name(index: int) -> str:
+    return f"actor-{index:05d}"

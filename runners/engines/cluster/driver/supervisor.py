@@ -1,28 +1,25 @@
 """The supervisor, which starts, directs, observes and stops the actors of a run."""
 
 import contextlib
-import logging
 import time
-from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from functools import partial
 from typing import Any, final
 
 import numpy as np
-import ray
 from numpy.typing import NDArray
 
-from .....agents import Player
-from .....agents.actors.plan import Report, tell
+from .....agents.actors.plan import Report
 from .....agents.garbage import allocating_in_bulk
 from .....agents.metrics.view_table import ViewTable
-from .....games import Batch
-from ....storage.journal import Journal
-from ...observation import Measurements, Observation, measured
+from ...observation import Measurements, Observation
 from ..errors import StoreError, named
 from .actors import ActorPool, Lost, Rollback, Silent, ready_of
 from .counts import Counts
 from .failures import FailurePolicy
+from .journal import DriverJournal
+from .queries import Queries
 from .views import LatestViews
 
 _ANSWER_S, _ANSWER_PER_PLAYER_S = 2.0, 2e-4
@@ -63,11 +60,10 @@ class Supervisor:
         layout, deployment = pool.layout, pool.layout.deployment
         self._game, self._layout, self._pool, self._synchronous = layout.game, layout, pool, layout.synchronous
         self._measurements, self._budget, self._keep_states = measurements, moves, keep_states
-        self._measures_at_start = bool(measurements.rows) or measurements.test is not None
         self._patience, self._storage = deployment.patience, deployment.storage
         self._persistence = deployment.persistence
-        self._log = None if self._storage is None else Journal(self._storage / "logs" / "laboratory.jsonl")
-        self._tell = partial(tell, self._log, "laboratory")
+        self.journal = DriverJournal(self._storage)
+        self._tell = self.journal.tell
         self._policy = FailurePolicy(pool, self._tell)
         self.graph_index = layout.first_graph
         earlier, players = layout.absent[: self.graph_index], len(self._game.graph)
@@ -83,12 +79,7 @@ class Supervisor:
         self._processes: dict[int, int] = {}  # actor → its process, which changes if the actor was restarted
         self._parcels: dict[int, list[Any]] = {}  # actor → references to its incoming messages for the next phase
         self._listening = layout.listening if layout.synchronous else []
-        tests = {player: rows for player in self._game.players if (rows := measurements.test_of(player)) is not None}
-        distinct = {id(rows): rows for rows in tests.values()}  # players may share their test rows
-        references = {key: ray.put(rows) for key, rows in distinct.items()}
-        self._tests: dict[int, dict[Hashable, Any]] = {}  # by actor and player
-        for player, own in tests.items():
-            self._tests.setdefault(layout.homes[player], {})[player] = references[id(own)]
+        self._queries = Queries(layout, measurements, moves)
 
     # --- the start and the end ------------------------------------------------------------------------------------
 
@@ -137,7 +128,7 @@ class Supervisor:
         if self._storage is None:
             return False
         try:
-            if number != 0 or self._measures_at_start:  # Otherwise nothing has changed since `begin` saved it.
+            if number != 0 or self._queries.measures_at_start:  # Otherwise `begin` has saved this state.
                 self.call("save", number)
         except StoreError as error:
             if not last:
@@ -297,19 +288,6 @@ class Supervisor:
         except Silent as error:
             self._policy.give_up(self._layout.players_of(*error.indices))
 
-    def _in_order(self, parts: Iterable[Mapping[Hashable, Any]]) -> dict[Hashable, Any]:
-        """Merges the results of the actors into one mapping, whose players are in the order of the game."""
-        answers: dict[Hashable, Any] = {}
-        for part in parts:
-            answers.update(part)
-        return {p: answers[p] for p in self._game.players if p in answers}
-
-    def warned(self, warning: str) -> None:
-        """Writes a warning from Ray to the run's event log, or to Python's `logging` if the run has no event log."""
-        if self._log is None:
-            logging.getLogger(__name__).info("Ray: %s", warning)
-        self._tell("ray", level="warning", cause=warning)
-
     # --- reports --------------------------------------------------------------------------------------------------
 
     def follow(self, *, thorough: bool) -> None:
@@ -411,45 +389,22 @@ class Supervisor:
         views = self._views.observe(self.counts, self._layout.present(self.graph_index))
         if not self._synchronous:  # An actor cannot know how many moves a player made while a message was in transit.
             views = replace(views, staleness_since_sent=np.full(len(views), np.nan))
-        states = "state" if self._persistence.whole_states else "models"
         return Observation(
             time=now,
             players=views,
             **{name: totals[name] for name in ("seconds", "messages", "bytes", "undelivered")},
             close=close,
             **(self._measure(first=first, last=last) if close else {}),
-            states=self._in_order(self.call(states).values()) if last and self._keep_states else {},
+            states=self._queries.states(self.call) if last and self._keep_states else {},
             aside=self._policy.causes,
         )
 
     def _measure(self, *, first: bool, last: bool) -> dict[str, Any]:
-        """Measures the players inside their actors, and returns the results as fields of an `Observation`.
-
-        Each actor calls the function `measured` separately for each of its players.
-        """
-        if first and not self._measures_at_start:
+        """Measures the players inside their actors, and returns the results as fields of an `Observation`."""
+        if first and not self._queries.measures_at_start:
             return {}
-        without_tests = replace(self._measurements, test=None)
-        states = self._layout.deployment.source is None  # a driver without rows gets only aggregates
-        personal = sum(spec.personal is not None for spec in self._game.specs.values())
-
-        # Ray sends this function by value, with all that it refers to: it must not refer to `self`.
-        def ask(player: Player, tests: Mapping[Hashable, int], *rows: Batch | Sequence[Batch]) -> dict[str, Any]:
-            test = {player.name: rows[tests[player.name]]} if player.name in tests else None
-            asked = replace(without_tests, test=test)
-            return measured({player.name: player}, asked, first=first, last=last, states=states, personal=personal > 0)
-
-        def arguments(index: int) -> tuple[Any, ...]:
-            tests = self._tests.get(index, {})
-            distinct = list(dict.fromkeys(tests.values()))  # Ray resolves only references that are arguments themselves
-            return ask, {p: distinct.index(rows) for p, rows in tests.items()}, *distinct
-
         self.collect()
-        fields: dict[str, Any] = {"samples": dict.fromkeys(self._game.players)} if self._measurements.rows else {}
-        # A requested baseline repeats all moves of a player within this one call.
-        repeated = self._budget if last and self._measurements.baseline is True else 0
-        repeated += 0 if first else personal  # One actor may have to train all personal models.
-        answers = self.call("measure_fields", each=arguments, patience=self._patience * (1 + repeated)).values()
-        for name in dict.fromkeys(name for answer in answers for name in answer):
-            fields.setdefault(name, {}).update(self._in_order(answer.get(name, {}) for answer in answers))
+        fields = self._queries.measure(self.call, first=first, last=last)
+        if self._measurements.rows:
+            fields["samples"] = dict.fromkeys(self._game.players) | fields.get("samples", {})
         return fields

@@ -1,0 +1,226 @@
+"""Computes the steps of the players of one process."""
+
+import time
+from collections import deque
+from collections.abc import Hashable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple, final
+
+from ...deferred_calls import DeferredCalls
+from ...forecast import Outline
+from ...messages import Message
+from ...player import Player
+from ..host import Host
+from ..plan import HostPlan
+from ..transport import LARGE
+from .step_queue import StepQueue
+from .steps import AnswerStep, ConnectStep, Key, MoveStep, Order, Pulse, ReceiveStep, Reply, Step, needs_outline
+
+_TOGETHER = 128
+"""The largest number of light moves that are computed in one batch."""
+
+_SLICE_S = 0.005
+"""The seconds after which `Worker.work` returns at the next opportunity, so that other processes get their messages."""
+
+
+class Letter(NamedTuple):
+    """A message for one or more players of a process. `content` is its saved form, or a reference to that."""
+
+    sender: Hashable
+    keys: list[Key]
+    content: Any
+
+
+@dataclass(eq=False)
+class Output:
+    """The letters for each other actor, and the replies to the finished orders by their numbers."""
+
+    letters: dict[int, list[Letter]] = field(default_factory=dict)
+    replies: dict[int, Reply] = field(default_factory=dict)
+
+
+class _Sent(NamedTuple):
+    order: int
+    step: MoveStep | AnswerStep
+    messages: Sequence[tuple[Hashable, Message]]
+    requests: tuple[Hashable, ...]
+
+
+@final
+class Worker:
+    """Lets players move, answer and receive, as orders and letters come in.
+
+    Only exponential families are batched, which changes no bit of their results. A batch of networks would round
+    differently, so results would depend on the processes and their timing.
+
+    Attributes:
+        inbox: the orders, in their sequence, and the letters of other actors. Another thread may append to it.
+        pulse: the progress. Another thread may read it.
+    """
+
+    def __init__(self, plan: HostPlan, host: Host) -> None:
+        self._plan = plan
+        self._host = host
+        self._queue = StepQueue()
+        self._replies: dict[int, Reply] = {}
+        self._steps_left: dict[int, int] = {}  # by order
+        self.inbox: deque[Order | Letter] = deque()
+        self.pulse = Pulse(0, ())
+
+    @property
+    def has_work(self) -> bool:
+        """Whether `work` would do anything."""
+        return bool(self.inbox or self._queue)
+
+    def work(self) -> Output:
+        """Computes steps for a moment, or until none is ready.
+
+        Raises:
+            ModelError: a model failed.
+        """
+        output = Output()
+        until = time.monotonic() + _SLICE_S
+        self._read_inbox()
+        while self._queue:
+            for sent in self._compute_batch():
+                self._report(sent)
+                self._post(sent, output)
+            if time.monotonic() > until:
+                break
+        self.pulse = Pulse(self.pulse.steps, ())
+        for order in [order for order, left in self._steps_left.items() if not left]:
+            del self._steps_left[order]
+            output.replies[order] = self._replies.pop(order)
+        return output
+
+    def state(self) -> dict[str, Any]:
+        """Returns the players and the messages in transit to them. No step may be left."""
+        self._read_inbox()
+        positions = self._plan.positions
+        players = self._host.players.values()
+        messages = _by_message(self._queue.in_transit()).items()
+        return {
+            "players": [[positions[one.name], one._state(unused_streams=False), one.logged] for one in players],
+            "messages": [[positions[one.sender], list(map(list, keys)), self._saved(one)] for one, keys in messages],
+        }
+
+    def load(self, state: Mapping[str, Any]) -> None:
+        """Restores those players of any worker's `state()` that are now in this process, and their messages."""
+        names = {position: name for name, position in self._plan.positions.items()}
+        here = self._host.players
+        for position, saved, log in state["players"]:
+            if (player := here.get(names[position])) is not None:
+                player.load(saved)
+                player.logged = log
+        for sender, keys, content in state["messages"]:
+            own = [(serial, k, receiver) for serial, k, receiver in keys if names[receiver] in here]
+            self._open(Letter(names[sender], own, content))
+
+    def _read_inbox(self) -> None:
+        while self.inbox:
+            item = self.inbox.popleft()
+            if isinstance(item, Letter):
+                self._open(item)
+            else:
+                self._queue.add(item)
+                self._replies[item.number] = Reply()
+                self._steps_left[item.number] = len(item.steps)
+
+    def _open(self, letter: Letter) -> None:
+        message = Message.from_state(letter.sender, letter.content)  # Each receiver validates it.
+        for key in letter.keys:
+            self._queue.put(key, message)
+
+    def _compute_batch(self) -> list[_Sent]:
+        """Computes steps up to the first move or answer that is not light, and returns what they have sent."""
+        batch: list[_Sent] = []
+        with DeferredCalls():
+            while self._queue and len(batch) < _TOGETHER:
+                order, step, message = self._queue.pop()
+                self.pulse = Pulse(self.pulse.steps + 1, (step.player,))
+                self._steps_left[order] -= 1
+                sent = self._compute(order, step, message)
+                if sent is None:
+                    continue
+                batch.append(sent)
+                for key, own in self._addressed(sent).get(self._plan.index, ()):
+                    self._queue.put(key, own)
+                if not _is_light(self._host.players[step.player]):
+                    break
+        return batch
+
+    def _compute(self, order: int, step: Step, message: Message | None) -> _Sent | None:
+        player = self._host.players[step.player]
+        if isinstance(step, ReceiveStep):
+            assert message is not None  # The queue holds the step back until then.
+            player.receive(message, step.in_transit)
+            if player.audited and player.sends_rows:
+                self._host.record(message.sender, player.name, message)
+        elif isinstance(step, MoveStep):
+            return self._move(order, step, player)
+        elif isinstance(step, AnswerStep):
+            answer = player.answer(step.asker)
+            return _Sent(order, step, [] if answer is None else [(step.asker, answer)], ())
+        elif isinstance(step, ConnectStep):
+            step.connection.apply(player, step.graph)
+        else:
+            self._replies[order].forecasts[player.name] = player.forecast()
+        return None
+
+    def _move(self, order: int, step: MoveStep, player: Player) -> _Sent:
+        player.offline = step.offline
+        player.learn(step.number)
+        move = player.publish(step.number)
+        for observer, rows in move.revealed:
+            self._host.record(player.name, observer, rows)
+        return _Sent(order, step, (*move.messages.items(), *move.more), move.requests)
+
+    def _report(self, sent: _Sent) -> None:
+        """Checks what was sent against its forecast, and adds to the reply what the scheduler lacks."""
+        step = sent.step
+        receivers = tuple(receiver for receiver, _ in sent.messages)
+        outline = Outline(receivers, tuple(message.nbytes for _, message in sent.messages), sent.requests)
+        if step.expected is not None and not outline.fits(step.expected):
+            raise RuntimeError(
+                f"player {step.player} sent {outline}, expected the forecast {step.expected}; please report this "
+                "fault, and use the runner 'virtual' meanwhile"
+            )
+        if needs_outline(step):
+            self._replies[sent.order].outlines[step.serial] = outline
+
+    def _addressed(self, sent: _Sent) -> dict[int, list[tuple[Key, Message]]]:
+        """Returns the messages with their keys, by the actor of their receiver."""
+        by_home: dict[int, list[tuple[Key, Message]]] = {}
+        for k, (receiver, message) in enumerate(sent.messages):
+            key = sent.step.serial, k, self._plan.positions[receiver]
+            by_home.setdefault(self._plan.homes[receiver], []).append((key, message))
+        return by_home
+
+    def _post(self, sent: _Sent, output: Output) -> None:
+        """Adds the letters for other actors to the output. One copy of a large message serves all of them."""
+        contents: dict[Message, Any] = {}
+        for home, addressed in self._addressed(sent).items():
+            if home == self._plan.index:
+                continue
+            for message, keys in _by_message(addressed).items():
+                if message not in contents:
+                    saved = self._saved(message)
+                    contents[message] = saved if message.nbytes < LARGE else self._plan.put(saved)
+                output.letters.setdefault(home, []).append(Letter(message.sender, keys, contents[message]))
+
+    def _saved(self, message: Message) -> list[Any]:
+        """Returns a form of the message that `Message.from_state` reads."""
+        if self._plan.archive is not None:  # An audit needs the rows even if the receiver never unpacks them.
+            return message.state()
+        return list(message.wire()[1:])
+
+
+def _is_light(player: Player) -> bool:
+    return player.spec.model is None and player.exchanger.network is None
+
+
+def _by_message(addressed: Iterable[tuple[Key, Message]]) -> dict[Message, list[Key]]:
+    keys: dict[Message, list[Key]] = {}
+    for key, message in addressed:
+        keys.setdefault(message, []).append(key)
+    return keys

@@ -1,0 +1,140 @@
+"""The choice of the peers to which a player sends messages and pull requests."""
+
+import copy
+from collections.abc import Callable, Hashable, Iterable, Mapping
+from operator import index
+from typing import Any, Literal, TypeAlias, final
+
+import numpy as np
+
+from ..games import Gossip
+from ..games.peer_sampling import ByPosition, PeerContext, PeerSampler, at_random, load_sampler, round_robin
+from .plugins import Plugin
+
+Addressees: TypeAlias = tuple[tuple[Hashable, ...], tuple[Hashable, ...]]
+"""The receivers of a move's messages, and the neighbours that get its pull requests."""
+
+
+@final
+class PeerChoice:
+    """Applies a player's gossip policy and its peer sampler.
+
+    Arguments:
+        streams: the player's random streams by purpose, of which only `gossip` is used.
+        ages: a function that returns the age of each sender's newest message at a given move.
+    """
+
+    def __init__(
+        self,
+        name: Hashable,
+        gossip: Gossip,
+        streams: Mapping[str, np.random.Generator],
+        ages: Callable[[int], Mapping[Hashable, int]],
+    ) -> None:
+        self._name = name
+        self._gossip = gossip
+        self._streams = streams
+        self._ages = ages
+        self._sampler: Plugin | None = None  # The default without a fan-out takes all peers, and is not called.
+        if gossip.fan_out is not None or gossip.order != "random":
+            self._sampler = Plugin("peer sampler", load_sampler(gossip.order))
+        self._move = 0
+        self._turns = {"listeners": 0, "neighbours": 0}
+
+    def use_sampler(self, sampler: PeerSampler) -> None:
+        """Replaces the peer sampler of the gossip policy."""
+        self._sampler = Plugin("peer sampler", sampler, shared=False)
+
+    def addressees(
+        self, number: int, listeners: Iterable[Hashable], neighbours: Iterable[Hashable]
+    ) -> Addressees | None:
+        """Chooses the peers of move `number`. Returns None if the gossip policy skips this move."""
+        gossip = self._gossip
+        self._move = number
+        due = number == 0 if gossip.every is None else number % gossip.every == 0
+        if not due:
+            return None
+        if gossip.echo:
+            neighbours = [other for other in neighbours if other != self._name]
+        requests = self._choose("neighbours", tuple(neighbours)) if gossip.pulls else ()
+        receivers = self._choose("listeners", tuple(listeners)) if gossip.pushes else ()
+        return receivers, requests
+
+    def receivers(self, number: int, listeners: Iterable[Hashable]) -> tuple[Hashable, ...]:
+        """Chooses the players to which move `number` pushes a message."""
+        self._move = number
+        return self._choose("listeners", tuple(listeners))
+
+    def detached(self) -> "PeerChoice | None":
+        """Returns a copy that makes the same future choices without the player.
+
+        The result is None for a sampler that is not built in, because it may depend on the received messages.
+        """
+        if self._sampler is not None and self._sampler.function not in (at_random, round_robin):
+            return None
+        other = copy.copy(self)
+        other._streams = {} if self._sampler is None else {"gossip": copy.deepcopy(self._streams["gossip"])}
+        other._ages = _no_ages
+        other._turns = dict(self._turns)
+        return other
+
+    def state(self) -> dict[str, Any]:
+        """Returns the state for a checkpoint, without the random stream."""
+        sampler = {} if self._sampler is None else self._sampler.state(self._name, self._move)
+        if isinstance(sampler, dict) and not sampler:
+            return {"turns": dict(self._turns)}
+        return {"sampler": sampler, "turns": dict(self._turns)}
+
+    def load(self, state: Mapping[str, Any]) -> None:
+        """Restores a result of `state()`. The number of moves is read from a further entry `moves`, if there is one."""
+        self._turns = {side: index(state["turns"][side]) for side in self._turns}
+        self._move = state.get("moves", 0)
+        if self._sampler is not None:
+            self._sampler.load(state.get("sampler", {}), self._name, self._move)
+
+    def _choose(self, side: str, peers: tuple[Hashable, ...]) -> tuple[Hashable, ...]:
+        """Calls the peer sampler, validates its result, and returns the chosen peers.
+
+        `side` is `listeners` to choose the receivers of a message, or `neighbours` to choose the players that are sent
+        a pull request.
+        """
+        sampler = self._sampler
+        name = self._name
+        move = self._move
+        if sampler is None or not peers:
+            return peers
+        count = min(self._gossip.fan_out or len(peers), len(peers))
+        turn = self._turns[side]
+        action: Literal["send", "ask"] = "send" if side == "listeners" else "ask"
+        context = PeerContext(name, move, action, peers, count, turn, self._streams["gossip"], self._ages)
+        result = sampler.call(name, move, context)
+        if count < len(peers):
+            self._turns[side] = (turn + count) % len(peers)
+        chosen = self._named_peers(result, peers, sampler)
+        if len(chosen) > count and not isinstance(sampler.function, ByPosition):
+            raise sampler.error(name, move, f"it returned {len(chosen)} peers, expected at most the fan-out of {count}")
+        return chosen
+
+    def _named_peers(self, result: Any, peers: tuple[Hashable, ...], sampler: Plugin) -> tuple[Hashable, ...]:
+        """Returns the distinct peers that the result of a sampler names. The result is one name or several."""
+        # Names are looked up, because a NumPy integer is equal to the node that it stands for but is another type.
+        known = {peer: peer for peer in peers}
+
+        def is_peer(value: Any) -> bool:
+            try:
+                return value in known
+            except TypeError:
+                return False
+
+        single = is_peer(result) or isinstance(result, str) or not np.iterable(result)
+        names = [result] if single else list(result)
+        for one in names:
+            if not is_peer(one):
+                listed = ", ".join(map(repr, peers[:10]))
+                cause = f"it returned {one!r:.60}, which is not among the peers ({listed})"
+                raise sampler.error(self._name, self._move, cause)
+        return tuple(dict.fromkeys(known[one] for one in names))
+
+
+def _no_ages(move: int) -> dict[Hashable, int]:
+    return {}

@@ -1,0 +1,78 @@
+"""Measures players inside their actors, and fetches their final states."""
+
+from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
+from dataclasses import replace
+from typing import Any, TypeAlias, final
+
+import ray
+
+from .....agents import Player, State
+from .....games import Batch
+from ...observation import Measurements, measured
+from .layout import Layout
+
+Call: TypeAlias = Callable[..., Mapping[int, Any]]
+"""A function that calls a method on all actors, like `ActorPool.call`, and handles their failures."""
+
+
+@final
+class Queries:
+    """Asks all actors side by side, and merges their answers in the order of the game.
+
+    Arguments:
+        moves: the length of the run, in moves per player.
+
+    Attributes:
+        measures_at_start: whether the measurement before the first move computes anything.
+    """
+
+    def __init__(self, layout: Layout, measurements: Measurements, moves: int) -> None:
+        self._layout = layout
+        self._measurements = measurements
+        self._moves = moves
+        self.measures_at_start = bool(measurements.rows) or measurements.test is not None
+
+        tests = {player: rows for player in layout.game.players if (rows := measurements.test_of(player)) is not None}
+        distinct = {id(rows): rows for rows in tests.values()}  # Players may share their test rows.
+        references = {key: ray.put(rows) for key, rows in distinct.items()}
+        self._tests: dict[int, dict[Hashable, Any]] = {}  # by actor and player
+        for player, own in tests.items():
+            self._tests.setdefault(layout.homes[player], {})[player] = references[id(own)]
+
+    def measure(self, call: Call, absent: Collection[Hashable] = (), *, first: bool, last: bool) -> dict[str, Any]:
+        """Calls `measured` for each player that is not absent, and returns the fields of an `Observation`."""
+        deployment = self._layout.deployment
+        without_tests = replace(self._measurements, test=None)
+        states = deployment.source is None  # A driver without rows gets only aggregates.
+        personal = sum(spec.personal is not None for spec in self._layout.game.specs.values())
+
+        # Ray sends this function by value, with all that it refers to: it must not refer to `self`.
+        def ask(player: Player, tests: Mapping[Hashable, int], *rows: Batch | Sequence[Batch]) -> dict[str, Any]:
+            if player.name in absent:
+                return {}
+            test = {player.name: rows[tests[player.name]]} if player.name in tests else None
+            asked = replace(without_tests, test=test)
+            return measured({player.name: player}, asked, first=first, last=last, states=states, personal=personal > 0)
+
+        def arguments(index: int) -> tuple[Any, ...]:
+            tests = self._tests.get(index, {})
+            distinct = list(dict.fromkeys(tests.values()))  # Ray resolves only references that are arguments themselves
+            return ask, {p: distinct.index(rows) for p, rows in tests.items()}, *distinct
+
+        # A requested baseline repeats all moves of a player within this one call.
+        repeated = self._moves if last and self._measurements.baseline is True else 0
+        repeated += 0 if first else personal  # One actor may have to train all personal models.
+        answers = call("measure_fields", each=arguments, patience=deployment.patience * (1 + repeated)).values()
+        names = dict.fromkeys(name for answer in answers for name in answer)
+        return {name: self._in_order(answer.get(name, {}) for answer in answers) for name in names}
+
+    def states(self, call: Call) -> dict[Hashable, State]:
+        """Returns `Observation.states`."""
+        method = "state" if self._layout.deployment.persistence.whole_states else "models"
+        return self._in_order(call(method).values())
+
+    def _in_order(self, parts: Iterable[Mapping[Hashable, Any]]) -> dict[Hashable, Any]:
+        answers: dict[Hashable, Any] = {}
+        for part in parts:
+            answers.update(part)
+        return {p: answers[p] for p in self._layout.game.players if p in answers}

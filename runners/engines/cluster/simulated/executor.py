@@ -1,0 +1,197 @@
+"""Computes the moves of a simulation in Ray actors."""
+
+from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext
+from typing import Any, final
+from weakref import WeakValueDictionary
+
+import numpy as np
+
+from .....agents import Player, State
+from .....agents.actors.simulated.play import SimulatedPlay
+from .....agents.actors.simulated.steps import AnswerStep, ConnectStep, ForecastStep, Key, MoveStep, ReceiveStep
+from .....agents.forecast import Forecast, Work
+from .....agents.metrics.view_table import ViewTable
+from .....agents.placement import Connection
+from ....storage.checkpoints import CheckpointError
+from ...local.executor import OnDelivery, Sent
+from ...local.world import Delivery
+from ...observation import Measurements
+from ..driver.queries import Queries
+from .attempt import Attempt
+from .dispatcher import Dispatcher, Sending
+from .tickets import Ticket
+
+
+@final
+class ActorExecutor:
+    """The `Executor` whose players are in Ray actors.
+
+    If a player's `Forecast` gives the receivers of a move, the move is only queued. Otherwise the executor waits for
+    it, while the other actors work through their queues.
+    """
+
+    def __init__(self, attempt: Attempt, queries: Queries) -> None:
+        self.nodes: dict[Hashable, Player] = {}
+        self.on_delivery: OnDelivery | None = None
+        self._attempt = attempt
+        self._queries = queries
+        self._layout = attempt.pool.layout
+        self._positions = {name: position for position, name in enumerate(self._layout.homes)}
+        self._dispatcher = Dispatcher(attempt)
+        self._forecasts = self._dispatcher.forecasts  # A forecast is removed when it no longer holds.
+        self._moves = dict.fromkeys(self._layout.homes, 0)
+        self._serial = 0
+        self._offline: Collection[Hashable] = ()
+        self._restored = WeakValueDictionary[Key, Ticket]()
+        self._checkpoint: dict[str, Any] = {}
+
+    # --- events ---------------------------------------------------------------------------------------------------
+
+    def watch(self, offline: Collection[Hashable]) -> None:
+        """Keeps the collection of offline players."""
+        self._offline = offline
+
+    def moves_of(self, name: Hashable) -> int:
+        """Returns the number of a player's moves, including the queued ones."""
+        return self._moves[name]
+
+    def next_work(self, name: Hashable) -> Work:
+        """Returns what a player's next move will compute."""
+        return self._forecast(name).work
+
+    def batching(self) -> AbstractContextManager[None]:
+        """Returns a block without effect, because steps are always collected into batches."""
+        return nullcontext()
+
+    def move(self, names: Sequence[Hashable], first: bool) -> list[Sent]:
+        """Queues the moves that end at the same moment, and returns tickets for their messages."""
+        forecasts = [self._forecast(name) for name in names]
+        sendings = [self._submit_move(name, forecast, first) for name, forecast in zip(names, forecasts, strict=True)]
+        return list(map(self._sent, sendings))
+
+    def answer(self, requests: Iterable[tuple[Hashable, Hashable]]) -> list[Sent]:
+        """Queues the answers to pull requests, and returns tickets for them."""
+        sendings = []
+        for asker, neighbour in requests:
+            step = AnswerStep(neighbour, self._next_serial(), self._forecast(neighbour).answer(asker), asker)
+            sendings.append(self._dispatcher.submit(step))
+        return [sent for sent in map(self._sent, sendings) if sent[1]]
+
+    def deliver(self, deliveries: Iterable[Delivery]) -> None:
+        """Queues the receipt of messages."""
+        for _, receiver, ticket, in_transit in deliveries:
+            self._dispatcher.add(ReceiveStep(receiver, ticket.key, in_transit))
+            if receiver in self._forecasts and not self._forecasts[receiver].lasting:
+                del self._forecasts[receiver]
+
+    def connect(self, name: Hashable, connection: Connection, graph: int) -> None:
+        """Queues the change of a player's edges."""
+        self._dispatcher.add(ConnectStep(name, connection, graph))
+        if name in self._forecasts:
+            self._forecasts[name] = self._forecasts[name].along(connection.edges)
+
+    def _forecast(self, name: Hashable) -> Forecast:
+        """Returns a player's forecast. If it has none, all missing forecasts are fetched together."""
+        if name not in self._forecasts:
+            for player in self._moves.keys() - self._forecasts.keys():
+                self._dispatcher.add(ForecastStep(player))
+            self._dispatcher.wait_until(lambda: len(self._forecasts) == len(self._moves))
+        return self._forecasts[name]
+
+    def _submit_move(self, name: Hashable, forecast: Forecast, first: bool) -> Sending:
+        number = 0 if first else self._moves[name] + 1
+        self._moves[name] = number
+        expected = forecast.move(number, self._offline)
+        offline = forecast.relevant(self._offline)
+        sending = self._dispatcher.submit(MoveStep(name, self._next_serial(), expected, number, offline))
+        if expected is None:  # The reply that is awaited anyway may forecast the next move.
+            self._dispatcher.add(ForecastStep(name))
+        elif not forecast.lasting:
+            del self._forecasts[name]
+        return sending
+
+    def _next_serial(self) -> int:
+        self._serial += 1
+        return self._serial
+
+    def _sent(self, sending: Sending) -> Sent:
+        while (outline := sending.outline) is None:
+            self._dispatcher.wait_until(lambda: sending.outline is not None)
+        tickets = [
+            (receiver, Ticket((sending.serial, k, self._positions[receiver]), sending, self._dispatcher))
+            for k, receiver in enumerate(outline.receivers)
+        ]
+        return sending.player, tickets, outline.requests
+
+    # --- observations ---------------------------------------------------------------------------------------------
+
+    def views(self, has_read: Callable[[Hashable], bool]) -> ViewTable:
+        """Waits for all steps, and returns a view of each player."""
+        self._dispatcher.drain()
+        hosted_by = self._layout.hosted_by
+        tables = self._attempt.ask(SimulatedPlay.views, lambda index: (set(filter(has_read, hosted_by(index))),))
+        positions = self._layout.positions_of(hosted_by(*tables))
+        return ViewTable.concatenate(list(tables.values())).take(np.argsort(positions))
+
+    def measure(
+        self, measurements: Measurements, absent: Collection[Hashable], *, first: bool, last: bool
+    ) -> dict[str, Any]:
+        """Waits for all steps, and measures the players in their actors, which already have the test rows."""
+        if first and not self._queries.measures_at_start:
+            return {}
+        self._dispatcher.drain()
+        self._collect_published()
+        return self._queries.measure(self._attempt.query, absent, first=first, last=last)
+
+    def final_states(self) -> dict[Hashable, State]:
+        """Fetches the state of each player."""
+        return self._queries.states(self._attempt.query)
+
+    def _collect_published(self) -> None:
+        archive = self._layout.deployment.persistence.kept
+        if archive is not None:
+            for batches in self._attempt.query("published").values():
+                archive.merge(batches)
+
+    # --- checkpoints ----------------------------------------------------------------------------------------------
+
+    def catch_up(self) -> None:
+        """Waits until all steps are computed, and every message is in its receiver's process."""
+        self._dispatcher.drain(settle=True)
+
+    def save(self, number: int, time: float) -> None:
+        """Lets each actor save its players, after `catch_up`. `state` then refers to this checkpoint."""
+        self._collect_published()
+        self._attempt.ask(SimulatedPlay.save, lambda index: (number, time))
+        self._checkpoint = {"number": number, "time": time, "homes": list(self._layout.homes.values())}
+
+    def state(self) -> dict[str, Any]:
+        """Returns the scheduler's counters, and where `save` has put the players."""
+        return {"actors": {**self._checkpoint, "moves": list(self._moves.values()), "serial": self._serial}}
+
+    def load(self, state: Mapping[str, Any]) -> None:
+        """Lets each actor load its players, from whichever actors have saved them."""
+        saved = state["actors"]
+        self._moves = dict(zip(self._moves, saved["moves"], strict=True))
+        self._serial = saved["serial"]
+        origins: dict[int, set[int]] = {index: set() for index in self._layout.indices}
+        for home, origin in zip(self._layout.homes.values(), saved["homes"], strict=True):
+            origins[home].add(origin)
+
+        def arguments(index: int) -> tuple[Any, ...]:
+            return saved["number"], [self._layout.store(origin) for origin in sorted(origins[index])]
+
+        self._dispatcher.drain()  # The players need the edges of the saved graph.
+        for times in self._attempt.ask(SimulatedPlay.load, arguments).values():
+            if times != {saved["time"]}:
+                raise CheckpointError(f"the players were saved at the times {sorted(times)}, expected {saved['time']}")
+
+    def restore_payload(self, sender: Hashable, state: Sequence[Any]) -> Ticket:
+        """Restores a ticket. The copies of a duplicated message share one, so that it is discarded after the last."""
+        serial, k, receiver, size = state
+        key = serial, k, receiver
+        ticket = self._restored.get(key)
+        if ticket is None:
+            ticket = self._restored[key] = Ticket(key, size, self._dispatcher)
+        return ticket

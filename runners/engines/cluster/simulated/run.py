@@ -1,0 +1,140 @@
+"""The driver's loop in simulated time, with its checkpoints and rollbacks."""
+
+import copy
+import itertools
+import math
+import time
+from collections.abc import Callable, Iterator, Mapping
+from functools import partial
+from typing import Any, final
+
+import numpy as np
+
+from ....storage.checkpoints import CheckpointError
+from ...local.loop import Timetable, simulate
+from ...local.simulation import Simulation
+from ...observation import Observation
+from ..capacity import start_limit
+from ..driver.actors import ActorPool, Rollback
+from ..driver.failures import FailurePolicy
+from ..driver.journal import DriverJournal
+from ..driver.queries import Queries
+from ..errors import PlayerLostError
+from ..ray_internals import warnings_of_ray
+from .attempt import Attempt
+from .executor import ActorExecutor
+
+_LEAST_SPACING = 20.0
+"""The minimum interval between checkpoints, as a multiple of the time that the last one took."""
+
+
+@final
+class SimulatedRun:
+    """Plays a simulation on the actors of a pool, and yields the observations of `virtual`.
+
+    A checkpoint is saved after the first observation, periodically, and before the last observation, so that a finished
+    run can be extended. When a process dies, the scheduler and all actors roll back to the newest checkpoint. The
+    repeated events have identical results, so their observations are not yielded again.
+
+    Arguments:
+        new_simulation: a function that builds the simulation from the keyword argument `executor`.
+        resume: the `Persistence.resume` of the run.
+
+    Raises:
+        CheckpointError: the checkpoint is not from simulated time, or not from before the end.
+    """
+
+    def __init__(
+        self,
+        pool: ActorPool,
+        new_simulation: Callable[..., Simulation],
+        timetable: Timetable,
+        resume: Mapping[str, Any] | None,
+    ) -> None:
+        self._pool = pool
+        self._new_simulation = new_simulation
+        self._timetable = timetable
+        self._deployment = pool.layout.deployment
+        self._journal = DriverJournal(self._deployment.storage)
+        self._policy = FailurePolicy(pool, self._journal.tell)
+        self._queries = Queries(pool.layout, timetable.measurements, timetable.moves)
+
+        self._saved: Mapping[str, Any] | None = None  # The state of the simulation in the newest checkpoint.
+        self._number = -1  # The number of that checkpoint.
+        self._yielded = -math.inf  # The time up to which the caller has all observations.
+        self._next_save = -math.inf
+        if resume is not None:
+            _require_resumable(resume, timetable.moves)
+            self._saved = resume["simulation"]
+            self._number = resume["checkpoint"]
+            self._yielded = resume["time"]
+            self._next_save = time.monotonic() + self._deployment.checkpoint_seconds
+
+    def __iter__(self) -> Iterator[Observation]:
+        layout = self._pool.layout
+        with warnings_of_ray(self._journal.warned):
+            self._pool.admit(layout.indices, np.zeros(len(layout.homes), np.int64))
+            layout.forget_blueprints()
+            for number in itertools.count():
+                try:
+                    yield from self._play(Attempt(self._pool, self._policy, number))
+                    return
+                except Rollback as error:
+                    if self._deployment.on_failure != "restart":
+                        raise PlayerLostError("the process of a player died, so the run was aborted") from error
+                    self._journal.tell("taken back", checkpoint=None if self._saved is None else self._number)
+
+    def _play(self, attempt: Attempt) -> Iterator[Observation]:
+        layout = self._pool.layout
+        patience = max(self._deployment.patience, start_limit(self._deployment, len(layout.indices), len(layout.homes)))
+        attempt.call("begin_attempt", attempt.number, lost=self._policy.lost_at_restore, patience=patience)
+        self._policy.away.clear()
+        executor = ActorExecutor(attempt, self._queries)
+        observations = simulate(
+            self._new_simulation(executor=executor),
+            self._timetable,
+            copy.deepcopy(self._saved),
+            on_observation=partial(self._pause, executor, observed=True),
+            on_pause=partial(self._pause, executor, observed=False),
+        )
+        for observation in observations:
+            if observation.time > self._yielded:
+                self._yielded = observation.time
+                yield observation
+
+    def _pause(self, executor: ActorExecutor, simulation: Simulation, *, observed: bool) -> None:
+        """Handles a stop request, and saves a checkpoint if one is due."""
+        moves = self._timetable.moves
+        if simulation.time >= moves:  # A finished run has nothing to resume.
+            return
+        persistence = self._deployment.persistence
+        if persistence.on_observation is not None and (observed or persistence.stop_requested()):
+            persistence.on_observation(partial(self._save, executor, simulation))
+        is_before_end = observed and simulation.next_observation >= moves
+        if is_before_end or time.monotonic() >= self._next_save:
+            self._save(executor, simulation)
+
+    def _save(self, executor: ActorExecutor, simulation: Simulation) -> None:
+        records_are_ahead = simulation.time < self._yielded
+        if self._deployment.storage is None or records_are_ahead:
+            return
+        executor.catch_up()
+        began = time.monotonic()
+        executor.save(self._number + 1, simulation.time)
+        self._saved = copy.deepcopy(simulation.state())
+        self._number += 1
+        on_checkpoint = self._deployment.persistence.on_checkpoint
+        if on_checkpoint is not None:
+            on_checkpoint(self._number, {"time": simulation.time, "simulation": self._saved})
+        now = time.monotonic()
+        self._next_save = now + max(self._deployment.checkpoint_seconds, _LEAST_SPACING * (now - began))
+
+
+def _require_resumable(resume: Mapping[str, Any], moves: int) -> None:
+    if "simulation" not in resume:
+        raise CheckpointError("the checkpoint is from real time, expected one from simulated time; keep the clock")
+    if resume["time"] >= moves:
+        raise CheckpointError(
+            f"the checkpoint is of time {resume['time']}, expected one before the end at {moves}; there is nothing to "
+            "resume"
+        )

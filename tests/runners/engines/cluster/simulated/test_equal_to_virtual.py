@@ -1,0 +1,150 @@
+"""Simulated time on Ray gives the observations of `virtual`, on any number of processes."""
+
+import sys
+from dataclasses import replace
+from functools import partial
+
+import pytest
+import ray
+
+from nashgossip.agents import PlayerActor
+from nashgossip.agents.actors.actor import find_actor, was_restarted
+from nashgossip.games import Game, Gossip
+from nashgossip.runners import Deployment, Duration, Link, Network, cluster, virtual
+from nashgossip.runners.engines.checkpointing import Interrupted
+from nashgossip.runners.engines.cluster.deployment import Persistence
+from nashgossip.runners.engines.cluster.driver.actors import ActorPool
+from nashgossip.runners.engines.cluster.simulated.dispatcher import Dispatcher
+from nashgossip.runners.engines.published import PublishedBatches
+
+from .....random_simulations import PLAYERS, comparable, random_simulation
+from .....ray_runs import ray_session, ring_game
+from .....trees import frozen, through_a_file
+
+pytestmark = pytest.mark.filterwarnings("ignore::nashgossip.topology.IgnoredSettingWarning")
+
+LOSSY = Network(Duration("exponential", 1.0), link=Link(latency=0.5, loss=0.2, duplication=0.2), uplink=2000.0)
+
+
+class ReusedActor(PlayerActor):
+    """Plays several runs in turn, because starting a process takes far longer than these runs."""
+
+    async def finish(self):
+        await self._simulated._courier.settle()
+
+    async def become(self, plan):
+        PlayerActor.__init__(self, plan)
+
+    async def held(self):
+        return len(self._simulated._worker._queue._slots)
+
+
+@pytest.fixture(scope="module", autouse=True)
+def actors():
+    handles = {}
+
+    def start(pool, indices):
+        ray.get([handle.finish.remote() for handle in handles.values()])
+        for index in indices:
+            find = partial(find_actor, "reused", "run")
+            plan = pool.layout.plan(index, find=find, put=ray.put, restarted=was_restarted)
+            if index in handles:
+                ray.get(handles[index].become.remote(plan))
+            else:
+                options = {"name": f"run/{index}", "namespace": "reused", "num_cpus": 0}
+                handles[index] = ray.remote(ReusedActor).options(**options).remote(plan)
+            pool.handles[index] = handles[index]
+
+    with ray_session(models=sys.modules[__name__]), pytest.MonkeyPatch.context() as patch:
+        patch.setattr(ActorPool, "start", start)
+        patch.setattr(ActorPool, "__exit__", lambda *_: None)
+        yield handles
+        for handle in handles.values():
+            ray.kill(handle)
+
+
+def on_ray(game, processes, storage=None, persistence=None, **options):
+    persistence = replace(persistence or Persistence(), say=lambda _: None)
+    size = len(game.players) // processes
+    deployment = Deployment(players_per_actor=size, storage=storage, persistence=persistence, patience=120)
+    return cluster(game, clock="simulated", deployment=deployment, **options)
+
+
+def tiers(quick, slow, exhaustive):
+    return [
+        *range(quick),
+        *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(quick, slow)),
+        *(pytest.param(seed, marks=pytest.mark.exhaustive) for seed in range(slow, exhaustive)),
+    ]
+
+
+@pytest.mark.parametrize("seed", tiers(4, 14, 100))
+def test_random_settings_give_the_observations_of_virtual(seed):
+    game, options = random_simulation(seed)
+    expected = comparable(virtual(game, **options))
+    for processes in (2,) if seed < 4 else (1, 2, 5):
+        assert comparable(on_ray(game, processes, **options)) == expected
+
+
+@pytest.mark.parametrize("seed", tiers(2, 10, 60))
+def test_a_checkpoint_resumes_on_another_number_of_processes(seed, tmp_path):
+    game, options = random_simulation(1000 + seed)
+    options |= {"every": 2, "time_limit": None}
+    observed = []
+    saved = {}
+
+    def stop_between_observations(save):
+        pauses.append(save)
+        if len(pauses) == 4:
+            save()
+            raise Interrupted
+
+    def keep(number, totals):
+        saved.update(through_a_file(totals, tmp_path), checkpoint=number)
+
+    pauses = []
+    stopping = Persistence(on_observation=stop_between_observations, on_checkpoint=keep, stop_requested=lambda: True)
+    with pytest.raises(Interrupted):
+        observed.extend(on_ray(game, 2, tmp_path, stopping, **options))
+    assert saved["time"] == 3
+    observed.extend(on_ray(game, 1 if seed < 2 else 5, tmp_path, Persistence(resume=saved), **options))
+    assert comparable(observed) == comparable(virtual(game, **options))
+
+
+@pytest.mark.parametrize("seed", tiers(1, 4, 30))
+def test_an_audit_gets_the_batches_of_virtual(seed):
+    game, options = random_simulation(2000 + seed)
+    expected = PublishedBatches.of(game, 3, keep_first=True)
+    found = PublishedBatches.of(game, 3, keep_first=True)
+    list(virtual(game, on_delivery=expected.add, **options))
+    list(on_ray(game, 2, persistence=Persistence(kept=found), **options))
+    assert expected.batches
+    assert frozen(found.state()) == frozen(expected.state())
+
+
+def test_large_messages_travel_through_the_object_store():
+    game = ring_game(4, samples=10_000)
+    options = {"seed": 1, "moves": 3, "network": replace(LOSSY, uplink=None), "keep_states": True}
+    assert comparable(on_ray(game, 2, **options)) == comparable(virtual(game, **options))
+
+
+@pytest.mark.parametrize("settings", [{"gossip": Gossip(style="push-pull", fan_out=1)}, {"exchange": "push-sum"}])
+def test_the_scheduler_waits_for_no_move_and_stays_within_its_bound(settings, actors, monkeypatch):
+    game = ring_game(PLAYERS)
+    game = Game(game.graph, {name: replace(spec, **settings) for name, spec in game.specs.items()})
+    unforeseen = []
+    ahead = []
+    submit = Dispatcher.submit
+
+    def watched(dispatcher, step):
+        ahead.append(len(dispatcher._calls))
+        if step.expected is None:
+            unforeseen.append(step.number)
+        return submit(dispatcher, step)
+
+    monkeypatch.setattr(Dispatcher, "submit", watched)
+    *_, last = on_ray(game, 2, seed=1, moves=40, every=40, network=LOSSY)
+    assert set(unforeseen) <= {0}
+    assert 3 <= max(ahead) <= 2 * 4
+    # Delivered, lost and replaced messages have been discarded.
+    assert sum(ray.get([actors[index].held.remote() for index in (0, 1)])) < last.messages / 5

@@ -55,3 +55,22 @@ def test_a_host_that_loses_its_power_takes_nothing_with_it(hosts: ThreeHosts, tm
         clocks = [name for name in one.column_names if name == "seconds"]
         assert one.drop_columns(clocks).equals(other.drop_columns(clocks)), table
     assert (lost / "players.json").read_text("utf-8") == (whole / "players.json").read_text("utf-8")
+
+
+@pytest.mark.exhaustive
+def test_simulated_time_survives_a_host_with_the_records_of_virtual(tmp_path: Path) -> None:
+    lost, whole = tmp_path / "lost", tmp_path / "whole"
+    churn = [*PLAY, "run", "churn", "--set=play.checkpoint_seconds=0.2"]
+    three = ["--set=cluster.players_per_actor=7", "--set=cluster.placement=spread"]
+    with ThreeHosts() as hosts:
+        with hosts.run(1, *churn, *THERE, *three, f"--out={lost}") as process:
+            assert wait_until(lambda: len(list(lost.glob("checkpoints/laboratory/*.safetensors"))) > 1, 300)
+            hosts.cut_power(3)
+            assert process.wait(500) == 0
+        assert hosts.told(1, *churn, f"--out={whole}")[0] == 0
+    assert "taken back" in [event["event"] for event in read_journal(lost / "logs" / "laboratory.jsonl")]
+    for table in ("moves", "players", "run"):
+        one, other = (read_records(run / "records", table) for run in (lost, whole))
+        clocks = [name for name in one.column_names if name == "seconds"]
+        assert one.drop_columns(clocks).equals(other.drop_columns(clocks)), table
+    assert (lost / "players.json").read_text("utf-8") == (whole / "players.json").read_text("utf-8")

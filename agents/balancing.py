@@ -42,4 +42,4 @@ def weight_bytes(model: GenerativeModel) -> int:
     label = class_variable_of(model)
     if label is None:  # `generate_balanced` reports this.
         return 0
-    return model.space[label].categories * np.dtype(np.float64).itemsize
+    return (model.space[label].categories or 0) * np.dtype(np.float64).itemsize

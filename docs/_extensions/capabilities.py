@@ -4,7 +4,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from nashgossip.games.game_features import Feature
-from nashgossip.runners.engines.capabilities import ENGINE_SUPPORT, PAIRS, RUN_FEATURES
+from nashgossip.runners.engines.capabilities import ENGINE_SUPPORT, PAIRS, RUN_FEATURES, SIMULATED_RAY_SUPPORT
 from nashgossip.runners.engines.compatibility import Setup
 
 PAGE = Path(__file__).resolve().parents[1] / "capabilities.md"
@@ -25,7 +25,8 @@ names the settings that make the run work.
 | no* | An experiment file is refused. In Python the feature has no effect, and causes a warning. `Fleet` without a \
 schedule refuses it in Python too. |
 
-The last four columns give the best result that any engine has with that exchange or graph. \
+By default, `ray` [chooses simulated time](cluster.md#which-clock-and-how-many-machines) for the features in the table \
+that need it. The last four columns give the best result that any engine has with that exchange or graph. \
 `gossip-learning` and `push-sum` have the column of `d-psgd`, and `fedavg` needs synchronous play. \
 The exchange `data` supports every feature, and graphs of arrays need `fleet`. Only they support `model.start=common`. \
 Conditions \
@@ -38,25 +39,36 @@ _BEST_FIRST = ["yes", "warns", "no*", "no"]
 
 def page() -> str:
     """Returns the text of the page."""
-    engines = {name: [Setup(name, mode) for mode in modes] for name, modes in sorted(ENGINE_SUPPORT.items())}
+    engines = _engines()
     others = {f"exchange `{name}`": {"exchange": name} for name in ("d-psgd", "parameters", "fedavg")}
     others["graph of arrays"] = {"graph": "arrays"}
     setups = [setup for modes in engines.values() for setup in modes]
-    rows = [["feature", *(f"`{name}`" for name in engines), *others]]
+    rows = [["feature", *engines, *others]]
     for feature in RUN_FEATURES.values():
         if feature.name not in ("arrays", "model.start=common", "no parameters", *PAIRS):
             by_engine = (_by_mode(feature, modes) for modes in engines.values())
             by_part = (_best(feature, [replace(one, **part) for one in setups]) for part in others.values())
             rows.append([_title(feature), *by_engine, *by_part])
     lines = [f"| {' | '.join(row)} |" for row in rows]
-    return "\n".join([INTRODUCTION, lines[0], "|---" * len(rows[0]) + "|", *lines[1:], "", *_conflicts(setups), ""])
+    return "\n".join([INTRODUCTION, lines[0], "|---" * len(rows[0]) + "|", *lines[1:], "", *_conflicts(engines), ""])
 
 
-def _conflicts(setups: list[Setup]) -> list[str]:
+def _engines() -> dict[str, list[Setup]]:
+    """Returns the setups of each engine in all of its modes, by the title of its column."""
+    engines = {
+        f"`{name}`": [Setup(name, mode, clock="real") for mode in modes] for name, modes in ENGINE_SUPPORT.items()
+    }
+    engines["`ray` in real time"] = engines.pop("`ray`")
+    engines["`ray` in simulated time"] = [Setup("ray", mode, clock="simulated") for mode in SIMULATED_RAY_SUPPORT]
+    return dict(sorted(engines.items()))
+
+
+def _conflicts(engines: dict[str, list[Setup]]) -> list[str]:
     lines = ["An engine may support two features, but not both in one player:", ""]
     for name, pair in PAIRS.items():
-        for runner in dict.fromkeys(setup.runner for setup in setups if setup.obstacle(name)):
-            lines.append(f"- `{runner}` refuses {pair.title}.")
+        for engine, setups in engines.items():
+            if any(setup.obstacle(name) for setup in setups):
+                lines.append(f"- {engine} refuses {pair.title}.")
     return lines
 
 

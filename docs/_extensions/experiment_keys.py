@@ -29,8 +29,8 @@ _CHAPTERS = {
     "Model": ("model", ""),
     "Communication": (
         "gossip network changes",
-        "`network` sets [compute times, latency, loss and churn](asynchrony.md) on `virtual`, and partly on `fleet`. "
-        "The default is a perfect network.",
+        "`network` sets [compute times, latency, loss and churn](asynchrony.md) on `virtual` and `ray`, and partly on "
+        "`fleet`. The default is a perfect network.",
     ),
     "Execution and measurement": ("play cluster observe", ""),
     "Attacks, filters and privacy": ("conduct defence verifier commons privacy audit", ""),

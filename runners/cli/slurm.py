@@ -72,7 +72,10 @@ def write_job(
         raise ValueError(f"the script cannot be written to {folder.absolute()}; choose another --script")
     checked = _check_study(options, settings) if is_study else _check_run(options, settings)
     if request.nodes > 1 and not checked.ray:
-        raise ValueError(f"--nodes is {request.nodes}, but this run is played in one process; add --runner ray")
+        raise ValueError(
+            f"--nodes is {request.nodes}, but this run is played in one process; add --runner ray, and "
+            "--set play.clock=simulated for the results of virtual"
+        )
     if load:
         with named_while("loading the data and models; --no-load skips this", term.say):
             preload(checked.plans, lambda warning: term.say(f"warning: {warning}", "yellow"))

@@ -4,17 +4,22 @@ Each `…_usage` function takes the arguments of its engine's function, and igno
 """
 
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, Literal, TypeAlias, get_args
 
 from ...games import FleetGame, Game
 from ...games.exchange.methods import METHODS
 from ...games.fleet.prediction import FleetSchedule
 from ...games.game import with_exchange
+from ...topology import require_name
 from ...topology._support.ignored import warn_unknown
 from ..network.settings import Network
+from .cluster.deployment import Deployment
 from .compatibility import Setup
 from .observation import Measurements
 from .usage import Usage
+
+ClockChoice: TypeAlias = Literal["auto", "simulated", "real"]
+"""The clock that is requested of `ray`. `auto` is simulated if another setting needs that, and otherwise real."""
 
 
 def rounds_usage(game: Game | FleetGame, exchange: Any = "data", **_: object) -> Usage:
@@ -34,16 +39,51 @@ def virtual_usage(
     **_: object,
 ) -> Usage:
     """Returns what a run on `virtual` uses."""
+    return Usage.of(Setup("virtual", mode), game, _of_simulation(network, deadline))
+
+
+def cluster_usage(
+    game: Game | FleetGame,
+    mode: str = "asynchronous",
+    *,
+    deployment: Deployment | None = None,
+    network: Network | None = None,
+    deadline: object = None,
+    time_limit: object = None,
+    clock: str = "auto",
+    **_: object,
+) -> Usage:
+    """Returns what a run on `ray` uses. In real time, an unknown mode is asynchronous."""
+    if not is_simulated(clock, mode, network, deadline, time_limit):
+        return Usage.of(Setup("ray", "synchronous" if mode == "synchronous" else "asynchronous", clock="real"), game)
+    deployment = deployment or Deployment()
     settings = {
-        "network.read_at": network is not None and network.read_at != "end",
-        "play.deadline": deadline is not None,
+        "network": network is not None,
+        "play.time_limit": time_limit is not None,
+        "play.rate": deployment.rate != Deployment.rate,
+        "cluster.on_failure=skip": deployment.on_failure == "skip",
     }
-    return Usage.of(Setup("virtual", mode), game, _used(settings))
+    return Usage.of(Setup("ray", mode, clock="simulated"), game, [*_of_simulation(network, deadline), *_used(settings)])
 
 
-def cluster_usage(game: Game | FleetGame, mode: str = "asynchronous", **_: object) -> Usage:
-    """Returns what a run on `ray` uses. An unknown mode is asynchronous."""
-    return Usage.of(Setup("ray", "synchronous" if mode == "synchronous" else "asynchronous"), game)
+def is_simulated(clock: str, mode: str, network: Network | None, deadline: object, time_limit: object) -> bool:
+    """Returns whether `ray` plays in simulated time with these arguments.
+
+    Raises:
+        UnknownNameError: the clock is unknown.
+        ValueError: the clock is real, but another argument needs simulated time.
+    """
+    require_name("clock", clock, get_args(ClockChoice))
+    arguments = {
+        "a network": network is not None,
+        "a deadline": deadline is not None,
+        "a time limit": time_limit is not None,
+        "the mode 'neighbours'": mode == "neighbours",
+    }
+    needs = _used(arguments)
+    if needs and clock == "real":
+        raise ValueError(f"the clock is 'real', but {needs[0]} needs simulated time; use the clock 'simulated'")
+    return Setup("ray", mode, clock=clock, needs_simulation=bool(needs)).simulated
 
 
 def fleet_usage(
@@ -66,6 +106,15 @@ def rounds_game(game: Game, exchange: Any) -> Game:
 
 def _is_unknown(exchange: Any) -> bool:
     return isinstance(exchange, str) and ":" not in exchange and exchange not in ("data", *METHODS)
+
+
+def _of_simulation(network: Network | None, deadline: object) -> list[str]:
+    """Returns the features of a discrete-event simulation that only some of its modes support."""
+    settings = {
+        "network.read_at": network is not None and network.read_at != "end",
+        "play.deadline": deadline is not None,
+    }
+    return _used(settings)
 
 
 def _evaluation(measurements: Measurements) -> list[str]:

@@ -36,6 +36,7 @@ class Traits:
         mean_outage: the mean duration of a failure of a player or a link, in simulated time. It is infinite if a
             failure may be permanent.
         time_limit: the simulated time at which a run ends even if moves remain, or None.
+        simulated: whether the run is a discrete-event simulation.
     """
 
     name: str
@@ -50,6 +51,7 @@ class Traits:
     ray_run: str | None = None
     mean_outage: float = float("inf")
     time_limit: float | None = None
+    simulated: bool = False
 
 
 @dataclass(frozen=True)
@@ -185,7 +187,8 @@ class BaseEngine(ABC):
 class BuiltInEngine(BaseEngine):
     """The base class of the built-in engines, which play a game by calling a function in `ENGINES`.
 
-    Each subclass is a dataclass whose fields are the options of that function. Keyword-only fields are optional hooks.
+    Each subclass is a dataclass whose fields are the options of that function. A keyword-only field is passed only if
+    it differs from its default.
     """
 
     if TYPE_CHECKING:
@@ -208,7 +211,7 @@ class BuiltInEngine(BaseEngine):
     def options(self) -> dict[str, Any]:
         """The engine's settings, as the keyword arguments that `play` takes together with the engine's name."""
         values = ((one, getattr(self, one.name)) for one in fields(self))
-        return {one.name: value for one, value in values if value is not None or not one.kw_only}
+        return {one.name: value for one, value in values if not one.kw_only or value != one.default}
 
     def with_options(self, **options: Any) -> Self:
         """Returns a copy of the engine in which the given settings are replaced."""

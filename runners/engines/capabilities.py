@@ -51,8 +51,12 @@ _SCHEDULING = (
     Feature("audit.batches", "batches that are kept for an audit"),
 )
 
+_SKIPPING = Feature("cluster.on_failure=skip", "the failure policy `skip`")
+
 _EXECUTION = (
     Feature("cluster", "settings of a Ray cluster"),
+    _SKIPPING,
+    Feature("play.clock", "a choice between simulated and real time"),
     Feature("play.rate", "a move rate"),
     Feature("play.patience", "a timeout for moves"),
     Feature("play.workers", "a number of workers"),
@@ -116,7 +120,7 @@ ENGINE_KEYS = (
     "play.deadline",
     "play.time_limit",
     "play.exchange",
-    *(one.name for one in _EXECUTION),
+    *(one.name for one in _EXECUTION if one is not _SKIPPING),
 )
 """The sections and keys of an experiment that configure its engine."""
 
@@ -148,7 +152,8 @@ _BUILT_IN = _PLAYER | {"model.personal", "play.exchange", "play.mode", "audit.ba
 _NETWORK = {feature.name for feature in _SCHEDULING if feature.name.startswith("network")} - {"network.read_at"}
 _CHANGES = {"changes.kind=membership", "changes.kind=recurring"}
 _VIRTUAL = _BUILT_IN | _NETWORK | {"play.time_limit"}
-_RAY = _BUILT_IN | _CHANGES | {"data.where", "cluster", "play.patience", "play.workers"}
+_OF_ACTORS = {"data.where", "cluster", "play.clock", "play.patience", "play.workers"}
+_RAY = _BUILT_IN | _CHANGES | _OF_ACTORS | {_SKIPPING.name}
 _FLEET = {*AS_ARRAYS.features, "arrays", "play.mode", "play.workers", "play.precision", "play.checkpoint_seconds"}
 _FLEET |= {"network.compute", "network.in_seconds"}
 _FLEET_IGNORES = _names(_EVALUATION) | {"network.compute.mean"}
@@ -179,19 +184,37 @@ ENGINE_SUPPORT: dict[str, dict[str, Support]] = {
         ),
     },
 }
-"""The support of each built-in engine in each of its modes. Advice prefers the engines that come first."""
+"""The support of each built-in engine in each of its modes, with `ray` in real time.
+
+Advice prefers the engines that come first.
+"""
 
 
-def engine_support(runner: str, mode: str, feature: str | None = None) -> Support:
+def _in_actors(virtual: Support) -> Support:
+    """Declares `ray` in simulated time. It refuses to skip failed players, because failures would change its result."""
+    ignored = virtual.ignored.keys() - _OF_ACTORS - {_SKIPPING.name}
+    return Support("the runner 'ray' in simulated time", {*virtual.features, *_OF_ACTORS}, dict.fromkeys(ignored, ""))
+
+
+SIMULATED_RAY_SUPPORT = {mode: _in_actors(support) for mode, support in ENGINE_SUPPORT["virtual"].items()}
+"""The support of `ray` in simulated time, in each of its modes."""
+
+NEED_SIMULATED_TIME = _names(_SCHEDULING) - _RAY
+"""The features for which `ray` chooses simulated time, if its clock is `auto`."""
+
+
+def engine_support(runner: str, mode: str, feature: str | None = None, *, simulated: bool = False) -> Support:
     """Returns the support of an engine in a mode, or in its first mode if it does not have the given one.
 
     If the modes of the engine differ in their support for `feature`, the name of the part includes the mode. A user's
     engine receives the game itself, and is assumed to support all features of players, except personal models
-    and an exchange of parameters.
+    and an exchange of parameters. `simulated` chooses the clock of `ray`.
     """
     modes = ENGINE_SUPPORT.get(runner) or {
         mode: _engine(runner, {*FEATURES, *_PLAYER} - {"model.personal", "play.exchange"})
     }
+    if runner == "ray" and simulated:
+        modes = SIMULATED_RAY_SUPPORT
     mode = mode if mode in modes else next(iter(modes))
     differ = feature is not None and len({support.status(feature) for support in modes.values()}) > 1
     return _in_mode(mode, modes[mode]) if differ else modes[mode]
@@ -199,6 +222,8 @@ def engine_support(runner: str, mode: str, feature: str | None = None) -> Suppor
 
 def runner_uses(runner: str, key: str) -> bool:
     """Returns whether an engine supports, in any mode, a feature with this name or within this section.
+
+    For `ray`, the answer is that of real time.
 
     >>> runner_uses("fleet", "network"), runner_uses("fleet", "play.deadline")
     (True, False)

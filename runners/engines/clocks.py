@@ -47,13 +47,14 @@ class Clock:
         """Returns the `Clock` that holds the time units of a configured engine."""
         traits = engine.traits
         waits = traits.waits if traits.array_schedule is None else traits.array_schedule.clock != "poisson"
-        return Clock.of_runner(traits.name, waits=waits, in_seconds=traits.in_seconds)
+        runner = "virtual" if traits.simulated else traits.name
+        return Clock.of_runner(runner, waits=waits, in_seconds=traits.in_seconds)
 
     @staticmethod
     def of_runner(runner: str, *, waits: bool = False, in_seconds: bool = False) -> "Clock":
         """Returns the `Clock` that holds the time units of the engine named `runner`.
 
-        `waits` is whether the engine's mode makes players wait for rounds.
+        `waits` is whether the engine's mode makes players wait for rounds. The units of `ray` are those of real time.
         """
         if runner == "virtual" or (runner == "fleet" and not waits):
             return Clock(ROUNDS if waits else COMPUTE_TIMES, SECONDS if in_seconds else ARBITRARY)

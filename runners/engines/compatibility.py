@@ -15,6 +15,8 @@ class Setup:
     Arguments:
         strict: whether the features that a part only tolerates are refused, as they are in experiment files.
         has_server: whether the exchange method has a server.
+        clock: the clock that is requested of `ray`.
+        needs_simulation: whether the run uses a feature in `NEED_SIMULATED_TIME`, apart from its mode.
     """
 
     runner: str
@@ -23,6 +25,17 @@ class Setup:
     graph: str = "networkx"
     strict: bool = False
     has_server: bool = False
+    clock: str = "auto"
+    needs_simulation: bool = False
+
+    @property
+    def simulated(self) -> bool:
+        """Whether the run is a discrete-event simulation, as on `virtual` and on `ray` in simulated time."""
+        if self.runner != "ray":
+            return self.runner == "virtual"
+        if self.clock == "auto":
+            return self.needs_simulation or self.mode == "neighbours"
+        return self.clock == "simulated"
 
     @property
     def features(self) -> list[str]:
@@ -46,9 +59,9 @@ class Setup:
         for part in (GRAPH_SUPPORT[self.graph], exchange_support(self.exchange, has_server=self.has_server)):
             if feature not in part.features:
                 return part
-        if feature in engine_support(self.runner, self.mode).features:
+        if feature in engine_support(self.runner, self.mode, simulated=self.simulated).features:
             return None
-        return engine_support(self.runner, self.mode, feature)
+        return engine_support(self.runner, self.mode, feature, simulated=self.simulated)
 
     def stops(self, part: Support, feature: str) -> bool:
         """Returns whether `part` is the obstacle of a feature, which it may be in one mode or in all."""
@@ -100,8 +113,8 @@ def supporting(setup: Setup, features: Collection[str], wanted: str, possible: C
 
 
 def changes(before: Setup, after: Setup) -> dict[str, str]:
-    """Returns the keys among `runner`, `mode` and `exchange` in which two setups differ, with their new values."""
-    values = {key: getattr(after, key) for key in ("runner", "mode", "exchange")}
+    """Returns the keys of the section `play` in which two setups differ, with their new values."""
+    values = {key: getattr(after, key) for key in ("runner", "mode", "exchange", "clock")}
     return {key: value for key, value in values.items() if value != getattr(before, key)}
 
 
@@ -124,5 +137,13 @@ def _alternatives(setup: Setup, possible: Collection[str]) -> list[Setup]:
         for runner, mode, exchange in product(ENGINE_SUPPORT, modes, dict.fromkeys([setup.exchange, "data"]))
     )
     safe = (other for other in others if other.runner == setup.runner or not any(map(other.obstacle, possible)))
-    safe = (other for other in safe if not other.lacks_rounds)
+    safe = (other for other in (*_on_other_clock(setup), *safe) if not other.lacks_rounds)
     return sorted([setup, *safe], key=lambda other: (len(changes(setup, other)), other.exchange != setup.exchange))
+
+
+def _on_other_clock(setup: Setup) -> list[Setup]:
+    """Returns the setups of `ray` in all modes on the clock that it does not use. Other engines have no choice."""
+    if setup.runner != "ray":
+        return []
+    clock = "real" if setup.simulated else "simulated"
+    return [replace(setup, clock=clock, mode=mode) for mode in ENGINE_SUPPORT["virtual"]]

@@ -1,7 +1,7 @@
 """Finds the features that an experiment uses, and checks them against the declarations of its engine."""
 
 import json
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -9,7 +9,14 @@ from ...games import Exchange, FleetGame, Game, Gossip
 from ...games.fleet.game import NoShortcutError
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game_features import features_of
-from ..engines.capabilities import ENGINE_SUPPORT, EXCHANGE_SUPPORT, GRAPH_SUPPORT, MOST_MEASURED, RUN_FEATURES
+from ..engines.capabilities import (
+    ENGINE_SUPPORT,
+    EXCHANGE_SUPPORT,
+    GRAPH_SUPPORT,
+    MOST_MEASURED,
+    NEED_SIMULATED_TIME,
+    RUN_FEATURES,
+)
 from ..engines.compatibility import Remedy, Setup, changes, reason_ignored, remedies, supporting
 from ..network.durations import Duration
 from .experiment import Experiment
@@ -82,6 +89,14 @@ def review_capabilities(experiment: Experiment, game: Game | FleetGame | None = 
     }
 
 
+def simulates_time(experiment: Experiment) -> bool:
+    """Returns whether an experiment is a discrete-event simulation, on `virtual` or on `ray` in simulated time.
+
+    The settings alone decide this, so that the answer is known before any file is read.
+    """
+    return _Check.of(experiment, None).setup.simulated
+
+
 @dataclass(frozen=True)
 class _Check:
     """The setup of an experiment, and the keys by which it uses each feature.
@@ -104,7 +119,7 @@ class _Check:
             possible.append("rounding")
         if "model.kind" in keys:
             possible.append("no parameters")
-        return _Check(experiment, _setup_of(experiment, game), keys, tuple(possible))
+        return _Check(experiment, _setup_of(experiment, game, keys), keys, tuple(possible))
 
     @property
     def features(self) -> list[str]:
@@ -149,10 +164,11 @@ class _Check:
         return f"set {' and '.join(dict.fromkeys(settings))}"
 
 
-def _setup_of(experiment: Experiment, game: Game | FleetGame | None) -> Setup:
+def _setup_of(experiment: Experiment, game: Game | FleetGame | None, features: Iterable[str]) -> Setup:
     play = experiment.play
     graph = "arrays" if _has_array_graph(experiment) else "networkx"
-    setup = Setup(play.runner, play.mode, graph=graph, strict=True)
+    needs = NEED_SIMULATED_TIME.intersection(features) - {"play.mode=neighbours"}  # Advice may change the mode.
+    setup = Setup(play.runner, play.mode, graph=graph, strict=True, clock=play.clock, needs_simulation=bool(needs))
     exchange = Exchange.of(play.exchange)
     if exchange is None:
         return setup
@@ -225,6 +241,7 @@ def _is_neutral(experiment: Experiment, key: str, value: Any) -> bool:
         "gossip.memory": experiment.gossip.keeps.window == 1,
         "network.latency": not has_latency,
         "network.compute.mean": has_latency,  # It is then the unit of the latency.
+        "play.clock": value == "simulated" and experiment.play.runner == "virtual",
     }
     return neutral.get(key, False)
 

@@ -3,6 +3,7 @@
 from typing import Literal
 
 from ..engines.capabilities import ENGINE_SUPPORT, runner_uses
+from .capabilities import simulates_time
 from .experiment import Experiment
 from .files.loading import experiment_of, reloadable_content
 
@@ -20,23 +21,32 @@ def engine_uses(experiment: Experiment, key: str) -> bool:
     return runner_uses(experiment.play.runner, key)
 
 
+def automatic_clock(experiment: Experiment) -> Literal["simulated", "real"] | None:
+    """Returns the clock that `play.clock: auto` chooses, or None if the clock is given or the engine has no choice."""
+    if experiment.play.clock != "auto" or not engine_uses(experiment, "play.clock"):
+        return None
+    return "simulated" if simulates_time(experiment) else "real"
+
+
 def collapse_clock(experiment: Experiment) -> Literal["rounds", "poisson"]:
     """Returns the clock, `rounds` or `poisson`, that `topology.fates` needs to predict collapse for an experiment."""
-    runner, mode = experiment.play.runner, experiment.play.mode
-    return "rounds" if runner == "rounds" or (runner == "virtual" and mode != "asynchronous") else "poisson"
+    simulates_rounds = experiment.play.mode != "asynchronous" and simulates_time(experiment)
+    return "rounds" if experiment.play.runner == "rounds" or simulates_rounds else "poisson"
 
 
 def twin(experiment: Experiment) -> Experiment:
     """Converts an experiment on the `ray` engine to an equivalent experiment that runs in a single process.
 
-    An experiment on any other engine is returned unchanged.
+    An experiment on any other engine is returned unchanged, and one in simulated time moves to `virtual`.
 
-    Synchronous play becomes rounds, and asynchronous play becomes Poisson clocks in simulated time. If players join or
+    From real time, synchronous play becomes rounds, and asynchronous play becomes Poisson clocks. If players join or
     leave, synchronous rounds are also played in simulated time, with one time unit per move and no latency. The result
     lacks the effects of real time, such as late or replaced messages and slow machines.
     """
     if experiment.play.runner != "ray":
         return experiment
+    if simulates_time(experiment):
+        return experiment_of(reloadable_content(experiment), settings=["play.runner=virtual", "data.where=driver"])
     synchronous = experiment.play.mode == "synchronous"
     runner = "rounds" if synchronous and experiment.changes.kind == "none" else "virtual"
     clock = [] if synchronous else ["network.compute.kind=exponential"]

@@ -33,6 +33,7 @@ from ..evaluation.quality.examiner import Examiner, References
 from ..network.settings import edges_of
 from ..playing import Playthrough
 from .building import game_and_parts
+from .capabilities import simulates_time
 from .conditions import require_game, require_play, review_for_game, review_settings, warnings_of
 from .data_view import data_notes
 from .derived.choice import DerivedSettings
@@ -73,7 +74,7 @@ class Prepared:
             not requested.
         ignored: a warning for each setting without effect, by key.
         notes: sentences on how the user's data file was interpreted, and on rows that no player owns.
-        timing_notes: how the network and the event files were interpreted, and which events the run covers.
+        timing_notes: the clock of `ray`, how the network and the event files were read, and which events are covered.
         derived: the values that were chosen for keys that the experiment left out.
     """
 
@@ -158,6 +159,7 @@ def _prepare(plan: Experiment, read: SpecReader | None, game: Game | FleetGame |
         warn_ignored(message)
 
     timing = (
+        *_clock_notes(engine),
         *network_notes(plan, engine),
         *timeline.notes,
         *event_notes(plan, timeline),
@@ -186,6 +188,14 @@ def _build_game(
         )
     plan, game, derived = lean_plan_and_game(plan, read)
     return plan, game, derived, ()
+
+
+def _clock_notes(engine: BaseEngine) -> list[str]:
+    if not isinstance(engine, Cluster):
+        return []
+    if engine.traits.simulated:
+        return ["playing in simulated time (play.clock), with the same results on any number of processes"]
+    return ["playing in real time (play.clock)"]
 
 
 def _require_playable(game: Game | FleetGame, engine: BaseEngine) -> None:
@@ -267,7 +277,8 @@ def _build_virtual(plan: Experiment, game: Game, timeline: Timeline | None) -> V
 
 def _build_cluster(plan: Experiment, game: Game, timeline: Timeline | None) -> Cluster:
     settings = plan.play
-    assert settings.mode != "neighbours"  # `require_play` has refused it.
+    if simulates_time(plan):
+        return Cluster(deployment_of(plan), clock="simulated", **_build_virtual(plan, game, timeline).options)
     if settings.mode == "synchronous":
         require_whole(every=settings.every or 1)
     deployment = deployment_of(plan)

@@ -52,7 +52,7 @@ from .trained.stored_models import keep_columns, keep_models
 from .writer import RunWriter, unwritten
 
 _FEW = 20
-"""For a run on Ray, the live page shows the expected errors only if there are at most this many players.
+"""For a run on Ray in real time, the live page shows the expected errors only for at most this many players.
 
 The limit exists because the expected errors are slow to compute.
 """
@@ -354,7 +354,8 @@ class Session:
         game = self._game
         self._files.write_prediction(prediction, game.players)
         self._files.save()
-        if isinstance(game, Game) and not self._traits.in_process and len(game.players) <= _FEW:
+        in_real_time = not (self._traits.in_process or self._traits.simulated)
+        if isinstance(game, Game) and in_real_time and len(game.players) <= _FEW:
             # This must not run in a thread while Ray starts, because OpenBLAS hangs if its process forks meanwhile.
             with self._optional("the live page will show no band of expected errors"):
                 expected = simulate_run(self._ready.engine, game, moves=self._plan.play.moves, known=prediction)

@@ -1,7 +1,7 @@
 """The command `nashgossip resume`."""
 
 import contextlib
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -16,6 +16,12 @@ from ..options import (
 from ..playing import play_run, prepare_run
 from ..terminal import terminal
 
+if TYPE_CHECKING:
+    from ...experiments.experiment import Experiment
+
+_OF_PROCESSES = ("cluster.players_per_actor", "cluster.cpus", "play.workers")
+"""The keys that decide the number and the size of the processes, on which simulated time does not depend."""
+
 
 def resume(
     directory: Directory,
@@ -27,8 +33,9 @@ def resume(
         list[str] | None,
         typer.Option(
             "--set",
-            metavar="observe.KEY=VALUE",
-            help="Override an experiment tracker setting. Other keys cannot change.",
+            metavar="KEY=VALUE",
+            help="Override a key of observe (experiment trackers) or, on ray in simulated time, "
+            f"{', '.join(_OF_PROCESSES)}. Other keys cannot change.",
         ),
     ] = None,
     as_json: AsJson = False,
@@ -39,19 +46,15 @@ def resume(
 
     The run continues from its latest checkpoint. A finished run is left unchanged, unless --moves extends it.
     """
-    from ...experiments.experiment import ExperimentError
     from ...experiments.files.loading import load_stored
     from ...runs.run import Run
     from ...runs.writer import RunWriter
 
     with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
         with term.request():
-            for setting in settings or []:
-                if not setting.startswith(("observe.", "observe=")):
-                    raise ExperimentError(
-                        f"--set {setting}: a resumed run keeps its settings; expected a key of observe"
-                    )
             stored = Run.existing(directory)
+            for setting in settings or []:
+                _require_changeable(setting, stored.experiment)
             stack.enter_context(RunWriter(stored).lock())
             played = stored.experiment.play.moves
             if stored.ended and not stored._incomplete and (moves or played) <= played:
@@ -64,3 +67,19 @@ def resume(
             changes = overrides(settings, {"play.moves": moves, "cluster.address": address})
             ready = prepare_run(stack, load_stored(stored.folder, changes, to_play=True))
         play_run(ready, stored, term, resumed=True, changed=moves is not None or bool(settings), details=details)
+
+
+def _require_changeable(setting: str, plan: "Experiment") -> None:
+    from ...experiments.capabilities import simulates_time
+    from ...experiments.engine_settings import engine_uses
+    from ...experiments.experiment import ExperimentError
+
+    if setting.startswith(("observe.", "observe=")):
+        return
+    can_repack = engine_uses(plan, "cluster") and simulates_time(plan)
+    if can_repack and setting.partition("=")[0].strip() in _OF_PROCESSES:
+        return
+    raise ExperimentError(
+        f"--set {setting}: a resumed run keeps its settings; expected a key of observe or, on ray in simulated time, "
+        f"one of {', '.join(_OF_PROCESSES)}"
+    )

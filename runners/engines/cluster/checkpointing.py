@@ -26,7 +26,7 @@ class ClusterCheckpointing:
         storage: the settings and storage locations of the run.
         engine: an engine that has the option `deployment`.
         deployment: the deployment of that engine.
-        in_rounds: whether the actors play synchronously.
+        in_rounds: whether the actors play synchronously. Simulated time counts as synchronous in all modes.
     """
 
     def __init__(self, storage: RunStorage, engine: BaseEngine, deployment: Deployment, *, in_rounds: bool) -> None:

@@ -151,6 +151,7 @@ class Virtual(BuiltInEngine):
             wall_clock=False,
             mean_outage=_mean_outage(network),
             time_limit=cast("float | None", self.time_limit),
+            simulated=True,
         )
 
     def _usage(self, game: Game | FleetGame, measurements: Measurements | None = None) -> Usage:

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 
 from ....games import PlayerSpec
 from ....games.peer_sampling import SAMPLERS
+from ..capabilities import simulates_time
 from ..experiment import Experiment
 from ..sections.section import given
 from .reach import Reach
@@ -73,7 +74,7 @@ def _crossing_time(experiment: Experiment, reach: Reach) -> float:
 def _has_regular_clocks(experiment: Experiment) -> bool:
     """Returns whether a receiver has always learned from a message one move after its arrival."""
     network = experiment.network
-    if experiment.play.runner != "virtual" or network.read_at != "end" or network.example_time is not None:
+    if not simulates_time(experiment) or network.read_at != "end" or network.example_time is not None:
         return False
     return network.compute.kind == network.latency.kind == "constant"
 

@@ -17,6 +17,7 @@ from ..._compat.stored_settings import as_run_was_stored
 from ...engines.capabilities import ENGINE_KEYS, runner_uses
 from ...storage.directory import format_of, has_consent, require_readable
 from ...storage.paths import RunPath, run_path
+from ..capabilities import simulates_time
 from ..experiment import Experiment, ExperimentError, bound_to_run, inputs_of, left_out
 from ..left_out import without_keys
 from ..sections.cluster import ClusterSection
@@ -30,6 +31,9 @@ from .plain_yaml import YamlError, dump_yaml, read_yaml
 from .python_values import Settings, plain_settings, setting_texts
 
 _SEARCH_TYPE = TypeAdapter(Search)
+
+_SIMULATED_TIMES = ("deadline", "time_limit")
+"""The keys of `play` that `ray` uses only in simulated time."""
 
 
 def experiment_names() -> dict[str, str]:
@@ -146,28 +150,37 @@ def experiment_of(
     Raises:
         ExperimentError: a key or value is invalid. The nearest key is suggested.
     """
-    search, inputs = _search_in(content, source), Inputs()
+    search = _search_in(content, source)
     content = {key: value for key, value in content.items() if key != SEARCH}
     format_1 = is_whole_of_format_1(content)
     content = renewed(_nested(content, source))  # a copy: the caller's mapping is not modified
+    settings = settings or []
     try:
-        applied = with_settings(content, settings or [])
-        # A setting may choose another runner: drop the keys that only the runner of the file uses, and apply again.
-        runner = _runner(applied)
-        if runner != _runner(content) or format_1:
-            play = content.get("play")
-            averages = isinstance(play, dict) and play.get("exchange", "data") != "data"
-            if averages and format_1 and runner != "rounds":  # The other engines ignored the key then.
-                content = {**content, "play": {**content["play"], "exchange": "data"}}
-            elif averages and not runner_uses(str(runner), "play.exchange"):
-                warn_ignored(f"play.exchange has no effect: the runner {runner!r} exchanges data; use runner rounds")
-            applied = with_settings(used_by(content, runner, network=format_1), settings or [])
-        applied, inputs = locate(applied, search)
-        experiment = Experiment.model_validate(applied)
-    except ValidationError as error:
-        message = "; ".join(_explain(e) for e in error.errors()[:5])
-        raise ExperimentError(f"{source}: {message}{inputs.places_tried(message)}") from None
-    experiment._inputs = inputs
+        applied = with_settings(content, settings)
+    except ValidationError as error:  # The variants are invalid.
+        raise _invalid(error, source, Inputs()) from None
+    runner = _runner(applied)
+    if runner == _runner(content) and not format_1:
+        return _validated(applied, search, source)
+
+    # A setting chose another runner: drop the keys that only the runner of the file uses, and apply again.
+    play = content.get("play")
+    averages = isinstance(play, dict) and play.get("exchange", "data") != "data"
+    if averages and format_1 and runner != "rounds":  # The other engines ignored the key then.
+        content = {**content, "play": {**content["play"], "exchange": "data"}}
+    elif averages and not runner_uses(str(runner), "play.exchange"):
+        warn_ignored(f"play.exchange has no effect: the runner {runner!r} exchanges data; use runner rounds")
+    kept = used_by(content, runner, network=format_1)
+    experiment = _validated(with_settings(kept, settings), search, source)
+    if runner != "ray":
+        return experiment
+
+    # The dropped keys do not choose the clock, because released versions played such a file in real time.
+    if simulates_time(experiment):
+        return _validated(with_settings(_with_simulation_of(content, kept), settings), search, source)
+    for name in _SIMULATED_TIMES:
+        if applied["play"].get(name) is not None and getattr(experiment.play, name) is None:
+            warn_ignored(f"play.{name} has no effect: the runner 'ray' plays in real time; set play.clock=simulated")
     return experiment
 
 
@@ -221,6 +234,28 @@ def used_by(content: dict[str, Any], runner: Any, *, network: bool = False) -> d
     if isinstance(kept.get("play"), dict):
         kept["play"] = {key: value for key, value in kept["play"].items() if f"play.{key}" not in unused}
     return kept
+
+
+def _with_simulation_of(content: dict[str, Any], kept: dict[str, Any]) -> dict[str, Any]:
+    """Returns `kept` with the keys of `content` that `used_by` drops for real time, and that simulated time uses."""
+    restored = dict(kept)
+    if "network" in content:
+        restored["network"] = content["network"]
+    if isinstance(play := content.get("play"), dict):
+        restored["play"] = kept["play"] | {name: play[name] for name in _SIMULATED_TIMES if name in play}
+    return restored
+
+
+def _validated(content: dict[str, Any], search: Search, source: str) -> Experiment:
+    """Finds the input files of a mapping, and validates it as an experiment."""
+    inputs = Inputs()
+    try:
+        content, inputs = locate(content, search)
+        experiment = Experiment.model_validate(content)
+    except ValidationError as error:
+        raise _invalid(error, source, inputs) from None
+    experiment._inputs = inputs
+    return experiment
 
 
 def _search_in(content: Mapping[str, Any], source: str) -> Search:
@@ -293,6 +328,11 @@ def _nested(content: dict[str, Any], source: str) -> dict[str, Any]:
 def _runner(content: dict[str, Any]) -> Any:
     play = content.get("play")
     return play.get("runner", "rounds") if isinstance(play, dict) else "rounds"
+
+
+def _invalid(error: ValidationError, source: str, inputs: Inputs) -> ExperimentError:
+    message = "; ".join(_explain(e) for e in error.errors()[:5])
+    return ExperimentError(f"{source}: {message}{inputs.places_tried(message)}")
 
 
 def _explain(error: Any) -> str:

@@ -7,6 +7,7 @@ from pydantic import field_validator
 from ....games.exchange.settings import Exchange
 from ....games.player_spec import MAX_ROWS
 from ....topology._support.plugins import check_reference
+from ...engines.arguments import ClockChoice
 from ...engines.capabilities import runner_uses
 from ...engines.compatibility import Setup
 from ...engines.local.waiting import Mode
@@ -37,20 +38,26 @@ class PlaySection(Section):
     )
     mode: Mode = key(
         "asynchronous",
-        "`asynchronous` or `synchronous` on `virtual`, `ray` and `fleet`; also [`neighbours`](asynchrony.md) on "
-        "`virtual`.",
+        "`asynchronous` or `synchronous` on `virtual`, `ray` and `fleet`; also [`neighbours`](asynchrony.md) in "
+        "simulated time.",
         label="synchronisation",
+    )
+    clock: ClockChoice = key(
+        "auto",
+        "Whether `ray` plays in [`simulated` or `real` time](cluster.md#which-clock-and-how-many-machines). `auto` is "
+        "simulated if another setting needs that.",
+        label="clock",
     )
     deadline: float | None = key(
         None,
-        "On `virtual`, the time after which a round continues without stragglers.",
+        "The simulated time after which a round continues without stragglers.",
         label="deadline of a round ({time})",
         gt=0,
         allow_inf_nan=False,
     )
     time_limit: float | None = key(
         None,
-        "On `virtual`, the simulated time after which the run ends, even if it has not made `play.moves` moves.",
+        "The simulated time after which the run ends, even if it has not made `play.moves` moves.",
         label="time limit ({time})",
         gt=0,
         allow_inf_nan=False,
@@ -68,15 +75,15 @@ class PlaySection(Section):
     )
     rate: float | None = key(
         20.0,
-        "Moves per second of each player's Poisson clock on `ray`; null means no pauses.",
+        "Moves per second of each player's Poisson clock on `ray` in real time; null means no pauses.",
         label="move rate (moves per player and s)",
         gt=0,
         allow_inf_nan=False,
     )
     every: float | None = key(
         None,
-        "The `time` between records (1). On asynchronous `ray`, the unit is seconds (0.0005 times the number of "
-        "players, but at least 0.1).",
+        "The `time` between records (1). On asynchronous `ray` in real time, the unit is seconds (0.0005 times the "
+        "number of players, but at least 0.1).",
         label="interval between observations",
         gt=0,
         allow_inf_nan=False,

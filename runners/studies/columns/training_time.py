@@ -5,7 +5,7 @@ from functools import cache
 from typing import Any
 
 from ...evaluation.quality.examiner import Measurement
-from ...experiments.engine_settings import engine_uses
+from ...experiments.capabilities import simulates_time
 from ...experiments.experiment import Experiment
 from ...experiments.sections.model.personal import personal_sections
 from ...experiments.sections.player_names import by_player
@@ -28,7 +28,7 @@ def training_times(
     Arguments:
         model_of: returns the personal model of a player, trained or not.
     """
-    if not measurements or not engine_uses(plan, "play.deadline"):  # Only such an engine simulates compute times.
+    if not measurements or not simulates_time(plan):
         return {}
     players, example_time = measurements[0].players, plan.network.example_time
     if not personal_sections(plan, players):

@@ -2,8 +2,9 @@
 
 import itertools
 import math
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import cache
 from typing import Any, NamedTuple, TypeAlias
 
 import numpy as np
@@ -14,8 +15,9 @@ from ....games.fleet.graphs import ARRAY_GRAPHS
 from ....topology import SCHEMES, generator_names, named
 from ..._compat.stored_settings import replaced_defaults
 from ..._compat.stored_studies import restored_topology
+from ...experiments.capabilities import simulates_time
 from ...experiments.conditions import require_play
-from ...experiments.engine_settings import BUILT_IN, engine_uses, is_built_in
+from ...experiments.engine_settings import BUILT_IN, automatic_clock, engine_uses, is_built_in
 from ...experiments.experiment import Experiment, ExperimentError
 from ...experiments.files.loading import experiment_of
 from ...storage.credentials import without_credentials
@@ -99,8 +101,8 @@ def plan_trials(
     same seeds and can be compared seed by seed. If the study lists its seeds, they are used unchanged at all
     points.
 
-    If a time has a unit at any point of the study, times without a unit are read as seconds at all points that use the
-    `virtual` engine. An example is the list of values `[0, 10 ms]`.
+    If a time has a unit at any point of the study, times without a unit are read as seconds at all points that play in
+    simulated time. An example is the list of values `[0, 10 ms]`.
 
     Arguments:
         base: the experiment of the study, as `StudyFile.base` returns it.
@@ -126,15 +128,15 @@ def plan_trials(
         points = [Point(values, tuned(values)) for values in varied]
     trials: list[Trial] = []
     in_seconds: dict[int, bool] = {}
-    for p, point in enumerate(points):
-        plan, settings = _experiment_at(study, base, point)
+    for p, (point, plan, settings) in enumerate(_on_common_clock(study, base, points)):
         on_point(plan)
-        if engine_uses(plan, "play.deadline"):  # Only such an engine has a clock that can run in seconds.
+        if simulates_time(plan):
             in_seconds[p] = plan.network.in_seconds
         elif _has_timed_budget(study):
+            remedy = "play.clock=simulated" if engine_uses(plan, "play.clock") else "play.runner=virtual"
             raise StudyError(
                 f"the budget has seconds, but the engine {plan.play.runner} does not simulate them; set "
-                "play.runner=virtual, and play.mode=synchronous for rounds"
+                f"{remedy}, and play.mode=synchronous for rounds"
             )
         for r, seed in enumerate(_seeds_at(study, p)):
             trials.append(Trial(len(trials), p, r, seed, point.values, (*settings, f"seed={seed}")))
@@ -173,6 +175,26 @@ def _with_common_time_unit(study: StudyFile, trials: list[Trial], in_seconds: Ma
     if without_unit and _has_timed_budget(study):
         raise StudyError(f"the budget has seconds, but the network's times have no unit; set {_IN_SECONDS}=true")
     return trials
+
+
+def _on_common_clock(
+    study: StudyFile, base: Mapping[str, Any], points: Sequence[Point]
+) -> Iterator[tuple[Point, Experiment, list[str]]]:
+    """Yields each point with its `_experiment_at`. If `play.clock: auto` is simulated at one point, it is at all.
+
+    Otherwise a study of the latencies 0 and 1 would compare real time with simulated time.
+    """
+
+    @cache
+    def any_is_simulated() -> bool:
+        return any(automatic_clock(_experiment_at(study, base, point)[0]) == "simulated" for point in points)
+
+    for point in points:
+        plan, settings = _experiment_at(study, base, point)
+        if automatic_clock(plan) == "real" and any_is_simulated():
+            settings.append("play.clock=simulated")
+            plan = _checked_experiment(study, base, settings)
+        yield point, plan, settings
 
 
 def _experiment_at(study: StudyFile, base: Mapping[str, Any], point: Point) -> tuple[Experiment, list[str]]:

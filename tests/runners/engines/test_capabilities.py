@@ -92,6 +92,8 @@ EXAMPLES = {
     "audit.batches": ["audit.batches=2"],
     "data.where": ["data.where=players"],
     "cluster": ["cluster.cpus=1"],
+    "cluster.on_failure=skip": ["cluster.on_failure=skip"],
+    "play.clock": ["play.clock=real"],
     "play.rate": ["play.rate=5"],
     "play.patience": ["play.patience=5"],
     "play.workers": ["play.workers=2"],
@@ -116,6 +118,7 @@ NEED_THE_GAME = {"rounding", "private curve", "many measured", "no parameters"}
 
 SETUPS = [
     *([f"play.runner={runner}", f"play.mode={mode}"] for runner, modes in ENGINE_SUPPORT.items() for mode in modes),
+    *(["play.runner=ray", f"play.clock={clock}"] for clock in ("simulated", "real")),
     *([f"play.exchange={exchange}"] for exchange in EXCHANGE_SUPPORT),
 ]
 

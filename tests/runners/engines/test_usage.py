@@ -128,7 +128,8 @@ def test_a_pair_conflicts_only_in_one_player_and_on_the_engine_that_declares_it(
     together = Game(plain.graph, {**private.specs, 1: replace(private.specs[1], personal=curve)})
     Cluster().require(apart)
     Virtual().require(together)
-    with pytest.raises(ValueError, match=r"curve under a privacy budget.* \(player 1\); use the runner 'virtual'"):
+    Cluster(clock="simulated").require(together)
+    with pytest.raises(ValueError, match=r"curve under a privacy budget.* \(player 1\); use the clock 'simulated'"):
         Cluster().require(together)
 
 

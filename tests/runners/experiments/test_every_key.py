@@ -260,6 +260,7 @@ PROBES = {
     "play.moves": ("4",),
     "play.samples": ("20",),
     "play.mode": ("synchronous", "play.mode=asynchronous"),
+    "play.clock": ("simulated",),
     "play.deadline": ("1.5", "play.mode=synchronous", "network.latency.mean=2"),
     "play.time_limit": ("2",),
     "play.exchange": ("fedavg",),
@@ -317,6 +318,7 @@ LISTED = {
     "network.edges.ordered": ("applies only to an edge whose messages can overtake each other", "virtual"),
     "network.read_at": ("matters only if a message arrives during a move", "virtual"),
     "play.mode": ("players that move together on a perfect network are synchronous anyway", "rounds", "virtual"),
+    "play.clock": ("the clock is simulated anyway", "virtual"),
     "play.workers": ("changes the speed; results must not depend on it", "rounds", "fleet", "fleet on arrays"),
     "play.checkpoint_seconds": (
         "spaces checkpoints; results must not depend on it",
@@ -440,7 +442,10 @@ def observe(settings):
         except ValueError:
             return None
     plan, runner, options, handed_over = ready.plan, ready.plan.play.runner, ready.options, None
-    if runner == "ray":
+    if runner == "ray" and ready.engine.traits.simulated:
+        handed_over = repr({**options, "graphs": None})
+        runner, options = "virtual", ready.engine._virtual.options
+    elif runner == "ray":
         network = Network(compute=Duration("constant" if plan.play.mode == "synchronous" else "exponential"))
         handed_over = repr({**options, "graphs": None})
         runner, options = "virtual", {"network": network, "graphs": options.get("graphs")}

@@ -167,6 +167,9 @@ def test_a_membership_file_may_outlast_the_run():
         ready(LEAVES, events="50,2,join")
     with pytest.raises(ExperimentError, match="runner 'ray' counts moves"):
         ready(LEAVES, "play.runner=ray", events="2024-03-01,2,leave")
+    assert ready(
+        LEAVES, "play.runner=ray", "play.clock=simulated", events="2024-03-01,2,leave"
+    ).engine.traits.in_seconds
 
 
 @pytest.mark.parametrize(

@@ -80,11 +80,11 @@ else:
     _Name = Literal["none", *KINDS]
 
 _KINDS_TEXT = (
-    "[A changing graph](changing-graphs.md) on `virtual`: "
+    "[A changing graph](changing-graphs.md): "
     + ", ".join(f"`{name}`" for name in KINDS if name not in RECURRING_KINDS)
     + ", or the recurring graphs "
     + ", ".join(f"`{name}`" for name in RECURRING_KINDS)
-    + ". `ray` supports `membership` and the recurring graphs."
+    + ". Real time supports `membership` and the recurring graphs."
 )
 
 

@@ -10,6 +10,7 @@ from .....games.exchange.settings import SERVER
 from .....topology._support.roles import Roles
 from .....topology._support.units import bandwidth_text, time_text
 from ....engines.base import BaseEngine
+from ....engines.cluster.engine import Cluster
 from ....engines.local.engine import Virtual
 from ....network.routes import Routes
 from ....network.settings import Link, Network, Partition
@@ -63,7 +64,7 @@ def network_notes(experiment: Experiment, engine: BaseEngine) -> list[str]:
 
     The notes cover the network's sites. If times are in seconds, they also list the main times and bandwidths.
     """
-    network = engine.network if isinstance(engine, Virtual) else None
+    network = engine.network if isinstance(engine, Virtual | Cluster) else None
     if network is None:
         return []
     notes, text = list[str](), time_text if network.in_seconds else "{:.4g}".format

@@ -4,6 +4,7 @@ import math
 import sys
 
 from .....topology.graph import names_of
+from ...capabilities import simulates_time
 from ...experiment import Experiment, ExperimentError
 from .timeline import MEMBERSHIP_EVENTS, NETWORK_EVENTS, Timeline, nominal_length
 
@@ -22,7 +23,7 @@ def review_times(experiment: Experiment, timeline: Timeline) -> dict[str, str | 
     """
     network, changes, until = experiment.network, experiment.changes, nominal_length(experiment)
     waits, warnings = experiment.play.mode != "asynchronous", dict[str, str | None]()
-    if experiment.play.runner != "virtual":
+    if not simulates_time(experiment):
         return {}
     timetables = {} if waits else _network_timetables(experiment, timeline)
     if changes.kind == "files":
@@ -54,7 +55,7 @@ def event_notes(experiment: Experiment, timeline: Timeline) -> list[str]:
     that schedules all of its network events after the `nominal_length` of the run, which is the length without waiting.
     """
     notes, until = [], nominal_length(experiment)
-    if experiment.play.runner == "virtual" and experiment.play.mode != "asynchronous":
+    if experiment.play.mode != "asynchronous" and simulates_time(experiment):
         notes += [
             f"warning: {key} may have no effect: its first change is at time {first:.12g}, but without waiting the "
             f"{experiment.play.moves:,} rounds would end at {until:.12g}; if the run ends too early, raise play.moves"
@@ -90,7 +91,7 @@ def reaching(experiment: Experiment, time: float) -> str:
     """Returns the settings, as text, that would extend the run beyond the given time."""
     compute, moves = experiment.network.compute, experiment.play.moves
     settings = f"play.moves={math.floor(min(float(time) / compute.average, sys.float_info.max)) + 1:.15g}"
-    if compute.kind == "trace" or experiment.play.runner != "virtual":
+    if compute.kind == "trace" or not simulates_time(experiment):
         return settings
     step = 10.0 ** (math.floor(math.log10(time / moves)) - 2)
     return f"{settings} or network.compute.mean={(math.floor(time / moves / step) + 1) * step:.12g}"

@@ -6,6 +6,7 @@ from typing import Any
 
 from .....topology.changing import Event
 from ....network.timetables import EventTable
+from ...capabilities import simulates_time
 from ...experiment import Experiment, ExperimentError
 from ..player_names import players_named
 from .coverage import too_late
@@ -41,10 +42,10 @@ def membership_events(
     table = timeline.events.get(MEMBERSHIP_EVENTS)
     if table is None or not table.events:
         return events
-    if experiment.play.runner != "virtual" and MEMBERSHIP_EVENTS in timeline.in_seconds:
+    if MEMBERSHIP_EVENTS in timeline.in_seconds and not simulates_time(experiment):
         raise ExperimentError(
             f"the times of {MEMBERSHIP_EVENTS} are {table.times.form}, but runner {experiment.play.runner!r} counts "
-            "moves; write them as numbers of moves, or set play.runner=virtual"
+            "moves in real time; write them as numbers of moves, or set play.clock=simulated"
         )
     if (first := table.times.values.min()) >= until:
         raise ExperimentError(f"{MEMBERSHIP_EVENTS} has no event in the run: {too_late(experiment, first)}")

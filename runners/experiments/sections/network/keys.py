@@ -81,7 +81,7 @@ class SitesSection(Section):
 
     file: str | None = key(
         None,
-        "The [physical network](networks.md) on `virtual`: a latency matrix or list, a map or a public network.",
+        "The [physical network](networks.md): a latency matrix or list, a map or a public network.",
         label="physical network",
     )
     regions: dict[str, dict[str, float]] = key({}, "Latencies between regions, instead of a file.")
@@ -172,7 +172,7 @@ class SitesSection(Section):
 
 
 class NetworkSection(Section):
-    """The simulated network of the `virtual` engine (discrete-event simulation); see `runners.Network`."""
+    """The simulated network of `virtual` and `ray` (discrete-event simulation); see `runners.Network`."""
 
     compute: Duration = key(
         Duration(),
@@ -255,7 +255,7 @@ class NetworkSection(Section):
     sites: SitesSection = SitesSection()
     uplink: float | dict[str, float] | None = key(
         None,
-        "The bandwidth of a player's [shared uplink](networks.md) on `virtual` (unlimited).",
+        "The bandwidth of a player's [shared uplink](networks.md) (unlimited).",
         label="uplink bandwidth (bytes per {tick})",
     )
     downlink: float | dict[str, float] | None = key(

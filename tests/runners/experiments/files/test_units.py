@@ -97,5 +97,6 @@ def test_units_on_other_runners():
     fleet = load_experiment("ring", ["play.runner=fleet", "network.latency=50 ms", "network.compute=100 ms"])
     assert prepare(fleet, examined=False).options["schedule"].delay == 0.5
     timetable = load_experiment("ring", ["play.runner=ray", "changes={kind: membership, events: [[2 s, 0, leave]]}"])
+    assert prepare(timetable, examined=False).engine.traits.in_seconds
     with pytest.raises(ExperimentError, match="times with a unit.* runner 'ray' does not support"):
-        prepare(timetable)
+        prepare(load_experiment(timetable, ["play.clock=real"]))

@@ -168,9 +168,9 @@ def test_the_rule_and_the_graphs_are_those_of_the_experiment() -> None:
         (["changes.rule=selfish"], UnknownNameError, "unknown rule 'selfish'; did you mean 'self'"),
         (["play.runner=rounds"], ExperimentError, "changes.kind is 'membership', which the runner 'rounds'"),
         (
-            ["play.runner=ray", "changes.kind=rewiring"],
+            ["play.runner=ray", "play.clock=real", "changes.kind=rewiring"],
             ExperimentError,
-            "changes.kind is 'rewiring', which the runner 'ray' does not support; set play.runner=virtual",
+            "changes.kind is 'rewiring', which the runner 'ray' does not support; set play.clock=simulated",
         ),
     ],
 )

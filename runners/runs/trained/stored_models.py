@@ -4,6 +4,7 @@ import json
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import asdict, dataclass
 from functools import partial
+from operator import itemgetter
 from typing import Any
 
 import numpy as np
@@ -242,14 +243,7 @@ def _from_checkpoints(run: Run) -> tuple[list[StoredPlayer], tuple[Column, ...]]
             f"the models of {run.path} stayed with their players (data.where=players); play with data.where=driver to "
             "generate rows afterwards"
         )
-    states: dict[int, Any] = {}  # by the position of the player
-    for store in stores_in(run.folder / "checkpoints"):
-        newest = store.latest()
-        tree = {} if newest is None else upgraded_checkpoint(newest[1])
-        if "players" in tree.get("play", ()):
-            states.update(enumerate(tree["play"]["players"]))
-        if "ensemble" in tree:
-            states.update(tree["ensemble"]["players"])
+    states = _newest_states(run.folder / "checkpoints")
     if not states:
         remedy = f"run {run.path / 'experiment.yaml'}" if run.ended else f"resume {run.path}"
         raise GenerationError(f"{run.path} keeps no models; to create them, run: nashgossip {remedy}")
@@ -261,3 +255,22 @@ def _from_checkpoints(run: Run) -> tuple[list[StoredPlayer], tuple[Column, ...]]
         ) from error
     assert isinstance(game, Game)  # The checkpoints of a fleet hold no player objects.
     return players_of(game, map(states.get, range(len(game.players)))), table_columns(game)
+
+
+def _newest_states(folder: RunPath) -> dict[int, Any]:
+    """Returns the newest state of each player in the checkpoints of any engine, by the position of the player."""
+    states: dict[int, Any] = {}
+    of_simulated_actors = []
+    for store in stores_in(folder):
+        newest = store.latest()
+        tree = {} if newest is None else upgraded_checkpoint(newest[1])
+        if "players" in tree.get("play", ()):
+            states.update(enumerate(tree["play"]["players"]))
+        elif "ensemble" in tree:
+            states.update(tree["ensemble"]["players"])
+        elif "players" in tree:
+            of_simulated_actors.append(tree)
+    # A run that was resumed on fewer processes also has the older checkpoints of the others.
+    for tree in sorted(of_simulated_actors, key=itemgetter("time")):
+        states.update({position: state for position, state, _ in tree["players"]})
+    return states

@@ -86,11 +86,6 @@ def is_simulated(clock: str, mode: str, network: Network | None, deadline: objec
     return Setup("ray", mode, clock=clock, needs_simulation=bool(needs)).simulated
 
 
-def is_simulated(clock: str, mode: str, network: object, deadline: object, time_limit: object) -> bool:
-    """Returns whether `ray` plays these arguments in simulated time."""
-    return clock == "simulated" or mode == "neighbours" or (network, deadline, time_limit) != (None, None, None)
-
-
 def fleet_usage(
     game: Game | FleetGame, schedule: FleetSchedule | None = None, measurements: Measurements | None = None, **_: object
 ) -> Usage:

@@ -130,8 +130,6 @@ def cluster(
 def _in_simulated_time(
     game: Game, seed: int, deployment: Deployment, new_simulation: Callable[..., Simulation], timetable: Timetable
 ) -> Iterator[Observation]:
-    if deployment.on_failure == "skip":
-        raise ValueError("on_failure is skip, which would change a run in simulated time; use fail or restart")
     resume = deployment.persistence.resume
     # The actors are placed as for a new run, because each can load its players from any checkpoint.
     deployment = replace(deployment, rate=None, persistence=replace(deployment.persistence, resume=None))

@@ -24,6 +24,7 @@ from pydantic import BaseModel
 from nashgossip import runners
 from nashgossip.runners import Duration, Experiment, Network, Playthrough, build_game
 from nashgossip.runners.experiments import answer_here
+from nashgossip.runners.experiments.engine_settings import automatic_clock
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.experiments.sections.defence import OneDefenceSection
@@ -489,6 +490,8 @@ def verdict_of(key, engine, context):
     after = observe((*settings, value if "=" in value else f"{key}={value}"))
     if after is None:
         return "refused"
+    if automatic_clock(after.plan) == "simulated":  # A key must do more than choose the clock.
+        return verdict_of(key, engine, [*context, "play.clock=simulated"])
     if (before := observe(settings)) and before.plan == after.plan:
         return "unchanged"
     named = [message.split()[0] for message in after.warnings]

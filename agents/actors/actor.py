@@ -23,6 +23,7 @@ from .checkpointing import Checkpointer, ModelFailures
 from .compact import Compact
 from .host import Host
 from .plan import HostPlan, Report
+from .round_loop import RoundLoop, RoundProgress
 from .side_thread import SideThread
 from .synchronous import Parcel, SynchronousPlay
 from .transport import Envelope, Outbox, Packet, pack
@@ -73,6 +74,7 @@ class PlayerActor:
         self._handles: dict[int, Any] = {}  # handles of other actors, looked up when first needed
         self._outbox = Outbox(self._send, plan.homes.__getitem__)
         self._rounds = SynchronousPlay(plan, self._host, self._thread)
+        self._round_loop = RoundLoop(plan, self._rounds, self.report)
         self._checkpointer = Checkpointer(plan, self._host, self._rounds, self._failures)
         self._gossip = AsynchronousPlay(
             plan, self._host, self._failures, self._checkpointer, self._outbox, self._thread
@@ -213,8 +215,23 @@ class PlayerActor:
 
     # --- play in rounds -------------------------------------------------------------------------------------------
 
+    async def link(self, epoch: int, number: int, peers: Sequence[int]) -> None:
+        """Sets the actors with which this actor exchanges parcels; see `RoundLoop.link`."""
+        self._round_loop.link(epoch, number, peers)
+
+    async def play_until(self, epoch: int, until: int, seconds: float, report: bool) -> RoundProgress:
+        """Plays rounds together with the linked actors; see `RoundLoop.play_until`."""
+        return await self._round_loop.play_until(epoch, until, seconds, report=report)
+
+    @ray.method(enable_task_events=False)  # Ray's head node would otherwise record every parcel.
+    async def receive_parcel(self, epoch: int, step: int, sender: int, parcel: Parcel) -> None:
+        """Receives the parcel of another actor. It never waits, so parcels cannot exhaust Ray's concurrent calls."""
+        self._round_loop.receive(epoch, step, sender, parcel)
+
     async def publish(self, number: int, homes: Sequence[int]) -> tuple[Any, ...]:
         """Returns the latest messages of the actor's players, for delivery in the next round.
+
+        `publish`, `answer` and `move` serve callers that forward the parcels themselves. The driver uses `play_until`.
 
         Arguments:
             number: the number of rounds played.
@@ -244,6 +261,7 @@ class PlayerActor:
         Raises:
             CheckpointError: the checkpoint cannot be read.
         """
+        self._round_loop.unlink()
         await self._rounds.go_on(number, lambda: self._checkpointer.go_back(number))
         self._begun = True
 

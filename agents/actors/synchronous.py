@@ -1,4 +1,4 @@
-"""Synchronous play, in which the supervisor calls each phase of a round on every process."""
+"""The phases of a synchronous round in one process."""
 
 import asyncio
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
@@ -29,10 +29,9 @@ class OutOfStepError(Exception):
 class SynchronousPlay:
     """Runs the phases of synchronous rounds for the players of one process.
 
-    In a round, all players receive the latest messages, answer pull requests and move. Processes do not contact each
-    other directly. Each phase takes the packed messages (parcels) from other processes as arguments, and returns the
-    parcels for the other processes. The next phase starts when all processes have returned. If a phase is requested a
-    second time because its reply was lost, the phase is not run again.
+    In a round, all players receive the latest messages, answer pull requests and move. Each phase takes the packed
+    messages (parcels) from other processes as arguments, and returns the parcels for the other processes. `RoundLoop`
+    calls the phases and exchanges the parcels. A phase that is requested a second time is not run again.
 
     The attribute `number` counts the rounds played. The attribute `held` stores the players' latest messages, which are
     delivered in the next round.
@@ -57,6 +56,11 @@ class SynchronousPlay:
             await self._thread.run(load)
             self.number, self._answers = number, None
 
+    async def wait_for_phase(self) -> None:
+        """Waits until the phase that is running, if any, has finished."""
+        async with self._beat:
+            pass
+
     def connected(self, joining: Iterable[Envelope]) -> None:
         """After a change of graph, updates the messages that wait for the next round.
 
@@ -72,7 +76,7 @@ class SynchronousPlay:
         `number` is the number of the round, from 0. `homes` holds the indices of the receiving actors.
         """
         async with self._beat:
-            self._require(number)
+            self.require_round(number)
             return self._parcels(self.held, homes)
 
     async def answer(self, number: int, homes: Sequence[int], parcels: Sequence[Parcel]) -> list[Parcel]:
@@ -90,7 +94,7 @@ class SynchronousPlay:
             OutOfStepError: the players are at another round.
         """
         async with self._beat:
-            self._require(number)
+            self.require_round(number)
             if self._answers is None:
                 requests = await self._hear(self.held, parcels)
                 self._answers = await self._thread.run(lambda: self._host.answers(requests))
@@ -109,13 +113,14 @@ class SynchronousPlay:
         """
         async with self._beat:
             if self.number != number + 1:  # otherwise the move was already made, and only its reply was lost
-                self._require(number, answered=self._plan.pulls)
+                self.require_round(number, answered=self._plan.pulls)
                 await self._hear(self.held if self._answers is None else self._answers, parcels)
                 self.held = await self._thread.run(self._host.move)
                 self.number, self._answers = number + 1, None
             return self._parcels(self.held, homes)
 
-    def _require(self, number: int, *, answered: bool = False) -> None:
+    def require_round(self, number: int, *, answered: bool = False) -> None:
+        """Raises OutOfStepError unless the players are at this round and, if `answered`, have answered its requests."""
         if self.number != number or (answered and self._answers is None):
             raise OutOfStepError(
                 f"round {number} is played, but the players of actor {self._plan.index} are at round {self.number}"
@@ -145,6 +150,8 @@ class SynchronousPlay:
         return requests
 
     def _parcels(self, envelopes: Iterable[Envelope], homes: Sequence[int]) -> list[Parcel]:
+        if not homes:
+            return []
         parts: dict[int, list[Envelope]] = {home: [] for home in homes}
         for envelope in envelopes:
             if (home := self._plan.homes[envelope.listener]) in parts:

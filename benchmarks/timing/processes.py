@@ -9,6 +9,8 @@ Run: python benchmarks/timing/processes.py placement | costs [--players N] [--ro
 import argparse
 import math
 import time
+from contextlib import closing
+from unittest.mock import patch
 
 import networkx as nx
 import numpy as np
@@ -17,6 +19,8 @@ from scipy.optimize import nnls
 
 from nashgossip.games import Game, Gaussian, PlayerSpec
 from nashgossip.runners import Deployment, Measurements, cluster
+from nashgossip.runners.engines.cluster.driver import round_calls
+from nashgossip.runners.engines.cluster.driver import rounds as driver_rounds
 from nashgossip.runners.engines.cluster.driver.partition import homes_of
 from nashgossip.runners.engines.cluster.session import ray_session
 from nashgossip.topology import attach_alpha, generate_graph
@@ -24,9 +28,9 @@ from nashgossip.topology import attach_alpha, generate_graph
 PROCESSES, CORES, SIZES = (2, 4, 8, 16, 32), (8, 64, 512), (4_000, 100_000)
 
 
-def game_of(players: int, *, shuffled: bool = False) -> Game:
+def game_of(players: int, *, shuffled: bool = False, rewired: float = 0.1) -> Game:
     """Returns the game. Shuffling changes only the order in which the graph lists its nodes."""
-    rng, small_world = np.random.default_rng(0), generate_graph("small_world", seed=1, n=players, k=4, p=0.1)
+    rng, small_world = np.random.default_rng(0), generate_graph("small_world", seed=1, n=players, k=4, p=rewired)
     graph = small_world.__class__()
     graph.add_nodes_from(rng.permutation(players).tolist() if shuffled else range(players))
     graph.add_edges_from(small_world.edges)
@@ -36,27 +40,39 @@ def game_of(players: int, *, shuffled: bool = False) -> Game:
 
 def deployment_of(game: Game, processes: int) -> Deployment:
     """Returns a deployment with that many processes."""
-    return Deployment(players_per_actor=math.ceil(len(game.players) / processes))
+    return Deployment(players_per_actor=math.ceil(len(game.players) / processes), checkpoint_seconds=3600.0)
 
 
-def crossings(game: Game, processes: int) -> tuple[float, int]:
-    """Returns the fraction of edges that connect different processes, and the number of connected ordered pairs."""
+def loads(game: Game, processes: int) -> np.ndarray:
+    """Returns what each process handles in a round, `[P, 4]`: players, 1, parcels, and messages from other processes.
+
+    The sums of the columns are called N, P, L and M.
+    """
     homes = homes_of(game, deployment_of(game, processes))
-    pairs = [(homes[i], homes[j]) for i, j in game.graph.edges if homes[i] != homes[j]]
-    return len(pairs) / (game.graph.size() - nx.number_of_selfloops(game.graph)), len(set(pairs))
+    crossing = [(homes[i], homes[j]) for i, j in game.graph.edges if homes[i] != homes[j]]
+    players = np.bincount(list(homes.values()))
+    parcels = np.bincount([receiver for _, receiver in set(crossing)], minlength=len(players))
+    messages = np.bincount([receiver for _, receiver in crossing], minlength=len(players))
+    return np.column_stack([players, np.ones_like(players), parcels, messages])
 
 
 def seconds_per_round(game: Game, processes: int, rounds: int) -> np.ndarray:
-    """Returns the wall time, the driver's CPU time and the actors' CPU time of a round, without start and end."""
+    """Returns the wall time, the driver's CPU time and the actors' CPU time of a round, without start and end.
+
+    They are means over `rounds` rounds and the one observation that follows them.
+    """
     asked = {"measurements": Measurements(baseline=False), "deployment": deployment_of(game, processes)}
-    marks = []
-    for observed in cluster(game, seed=0, moves=3 * rounds, every=rounds, mode="synchronous", **asked):
-        if observed.time:
-            actors = [one for one in psutil.Process().children(True) if "PlayerActor" in " ".join(one.cmdline())]
-            marks.append([time.perf_counter(), time.process_time(), sum(sum(a.cpu_times()[:2]) for a in actors)])
-        if len(marks) == 2:
-            break
-    return np.diff(marks, axis=0)[0] / rounds
+    with closing(cluster(game, seed=0, moves=3 * rounds, every=rounds, mode="synchronous", **asked)) as observations:
+        next(observations)
+        next(observations)  # The first rounds open the connections.
+        actors = [one for one in psutil.Process().children(True) if "PlayerActor" in " ".join(one.cmdline())]
+
+        def clocks() -> np.ndarray:
+            return np.array([time.perf_counter(), time.process_time(), sum(sum(a.cpu_times()[:2]) for a in actors)])
+
+        before = clocks()
+        next(observations)
+        return (clocks() - before) / rounds
 
 
 def placement(players: int, rounds: int, repeats: int) -> None:
@@ -65,32 +81,63 @@ def placement(players: int, rounds: int, repeats: int) -> None:
     times = np.array([[seconds_per_round(game, 8, rounds)[0] for game in games.values()] for _ in range(repeats)])
     for (name, game), own in zip(games.items(), times.T, strict=True):
         speeds = ", ".join(f"{players / seconds:,.0f}" for seconds in own)
-        print(f"{name:9s}{crossings(game, 8)[0]:6.1%} of the edges between processes; moves per second: {speeds}")
+        cut = loads(game, 8)[:, 3].sum() / (game.graph.size() - nx.number_of_selfloops(game.graph))
+        print(f"{name:9s}{cut:6.1%} of the edges between processes; moves per second: {speeds}")
     print(f"shuffled ÷ ordered: {np.median(times[:, 0]) / np.median(times[:, 1]):.2f} (medians)")
 
 
 def costs(players: int, rounds: int, counts: list[int], estimated: list[int]) -> None:
-    """Prints the measured costs, and the speed-up that follows if each process has a core and the network is free.
-
-    The CPU time of a round is fitted as a N + b P + c L, for N players, P processes and L connected pairs of processes,
-    separately for the driver and the actors. The actors work in parallel, and wait while the driver works.
-    """
-    sizes, measured = [], []
-    for count, processes in [*((players, one) for one in counts), (players // 4, 2)]:
-        game = game_of(count)
-        sizes.append([count, processes, crossings(game, processes)[1]])
-        measured.append(seconds_per_round(game, processes, rounds)[1:])
-        driver, actors = 1e3 * measured[-1]
-        print(f"N, P, L = {sizes[-1]}: driver {driver:.1f} ms, actors {actors:.0f} ms per round", flush=True)
-    driver, actors = (nnls(np.array(sizes, float), column)[0] for column in np.array(measured).T)
-    print(f"ms per player, process and pair: driver {(1e3 * driver).round(4)}, actors {(1e3 * actors).round(4)}")
+    """Prints the measured costs, and the speed-up that follows if each process has a core and the network is free."""
+    driver, actors = fit_costs(players, rounds, counts)
+    print(f"driver, ms per observation for a player and a process: {(1e3 * driver).round(4)}")
+    print(f"actors, ms per round for a player, a process, a parcel and a message: {(1e3 * actors).round(4)}")
     for count in estimated:
         game = game_of(count)
         for cores in CORES:
-            size = np.array([count, cores, crossings(game, cores)[1]])
-            seconds = driver @ size + actors @ size / cores
-            speed_up = (driver + actors)[0] * count / seconds
-            print(f"estimate for N, P, L = {size}: speed-up {speed_up:.1f}, driver {driver @ size / seconds:.0%}")
+            load = loads(game, cores)
+            speed_up, share = estimate(load, driver, actors, every=rounds)
+            always_observed, _ = estimate(load, driver, actors, every=1)
+            print(
+                f"estimate for N, P, L, M = {load.sum(axis=0)}: speed-up {speed_up:.1f}, driver {share:.0%}; "
+                f"{always_observed:.1f} if every round is observed"
+            )
+
+
+def fit_costs(players: int, rounds: int, counts: list[int]) -> tuple[np.ndarray, np.ndarray]:
+    """Returns the driver's CPU time per observation for N and P, and the actors' per round for N, P, L and M.
+
+    A smaller game separates the cost of players from that of processes, and a random graph separates the cost of
+    messages from that of parcels.
+    """
+    game = game_of(players)
+    trials = [(game, processes) for processes in counts]
+    trials += [(game_of(players // 4), 2), (game_of(players, rewired=1.0), 2)]
+    sizes = np.array([loads(*trial).sum(axis=0) for trial in trials])
+    measured = []
+    # The driver calls each actor once per observation, however slow this machine is. `estimate` adds the other calls.
+    with patch.object(driver_rounds, "BATCH_S", 3600.0), patch.object(round_calls, "_REPLY_S", 3600.0):
+        for trial, size in zip(trials, sizes, strict=True):
+            measured.append(seconds_per_round(*trial, rounds)[1:])
+            driver, actors = 1e3 * measured[-1]
+            print(f"N, P, L, M = {size}: driver {driver:.1f} ms, actors {actors:.0f} ms per round", flush=True)
+    driver, actors = np.array(measured).T
+    return nnls(sizes[:, :2], rounds * driver)[0], nnls(sizes, actors)[0]
+
+
+def estimate(load: np.ndarray, driver: np.ndarray, actors: np.ndarray, *, every: int) -> tuple[float, float]:
+    """Returns the speed-up over one process, and the driver's share of the time, if every `every`th round is observed.
+
+    A round lasts as long as its busiest actor needs, and all actors wait while the driver works. Each batch of rounds
+    is charged the driver's whole cost per process, although only the last batch returns reports.
+    """
+    players = load[:, 0].sum()
+    round_seconds = (load @ actors).max()
+    call_seconds = driver[1] * len(load)
+    batch_size = max(1, (driver_rounds.BATCH_S - call_seconds) // max(round_seconds, 1e-6))
+    driver_seconds = driver[0] * players + math.ceil(every / batch_size) * call_seconds
+    seconds = driver_seconds + every * round_seconds
+    in_one_process = (driver[0] + every * actors[0]) * players
+    return in_one_process / seconds, driver_seconds / seconds
 
 
 def main() -> None:

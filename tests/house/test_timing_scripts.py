@@ -151,7 +151,7 @@ def test_ray_start():
 @pytest.mark.exhaustive
 def test_processes():
     text = output("processes", "costs", "--players=40", "--rounds=2", "--processes=2", "--estimate=512")
-    assert count("driver # ms, actors # ms per round", text) == 2
+    assert count("driver # ms, actors # ms per round", text) == 3
     assert count("speed-up #, driver #%", text) == 3
 
 

@@ -119,8 +119,9 @@ def test_edges_between_equal_players_share_one_space() -> None:
 def test_checkpoints_in_rounds_take_at_most_a_twentieth_of_the_time(monkeypatch: pytest.MonkeyPatch) -> None:
     module, now, saved = import_module("nashgossip.runners.engines.cluster.driver.rounds"), [0.0], []
 
-    def play_round(done: int) -> None:
-        now[0] += 15.0
+    def play_rounds(done: int, until: int, poll_at: int) -> int:
+        now[0] += 15.0 * (until - done)
+        return until
 
     def save(number: int, last: bool) -> bool:
         now[0] += 3.0
@@ -128,7 +129,7 @@ def test_checkpoints_in_rounds_take_at_most_a_twentieth_of_the_time(monkeypatch:
         return True
 
     monkeypatch.setattr(module, "time", SimpleNamespace(monotonic=lambda: now[0]))
-    supervisor = SimpleNamespace(play_round=play_round, save=save, poll=lambda **_: None, observe=lambda **_: None)
+    supervisor = SimpleNamespace(play_rounds=play_rounds, save=save, poll=lambda **_: None, observe=lambda **_: None)
     list(module.SynchronousPlay(supervisor, Deployment(checkpoint_seconds=10.0), 12, 1))
     assert saved == [0, 5, 10, 12]
 

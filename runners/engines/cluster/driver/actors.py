@@ -6,7 +6,7 @@ import math
 import re
 import time
 from collections import Counter
-from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Any, final
@@ -59,7 +59,7 @@ _SET_BACK = (OutOfStepError, RayError)
 _DONE = {
     "begin": "have started",
     "connect": "have switched to the next graph",
-    "move": "have played the round",
+    "play_until": "have finished their moves",
     "restore": "are back at the checkpoint",
     "save": "have saved a checkpoint",
     "halt": "have stopped",
@@ -297,7 +297,6 @@ class ActorPool:
         on: Sequence[int] | None = None,
         patience: float,
         each: Callable[[int], tuple[Any, ...]] | None = None,
-        kept: Callable[[int], int] | None = None,
         lost: Callable[[Lost], bool],
     ) -> dict[int, Any]:
         """Calls one method on several actors, waits for all of them, and returns the results by actor number.
@@ -308,9 +307,6 @@ class ActorPool:
             on: the numbers of the actors, or None for all. Actors that do not exist are skipped.
             patience: the timeout in seconds, which restarts whenever an actor answers.
             each: a function that returns the arguments for an actor number, in place of `arguments`.
-            kept: a function that takes an actor number, and returns how many extra values the method returns after its
-                first value. The extra values stay in Ray's object store. The result for each actor is then the list of
-                references to its extra values. These references can be passed to other actors.
             lost: a callback for each call that failed because the actor was dead or unreachable. It returns True to
                 retry the call, or False to continue without the result.
 
@@ -321,19 +317,13 @@ class ActorPool:
         """
         wanted = [index for index in (self.handles if on is None else on) if index in self.handles]
         results: dict[int, Any] = {}
-        references: dict[int, Any] = {}
 
         def issue(index: int) -> Any:
             own = arguments if each is None else each(index)
-            call = getattr(self.handles[index], method)
-            if kept is None:
-                return call.remote(*own)
-            returns = call.options(num_returns=kept(index) + 1).remote(*own)
-            # With one return value, Ray returns a single reference instead of a list.
-            first, *references[index] = returns if isinstance(returns, list) else [returns]
-            return first
+            return getattr(self.handles[index], method).remote(*own)
 
         calls = {issue(index): index for index in wanted}
+        ready: list[Any] = []
         missed: list[int] = []  # These calls are retried together, after one pause.
         answered, retry = time.monotonic(), math.inf
         pause, announced = FEW_S, time.monotonic()
@@ -345,22 +335,19 @@ class ActorPool:
                 if results and method in _DONE:
                     self._deployment.persistence.say(counted)
             seconds = min(answered + patience, retry, announced + pause) - now
-            with WaitingFor(partial(self.layout.hosted_by, *calls.values())):
-                ready = ready_of(calls, 1, seconds)
+            if not ready:
+                with WaitingFor(partial(self.layout.hosted_by, *calls.values())):
+                    ready = _all_ready(calls, seconds)
             if ready:
-                index = calls.pop(ready[0])
+                finished = ready.pop(0)
+                index = calls.pop(finished)
                 try:
-                    result = self.result(index, ready[0])
-                except Exception as error:
-                    with contextlib.suppress(Exception):  # Ray logs errors that were never retrieved.
-                        ray.get(references.get(index, []))
-                    if not isinstance(error, Lost):
-                        raise
+                    results[index] = self.result(index, finished)
+                except Lost as error:
                     if lost(error):
                         missed.append(index)
                         retry = min(retry, time.monotonic() + _RETRY_S)
                 else:
-                    results[index] = result if kept is None else references[index]
                     answered = time.monotonic()
             elif time.monotonic() >= answered + patience:
                 raise Silent(*calls.values(), *missed)
@@ -414,6 +401,17 @@ def ready_of(calls: Iterable[Any], count: int, seconds: float) -> list[Any]:
         time.sleep(seconds)
         return []
     ready, _ = ray.wait(calls, num_returns=min(count, len(calls)), timeout=seconds)
+    return ready
+
+
+def _all_ready(calls: Collection[Any], seconds: float) -> list[Any]:
+    """Waits up to `seconds` for one of the Ray calls, and returns all that have finished.
+
+    Each wait inspects every call, so taking the results one by one would need quadratic time.
+    """
+    ready = ready_of(calls, 1, seconds)
+    if ready and len(calls) > 2:
+        return ready_of(calls, len(calls), 0.0)
     return ready
 
 

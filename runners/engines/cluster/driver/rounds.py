@@ -13,10 +13,15 @@ from .supervisor import Supervisor
 _LEAST_SPACING = 20.0
 """The minimum interval between synchronous checkpoints, as a multiple of the time that the last save took."""
 
+BATCH_S = 2.0
+"""The intended duration in seconds of the rounds of one call. Stop requests and checkpoints wait for their end."""
+
 
 @final
 class SynchronousPlay:
     """Plays `moves` rounds, and yields an observation at the start, after every `every` rounds, and at the end.
+
+    Between observations, the actors play short rounds in batches, with one call from the driver for each batch.
 
     The actors periodically save a common checkpoint. When a process dies, all of them roll back to it. Rounds that are
     replayed after a rollback give identical results, so their observations are not yielded again.
@@ -28,6 +33,7 @@ class SynchronousPlay:
         self._persistence = deployment.persistence
         self._moves = moves
         self._every = every
+        self._batch_size = 1  # in rounds
 
         resume = deployment.persistence.resume
         self._played = 0 if resume is None else int(resume["checkpoint"])
@@ -65,17 +71,31 @@ class SynchronousPlay:
         return time.monotonic() > self._next_save
 
     def _advance(self) -> None:
-        """Plays the next round, or returns to the last checkpoint."""
+        """Plays the next rounds, or returns to the last checkpoint. Polls the actors if an observation follows."""
         if self._must_roll_back:
             self._must_roll_back = False
             self._played = self._saved
             self._supervisor.take_back(self._saved)
-        elif self._yielded >= 0:  # The first observation comes before any round.
-            self._supervisor.play_round(self._played)
-            self._played += 1
+        elif self._yielded < 0:  # The first observation comes before any round.
+            self._supervisor.poll(rounds=self._played)
+        else:
+            self._play_batch()
+
+    def _play_batch(self) -> None:
+        """Plays a batch of rounds, and chooses the size of the next batch from their duration."""
+        done = self._played
+        next_observation = min((done // self._every + 1) * self._every, self._moves)
+        until = min(done + self._batch_size, next_observation)
+        began = time.monotonic()
+        self._played = self._supervisor.play_rounds(done, until, poll_at=next_observation)
+        round_seconds = (time.monotonic() - began) / (self._played - done)
+
+        batch_seconds = min(BATCH_S, self._deployment.checkpoint_seconds)
+        self._batch_size = min(2 * self._batch_size, self._every)  # It grows gradually, as early rounds may be cheap.
+        if self._batch_size * round_seconds > batch_seconds:
+            self._batch_size = max(1, int(batch_seconds / round_seconds))
 
     def _observe(self) -> Iterator[Observation]:
-        self._supervisor.poll(rounds=self._played)
         observed = self._supervisor.observe(first=self._yielded < 0, last=self._played == self._moves)
         if self._is_new_round:
             self._yielded = self._played

@@ -2,6 +2,7 @@
 
 import contextlib
 import logging
+import math
 import time
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import replace
@@ -23,6 +24,7 @@ from ..errors import StoreError, named
 from .actors import ActorPool, Lost, Rollback, Silent, ready_of
 from .counts import Counts
 from .failures import FailurePolicy
+from .round_calls import RoundCalls
 from .views import LatestViews
 
 _ANSWER_S, _ANSWER_PER_PLAYER_S = 2.0, 2e-4
@@ -81,8 +83,7 @@ class Supervisor:
         self._own_moves = np.zeros(players + 1, np.int64)  # as last reported, so lower after a rollback
         self._pending: dict[int, Any] = {}  # actor → the call of `report` that it has not answered yet
         self._processes: dict[int, int] = {}  # actor → its process, which changes if the actor was restarted
-        self._parcels: dict[int, list[Any]] = {}  # actor → references to its incoming messages for the next phase
-        self._listening = layout.listening if layout.synchronous else []
+        self._rounds = RoundCalls(layout, self.call)
         tests = {player: rows for player in self._game.players if (rows := measurements.test_of(player)) is not None}
         distinct = {id(rows): rows for rows in tests.values()}  # players may share their test rows
         references = {key: ray.put(rows) for key, rows in distinct.items()}
@@ -196,7 +197,6 @@ class Supervisor:
             self.call("halt")
         self._take_reports()  # the last report of players that leave
         before, self.graph_index = set(self._pool.handles), graph_index
-        self._parcels = {}
         self.counts.mark()
         self.call("connect", graph_index)
         joining = [index for index in self._living(graph_index) if index not in before]
@@ -232,34 +232,21 @@ class Supervisor:
 
     # --- rounds ---------------------------------------------------------------------------------------------------
 
-    def play_round(self, done: int) -> None:
-        """Plays round number `done` + 1, in which each player receives messages, answers requests, and moves."""
+    def play_rounds(self, done: int, until: int, *, poll_at: int) -> int:
+        """Continues after `done` rounds up to round `until` or the next change of graph. Returns the round reached.
+
+        If that round is `poll_at`, the method also polls. The reports then come with the replies, which saves a call.
+        """
         if (graph_index := self._layout.in_force(done)) != self.graph_index:
             self.connect(graph_index, done)
-        if not self._parcels:
-            self._beat("publish", done)
-        if self._layout.pulls:
-            self._beat("answer", done)
-        self._beat("move", done)
-
-    def _beat(self, method: str, done: int) -> None:
-        """Runs one phase of a round by calling `method` on every actor.
-
-        Each actor receives the messages that were sent to it in the previous phase. The supervisor keeps Ray references
-        to each actor's outgoing messages for the next phase. `done` is the number of rounds played so far.
-        """
-        listening = self._listening[self.graph_index]
-        homes = {index: [home for home in listening[index] if home in self._pool.handles] for index in listening}
-        incoming, self._parcels = self._parcels, {}
-        outgoing = self.call(
-            method,
-            each=lambda index: (done, homes[index], *incoming.get(index, ())),
-            kept=lambda index: len(homes[index]),
-        )
-        self._parcels = {index: [] for index in outgoing}
-        for index, parcels in outgoing.items():
-            for home, parcel in zip(homes[index], parcels, strict=True):
-                self._parcels[home].append(parcel)
+        if graph_index < len(self._layout.changes):
+            until = math.ceil(min(until, self._layout.changes[graph_index]))
+        reports = self._rounds.play(graph_index, done, until, report=until == poll_at)
+        if until == poll_at:
+            for index, report in reports.items():
+                self._take_report(index, report)
+            self._advance_time(until)
+        return until
 
     def take_back(self, number: int) -> None:
         """Rolls every actor back to a checkpoint, including the actors that were restarted.
@@ -267,7 +254,8 @@ class Supervisor:
         The replayed rounds are identical to the original ones, and are counted once.
         """
         self._tell("taken back", checkpoint=number)
-        self.graph_index, self._parcels = self._layout.saved_in(number), {}
+        self.graph_index = self._layout.saved_in(number)
+        self._rounds.forget_links()
         living = self._layout.living(self.graph_index)
         self._end(set(self._pool.handles) - set(living))
         self._pool.admit([index for index in living if index not in self._pool.handles], self.counts.moves)
@@ -341,6 +329,10 @@ class Supervisor:
             PlayerLostError: a process died.
         """
         self._take_reports(thorough=thorough)
+        return self._advance_time(rounds)
+
+    def _advance_time(self, rounds: int | None) -> NDArray[np.bool_]:
+        """Completes a `poll` whose reports have been collected."""
         present = self._layout.present(self.graph_index, without=self._policy.aside)
         self._policy.require_players(present)
         if rounds is None:

@@ -21,6 +21,7 @@ from nashgossip.games import Batch, Game, Gaussian, PlayerSpec, Space
 from nashgossip.games.families import synthetic_data, synthetic_family
 from nashgossip.runners import ENGINES, Deployment, Outcome, Resources, play
 from nashgossip.runners.engines.cluster import PlayerLostError, StallError, StartError
+from nashgossip.runners.engines.cluster.driver import round_calls, rounds
 from nashgossip.runners.engines.cluster.driver.actors import ActorPool
 from nashgossip.topology import attach_alpha, generate_graph
 
@@ -266,6 +267,23 @@ class TestInOneSession:
         game = with_models(partial(Troubled, tmp_path, "hangs"))
         with pytest.raises(StallError, match="player .*2 did not move or answer for 600 s; check its model"):
             play(game, "ray", seed=1, moves=10, mode="synchronous", deployment=PAIRS, on_record=hurry)
+
+    @pytest.mark.slow
+    def test_players_that_wait_for_a_hanging_one_are_not_named(self, tmp_path, monkeypatch) -> None:
+        """Player 2 hangs in round 6, within the batch of rounds 5 to 8. Only that batch has a short timeout."""
+        call = ActorPool.call
+
+        def hasty(pool: ActorPool, method: str, *arguments: Any, patience: float, **options: Any) -> Any:
+            hangs = method == "play_until" and arguments[1] == 8
+            return call(pool, method, *arguments, patience=10.0 if hangs else patience, **options)
+
+        monkeypatch.setattr(ActorPool, "call", hasty)
+        monkeypatch.setattr(round_calls, "_REPLY_S", 0.05)
+        monkeypatch.setattr(rounds, "BATCH_S", 1e9)
+        game = with_models(partial(Troubled, tmp_path, "hangs"))
+        deployment = replace(PAIRS, checkpoint_seconds=1e9)
+        with pytest.raises(StallError, match="^player 2 did not move or answer for 600 s; check its model"):
+            play(game, "ray", seed=1, moves=8, every=4, mode="synchronous", deployment=deployment)
 
     @pytest.mark.slow
     def test_moves_without_pause_have_a_floor_once_they_were_made(self) -> None:

@@ -15,12 +15,13 @@ import pytest
 from typer.testing import CliRunner
 
 from nashgossip.agents import ExponentialFamilyModel, ModelError, Source, State
-from nashgossip.games import Batch, Game, Space
+from nashgossip.games import Batch, Game, Gossip, Space
 from nashgossip.runners import Deployment, Measurements, Outcome, cluster, play
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.engines.checkpointing import Interrupted
 from nashgossip.runners.engines.cluster import PlayerLostError
 from nashgossip.runners.engines.cluster.deployment import PACKING, Persistence
+from nashgossip.runners.engines.cluster.driver import rounds as driver_rounds
 from nashgossip.runners.engines.cluster.driver.counts import Counts
 from nashgossip.runners.experiments import prepare as preparing
 from nashgossip.runners.storage import read_journal
@@ -166,13 +167,44 @@ def test_rounds_in_which_actors_are_killed_leave_what_undisturbed_ones_do(
     assert wait_until(lambda: not any(alive(process) for process in killed))
 
 
+class DiesOnce(Raises):
+    """Ends its process when it learns for the k-th time, if the file `fuse` exists, and removes that file."""
+
+    def __init__(self, k: int, fuse: Path) -> None:
+        super().__init__(k)
+        self._fuse = fuse
+
+    def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
+        if self._left == 0 and self._fuse.exists():
+            self._fuse.unlink()
+            os._exit(1)
+        self._left -= 1
+        self._inner.learn(sources, rng)
+
+
+@pytest.mark.slow
+@pytest.mark.kills
+def test_a_death_within_a_batch_of_rounds_with_large_messages_changes_nothing(tmp_path: Path) -> None:
+    game = ring_game(3, partial(DiesOnce, 6, tmp_path / "fuse"))
+    large = {"samples": 7_000, "gossip": Gossip(style="push-pull")}  # These messages go through the object store.
+    game = Game(game.graph, {player: replace(spec, **large) for player, spec in game.specs.items()})
+    options: dict[str, Any] = {"seed": SEED, "moves": 12, "every": 4, "keep_states": True}
+    expected = play(game, **options)
+    (tmp_path / "fuse").touch()
+    deployment = Deployment(on_failure="restart", storage=tmp_path, players_per_actor=1)
+    found = play(game, "ray", mode="synchronous", deployment=deployment, **options)
+    assert "taken back" in events(tmp_path)
+    assert shown([found.last], found) == shown([expected.last], expected)
+
+
 @pytest.mark.parametrize("changes", [[], pytest.param([(6.0, 0, "leave")], marks=pytest.mark.slow)])
-def test_rounds_that_stop_between_observations_resume_exactly(changes, tmp_path):
+def test_rounds_that_stop_between_observations_resume_exactly(changes, tmp_path, monkeypatch):
     game, saved, observed = ring_game(), [], []
     options = {"seed": SEED, "moves": 15, "every": 5, "mode": "synchronous", "keep_states": True}
     options |= {"measurements": Measurements(6, count=6), "graphs": membership(game.graph, changes)}
     deployment = Deployment(players_per_actor=4, checkpoint_seconds=1e9)
     expected = list(cluster(game, deployment=deployment, **options))
+    monkeypatch.setattr(driver_rounds, "BATCH_S", 0.0)  # Each batch is one round, whatever the machine's speed.
     asked, store = [], CheckpointStore(tmp_path, "driver")
 
     def stop_requested():  # It is asked after each round that is not observed.

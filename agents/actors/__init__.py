@@ -4,7 +4,7 @@
 for another process are packed by `pack` and unpacked there by `Host.receive`. A packet takes one of two routes:
 
     asynchronous   AsynchronousPlay → Outbox.post → PlayerActor._send → PlayerActor.deliver of the receiver
-    in rounds      RoundLoop → ParcelExchange.swap → PlayerActor.receive_parcel of the receiver
+    in rounds      RoundLoop → ParcelExchange.swap → PlayerActor.receive_bundle of the receiver, or of a relay
 """
 
 import lazy_loader as _lazy

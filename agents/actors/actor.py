@@ -22,6 +22,7 @@ from .asynchronous import AsynchronousPlay
 from .checkpointing import Checkpointer, ModelFailures
 from .compact import Compact
 from .host import Host
+from .parcel_exchange import Bundle
 from .plan import HostPlan, Report
 from .round_loop import RoundLoop, RoundProgress
 from .side_thread import SideThread
@@ -215,18 +216,18 @@ class PlayerActor:
 
     # --- play in rounds -------------------------------------------------------------------------------------------
 
-    async def link(self, epoch: int, number: int, peers: Sequence[int]) -> None:
+    async def link(self, epoch: int, number: int, peers: Sequence[int], relays: Sequence[int]) -> None:
         """Sets the actors with which this actor exchanges parcels; see `RoundLoop.link`."""
-        self._round_loop.link(epoch, number, peers)
+        self._round_loop.link(epoch, number, peers, relays)
 
     async def play_until(self, epoch: int, until: int, seconds: float, report: bool) -> RoundProgress:
         """Plays rounds together with the linked actors; see `RoundLoop.play_until`."""
         return await self._round_loop.play_until(epoch, until, seconds, report=report)
 
-    @ray.method(enable_task_events=False)  # Ray's head node would otherwise record every parcel.
-    async def receive_parcel(self, epoch: int, step: int, sender: int, parcel: Parcel) -> None:
-        """Receives the parcel of another actor. It never waits, so parcels cannot exhaust Ray's concurrent calls."""
-        self._round_loop.receive(epoch, step, sender, parcel)
+    @ray.method(enable_task_events=False)  # Ray's head node would otherwise record every call.
+    async def receive_bundle(self, epoch: int, step: int, sender: int, bundle: Bundle) -> None:
+        """Receives parcels from another actor. It never waits, so parcels cannot exhaust Ray's concurrent calls."""
+        self._round_loop.receive(epoch, step, sender, bundle)
 
     async def publish(self, number: int, homes: Sequence[int]) -> tuple[Any, ...]:
         """Returns the latest messages of the actor's players, for delivery in the next round.

@@ -5,9 +5,9 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from typing import final
 
-from .parcel_exchange import ParcelExchange
+from .parcel_exchange import Bundle, ParcelExchange
 from .plan import HostPlan, Report
-from .synchronous import OutOfStepError, Parcel, SynchronousPlay
+from .synchronous import OutOfStepError, SynchronousPlay
 
 
 @dataclass(frozen=True, eq=False)
@@ -47,7 +47,7 @@ class RoundLoop:
         self._playing: asyncio.Task[Report | None] | None = None
         self._until = 0
 
-    def link(self, epoch: int, number: int, peers: Sequence[int]) -> None:
+    def link(self, epoch: int, number: int, peers: Sequence[int], relays: Sequence[int]) -> None:
         """Starts a new `ParcelExchange` after `number` rounds. A repeated or outdated call has no effect.
 
         Raises:
@@ -56,7 +56,7 @@ class RoundLoop:
         if self._exchange is None or epoch > self._exchange.epoch:
             self._rounds.require_round(number)
             self.unlink()
-            self._exchange = ParcelExchange(self._plan, epoch, peers)
+            self._exchange = ParcelExchange(self._plan, epoch, peers, relays)
 
     def unlink(self) -> None:
         """Abandons the rounds in progress and their parcels, as a rollback requires."""
@@ -67,10 +67,10 @@ class RoundLoop:
             self._exchange.close()
             self._exchange = None
 
-    def receive(self, epoch: int, step: int, sender: int, parcel: Parcel) -> None:
-        """Stores the parcel of another actor. Without a link it is dropped, because its round will be replayed."""
+    def receive(self, epoch: int, step: int, sender: int, bundle: Bundle) -> None:
+        """Stores the bundle of another actor. Without a link it is dropped, because its round will be replayed."""
         if self._exchange is not None:
-            self._exchange.receive(epoch, step, sender, parcel)
+            self._exchange.receive(epoch, step, sender, bundle)
 
     async def play_until(self, epoch: int, until: int, seconds: float, *, report: bool) -> RoundProgress:
         """Plays until the run has `until` rounds, and returns the progress.

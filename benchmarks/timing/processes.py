@@ -9,6 +9,7 @@ Run: python benchmarks/timing/processes.py placement | costs [--players N] [--ro
 import argparse
 import math
 import time
+from collections import Counter
 from contextlib import closing
 from unittest.mock import patch
 
@@ -17,10 +18,10 @@ import numpy as np
 import psutil
 from scipy.optimize import nnls
 
+from nashgossip.agents.actors.routing import choose_relays, hops_of
 from nashgossip.games import Game, Gaussian, PlayerSpec
 from nashgossip.runners import Deployment, Measurements, cluster
 from nashgossip.runners.engines.cluster.driver import round_calls
-from nashgossip.runners.engines.cluster.driver import rounds as driver_rounds
 from nashgossip.runners.engines.cluster.driver.partition import homes_of
 from nashgossip.runners.engines.cluster.session import ray_session
 from nashgossip.topology import attach_alpha, generate_graph
@@ -43,17 +44,27 @@ def deployment_of(game: Game, processes: int) -> Deployment:
     return Deployment(players_per_actor=math.ceil(len(game.players) / processes), checkpoint_seconds=3600.0)
 
 
-def loads(game: Game, processes: int) -> np.ndarray:
-    """Returns what each process handles in a round, `[P, 4]`: players, 1, parcels, and messages from other processes.
+def crossings(game: Game, homes: dict) -> list[tuple[int, int]]:
+    """Returns the two processes of each edge that connects different processes."""
+    return [(homes[i], homes[j]) for i, j in game.graph.edges if homes[i] != homes[j]]
 
-    The sums of the columns are called N, P, L and M.
+
+def loads(game: Game, processes: int) -> np.ndarray:
+    """Returns what each process handles in a round, `[P, 4]`: players, 1, and calls and messages from other processes.
+
+    The sums of the columns are called N, P, C and M. A relayed message counts once for each hop of the exchange.
     """
     homes = homes_of(game, deployment_of(game, processes))
-    crossing = [(homes[i], homes[j]) for i, j in game.graph.edges if homes[i] != homes[j]]
     players = np.bincount(list(homes.values()))
-    parcels = np.bincount([receiver for _, receiver in set(crossing)], minlength=len(players))
-    messages = np.bincount([receiver for _, receiver in crossing], minlength=len(players))
-    return np.column_stack([players, np.ones_like(players), parcels, messages])
+    senders = {index: Counter() for index in range(len(players))}
+    for sender, receiver in crossings(game, homes):
+        senders[receiver][sender] += 1
+    relays = choose_relays(senders)
+    rows = []
+    for index, messages in senders.items():
+        hops = hops_of(index, list(messages), relays)
+        rows.append([players[index], 1, sum(len(hop.sources) for hop in hops), len(hops) * messages.total()])
+    return np.array(rows)
 
 
 def seconds_per_round(game: Game, processes: int, rounds: int) -> np.ndarray:
@@ -81,7 +92,8 @@ def placement(players: int, rounds: int, repeats: int) -> None:
     times = np.array([[seconds_per_round(game, 8, rounds)[0] for game in games.values()] for _ in range(repeats)])
     for (name, game), own in zip(games.items(), times.T, strict=True):
         speeds = ", ".join(f"{players / seconds:,.0f}" for seconds in own)
-        cut = loads(game, 8)[:, 3].sum() / (game.graph.size() - nx.number_of_selfloops(game.graph))
+        homes = homes_of(game, deployment_of(game, 8))
+        cut = len(crossings(game, homes)) / (game.graph.size() - nx.number_of_selfloops(game.graph))
         print(f"{name:9s}{cut:6.1%} of the edges between processes; moves per second: {speeds}")
     print(f"shuffled ÷ ordered: {np.median(times[:, 0]) / np.median(times[:, 1]):.2f} (medians)")
 
@@ -90,7 +102,7 @@ def costs(players: int, rounds: int, counts: list[int], estimated: list[int]) ->
     """Prints the measured costs, and the speed-up that follows if each process has a core and the network is free."""
     driver, actors = fit_costs(players, rounds, counts)
     print(f"driver, ms per observation for a player and a process: {(1e3 * driver).round(4)}")
-    print(f"actors, ms per round for a player, a process, a parcel and a message: {(1e3 * actors).round(4)}")
+    print(f"actors, ms per round for a player, a process, a call and a message: {(1e3 * actors).round(4)}")
     for count in estimated:
         game = game_of(count)
         for cores in CORES:
@@ -98,16 +110,16 @@ def costs(players: int, rounds: int, counts: list[int], estimated: list[int]) ->
             speed_up, share = estimate(load, driver, actors, every=rounds)
             always_observed, _ = estimate(load, driver, actors, every=1)
             print(
-                f"estimate for N, P, L, M = {load.sum(axis=0)}: speed-up {speed_up:.1f}, driver {share:.0%}; "
+                f"estimate for N, P, C, M = {load.sum(axis=0)}: speed-up {speed_up:.1f}, driver {share:.0%}; "
                 f"{always_observed:.1f} if every round is observed"
             )
 
 
 def fit_costs(players: int, rounds: int, counts: list[int]) -> tuple[np.ndarray, np.ndarray]:
-    """Returns the driver's CPU time per observation for N and P, and the actors' per round for N, P, L and M.
+    """Returns the driver's CPU time per observation for N and P, and the actors' per round for N, P, C and M.
 
     A smaller game separates the cost of players from that of processes, and a random graph separates the cost of
-    messages from that of parcels.
+    messages from that of calls.
     """
     game = game_of(players)
     trials = [(game, processes) for processes in counts]
@@ -115,11 +127,11 @@ def fit_costs(players: int, rounds: int, counts: list[int]) -> tuple[np.ndarray,
     sizes = np.array([loads(*trial).sum(axis=0) for trial in trials])
     measured = []
     # The driver calls each actor once per observation, however slow this machine is. `estimate` adds the other calls.
-    with patch.object(driver_rounds, "BATCH_S", 3600.0), patch.object(round_calls, "_REPLY_S", 3600.0):
+    with patch.object(round_calls, "_BATCH_S", 3600.0):
         for trial, size in zip(trials, sizes, strict=True):
             measured.append(seconds_per_round(*trial, rounds)[1:])
             driver, actors = 1e3 * measured[-1]
-            print(f"N, P, L, M = {size}: driver {driver:.1f} ms, actors {actors:.0f} ms per round", flush=True)
+            print(f"N, P, C, M = {size}: driver {driver:.1f} ms, actors {actors:.0f} ms per round", flush=True)
     driver, actors = np.array(measured).T
     return nnls(sizes[:, :2], rounds * driver)[0], nnls(sizes, actors)[0]
 
@@ -133,7 +145,7 @@ def estimate(load: np.ndarray, driver: np.ndarray, actors: np.ndarray, *, every:
     players = load[:, 0].sum()
     round_seconds = (load @ actors).max()
     call_seconds = driver[1] * len(load)
-    batch_size = max(1, (driver_rounds.BATCH_S - call_seconds) // max(round_seconds, 1e-6))
+    batch_size = max(1, (round_calls.batch_seconds(len(load)) - call_seconds) // max(round_seconds, 1e-6))
     driver_seconds = driver[0] * players + math.ceil(every / batch_size) * call_seconds
     seconds = driver_seconds + every * round_seconds
     in_one_process = (driver[0] + every * actors[0]) * players

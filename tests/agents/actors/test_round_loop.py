@@ -8,7 +8,7 @@ import pytest
 from ray.exceptions import ActorUnavailableError
 
 from nashgossip.agents import ModelError, blueprints
-from nashgossip.agents.actors import parcel_exchange
+from nashgossip.agents.actors import parcel_exchange, routing
 from nashgossip.agents.actors.synchronous import OutOfStepError
 from nashgossip.runners import play
 from nashgossip.runners.storage.checkpoints import CheckpointStore
@@ -25,11 +25,11 @@ class Unreliable:
     def __init__(self, sender, receiver, actor):
         self._actor = actor
         self._rng = np.random.default_rng([sender, receiver])
-        self.receive_parcel = Method(self._deliver)
+        self.receive_bundle = Method(self._deliver)
 
     async def _deliver(self, *arguments):
         await self._travel()
-        await self._actor.receive_parcel(*pickle.loads(pickle.dumps(arguments)))
+        await self._actor.receive_bundle(*pickle.loads(pickle.dumps(arguments)))
         await self._travel()
 
     async def _travel(self):
@@ -50,9 +50,9 @@ async def linked(game, handle=Unreliable, **settings):
     return crew
 
 
-async def link(crew, epoch, number=0):
+async def link(crew, epoch, number=0, relays=()):
     for index, actor in enumerate(crew.actors):
-        await actor.link(epoch, number, [peer for peer in crew.names if peer != index])
+        await actor.link(epoch, number, [peer for peer in crew.names if peer != index], relays)
 
 
 async def assert_equals_rounds(crew, game, epoch, moves):
@@ -68,6 +68,14 @@ async def test_late_lost_and_duplicate_parcels_do_not_change_the_states(make, si
     crew = await linked(make(), size=size)
     await crew.each("play_until", 1, 2, BOUND_S, False)
     await assert_equals_rounds(crew, make(), 1, 7)
+
+
+@pytest.mark.parametrize("make", GAMES)
+async def test_relays_do_not_change_the_states(make, monkeypatch):
+    monkeypatch.setattr(routing, "_RADIX", 2)  # Six actors then need three hops.
+    crew = await linked(make())
+    await link(crew, 2, relays=range(6))
+    await assert_equals_rounds(crew, make(), 2, 5)
 
 
 async def test_repeated_calls_play_once_and_return_the_same_logged_moves():
@@ -90,12 +98,12 @@ async def test_rollback_releases_waiting_actors_and_ignores_earlier_parcels(make
     with pytest.raises(OutOfStepError, match="^actor 2 has returned to a checkpoint since it was linked$"):
         await crew.actors[2].play_until(1, 6, BOUND_S, False)
     with pytest.raises(OutOfStepError, match="round 4 is played, but the players of actor 2 are at round 2"):
-        await crew.actors[2].link(2, 4, [0, 1])
+        await crew.actors[2].link(2, 4, [0, 1], [])
     await until(lambda: crew.actors[0]._round_loop._exchange.missing == [2])
     await crew.restore(2)
     assert not any(one.finished for one in await asyncio.wait_for(waiting, BOUND_S))
     await link(crew, 2, number=2)
-    await crew.actors[0].receive_parcel(1, 0, 1, (([], []), []))
+    await crew.actors[0].receive_bundle(1, 0, 1, {})
     assert (await crew.actors[0].play_until(2, 7, 0.0, True)).missing == [1, 2]
     await assert_equals_rounds(crew, make(), 2, 7)
 

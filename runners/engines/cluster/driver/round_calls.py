@@ -6,11 +6,17 @@ from typing import Any, final
 
 from .....agents.actors.plan import Report
 from .....agents.actors.round_loop import RoundProgress
+from .....agents.actors.routing import choose_relays
 from ..errors import StallError, named
 from .layout import Layout
 
-_REPLY_S = 4.0
-"""The seconds after which an actor that has not finished its rounds replies with its progress."""
+_BATCH_S = 2.0
+"""The intended duration in seconds of a batch of rounds, for up to `_BATCH_PROCESSES` processes."""
+
+_BATCH_PROCESSES = 100
+
+_REPLY_AFTER = 2.0
+"""The time after which an unfinished actor replies with its progress, as a multiple of a batch's intended duration."""
 
 
 @final
@@ -39,12 +45,13 @@ class RoundCalls:
         """
         if graph_index != self._linked_graph:
             self._link(graph_index, done)
+        seconds = _REPLY_AFTER * batch_seconds(len(self._peers))
         steps = 0
         advanced_at = time.monotonic()
         while True:
             # Actors that have finished are called too, because one may die before its last parcel has arrived.
             progress: dict[int, RoundProgress] = self._call(
-                "play_until", self._epoch, until, _REPLY_S, report, patience=self._patience + _REPLY_S
+                "play_until", self._epoch, until, seconds, report, patience=self._patience + seconds
             )
             if all(one.finished for one in progress.values()):
                 return {index: one.report for index, one in progress.items() if one.report is not None}
@@ -63,7 +70,8 @@ class RoundCalls:
         peers = self._peers_in(graph_index)
         if peers != self._peers:
             self._epoch += 1
-            self._call("link", each=lambda index: (self._epoch, done, sorted(peers[index])))
+            relays = choose_relays(peers)
+            self._call("link", each=lambda index: (self._epoch, done, sorted(peers[index]), relays))
             self._peers = peers
         self._linked_graph = graph_index
 
@@ -85,3 +93,11 @@ class RoundCalls:
                     f"{named(self._layout.players_of(receiver))} for {self._patience:g} s; let all nodes reach each "
                     "other on the ports that Ray uses, see docs/hardening.md"
                 )
+
+
+def batch_seconds(processes: int) -> float:
+    """Returns the intended duration of the rounds of one call. A stop request waits for their end.
+
+    It grows with the processes, so that calling all of them remains a small part of it.
+    """
+    return _BATCH_S * max(1.0, processes / _BATCH_PROCESSES)

@@ -13,9 +13,6 @@ from .supervisor import Supervisor
 _LEAST_SPACING = 20.0
 """The minimum interval between synchronous checkpoints, as a multiple of the time that the last save took."""
 
-BATCH_S = 2.0
-"""The intended duration in seconds of the rounds of one call. Stop requests and checkpoints wait for their end."""
-
 
 @final
 class SynchronousPlay:
@@ -90,7 +87,7 @@ class SynchronousPlay:
         self._played = self._supervisor.play_rounds(done, until, poll_at=next_observation)
         round_seconds = (time.monotonic() - began) / (self._played - done)
 
-        batch_seconds = min(BATCH_S, self._deployment.checkpoint_seconds)
+        batch_seconds = min(self._supervisor.batch_seconds, self._deployment.checkpoint_seconds)
         self._batch_size = min(2 * self._batch_size, self._every)  # It grows gradually, as early rounds may be cheap.
         if self._batch_size * round_seconds > batch_seconds:
             self._batch_size = max(1, int(batch_seconds / round_seconds))

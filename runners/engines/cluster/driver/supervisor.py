@@ -24,7 +24,7 @@ from ..errors import StoreError, named
 from .actors import ActorPool, Lost, Rollback, Silent, ready_of
 from .counts import Counts
 from .failures import FailurePolicy
-from .round_calls import RoundCalls
+from .round_calls import RoundCalls, batch_seconds
 from .views import LatestViews
 
 _ANSWER_S, _ANSWER_PER_PLAYER_S = 2.0, 2e-4
@@ -231,6 +231,11 @@ class Supervisor:
             self._processes.pop(index, None)
 
     # --- rounds ---------------------------------------------------------------------------------------------------
+
+    @property
+    def batch_seconds(self) -> float:
+        """How long one call of `play_rounds` should last."""
+        return batch_seconds(len(self._pool.handles))
 
     def play_rounds(self, done: int, until: int, *, poll_at: int) -> int:
         """Continues after `done` rounds up to round `until` or the next change of graph. Returns the round reached.

@@ -21,7 +21,7 @@ from nashgossip.games import Batch, Game, Gaussian, PlayerSpec, Space
 from nashgossip.games.families import synthetic_data, synthetic_family
 from nashgossip.runners import ENGINES, Deployment, Outcome, Resources, play
 from nashgossip.runners.engines.cluster import PlayerLostError, StallError, StartError
-from nashgossip.runners.engines.cluster.driver import round_calls, rounds
+from nashgossip.runners.engines.cluster.driver import round_calls
 from nashgossip.runners.engines.cluster.driver.actors import ActorPool
 from nashgossip.topology import attach_alpha, generate_graph
 
@@ -278,8 +278,8 @@ class TestInOneSession:
             return call(pool, method, *arguments, patience=10.0 if hangs else patience, **options)
 
         monkeypatch.setattr(ActorPool, "call", hasty)
-        monkeypatch.setattr(round_calls, "_REPLY_S", 0.05)
-        monkeypatch.setattr(rounds, "BATCH_S", 1e9)
+        monkeypatch.setattr(round_calls, "_BATCH_S", 1e6)
+        monkeypatch.setattr(round_calls, "_REPLY_AFTER", 1e-7)
         game = with_models(partial(Troubled, tmp_path, "hangs"))
         deployment = replace(PAIRS, checkpoint_seconds=1e9)
         with pytest.raises(StallError, match="^player 2 did not move or answer for 600 s; check its model"):

@@ -21,12 +21,12 @@ from nashgossip.runners.cli import main as command
 from nashgossip.runners.engines.checkpointing import Interrupted
 from nashgossip.runners.engines.cluster import PlayerLostError
 from nashgossip.runners.engines.cluster.deployment import PACKING, Persistence
-from nashgossip.runners.engines.cluster.driver import rounds as driver_rounds
 from nashgossip.runners.engines.cluster.driver.counts import Counts
+from nashgossip.runners.engines.cluster.driver.supervisor import Supervisor
 from nashgossip.runners.experiments import prepare as preparing
 from nashgossip.runners.storage import read_journal
 from nashgossip.runners.storage.checkpoints import CheckpointStore
-from nashgossip.topology import membership
+from nashgossip.topology import attach_alpha, generate_graph, membership
 
 from ....ray_runs import PAIR, alive, process_of, ray_session, ring_game, wait_until
 from ....trees import frozen
@@ -184,11 +184,13 @@ class DiesOnce(Raises):
 
 @pytest.mark.slow
 @pytest.mark.kills
-def test_a_death_within_a_batch_of_rounds_with_large_messages_changes_nothing(tmp_path: Path) -> None:
-    game = ring_game(3, partial(DiesOnce, 6, tmp_path / "fuse"))
+@pytest.mark.parametrize("players", [3, pytest.param(10, marks=pytest.mark.exhaustive)])  # Ten processes use relays.
+def test_a_death_within_a_batch_of_rounds_with_large_messages_changes_nothing(players: int, tmp_path: Path) -> None:
+    game = ring_game(players, partial(DiesOnce, 6, tmp_path / "fuse"))
     large = {"samples": 7_000, "gossip": Gossip(style="push-pull")}  # These messages go through the object store.
-    game = Game(game.graph, {player: replace(spec, **large) for player, spec in game.specs.items()})
-    options: dict[str, Any] = {"seed": SEED, "moves": 12, "every": 4, "keep_states": True}
+    graph = attach_alpha(generate_graph("complete", n=players), 0.5)
+    game = Game(graph, {player: replace(spec, **large) for player, spec in game.specs.items()})
+    options: dict[str, Any] = {"seed": SEED, "moves": 8, "every": 4, "keep_states": True}
     expected = play(game, **options)
     (tmp_path / "fuse").touch()
     deployment = Deployment(on_failure="restart", storage=tmp_path, players_per_actor=1)
@@ -204,7 +206,7 @@ def test_rounds_that_stop_between_observations_resume_exactly(changes, tmp_path,
     options |= {"measurements": Measurements(6, count=6), "graphs": membership(game.graph, changes)}
     deployment = Deployment(players_per_actor=4, checkpoint_seconds=1e9)
     expected = list(cluster(game, deployment=deployment, **options))
-    monkeypatch.setattr(driver_rounds, "BATCH_S", 0.0)  # Each batch is one round, whatever the machine's speed.
+    monkeypatch.setattr(Supervisor, "batch_seconds", 0.0)  # Each batch is one round, whatever the machine's speed.
     asked, store = [], CheckpointStore(tmp_path, "driver")
 
     def stop_requested():  # It is asked after each round that is not observed.

@@ -43,7 +43,7 @@ def test_peers_are_sent_only_at_the_start_and_after_a_rollback(clock):
     calls.play(0, 1, 2, report=False)
     calls.forget_links()
     calls.play(0, 0, 1, report=False)
-    assert links == [(1, 0, [1, 3]), (2, 0, [1, 3])]
+    assert links == [(1, 0, [1, 3], []), (2, 0, [1, 3], [])]
 
 
 def test_a_batch_that_advances_may_last_longer_than_the_patience(clock):
@@ -73,6 +73,6 @@ def test_batches_end_at_observations_and_last_about_two_seconds(clock, seconds, 
     def nothing(*_, **__):
         return None
 
-    supervisor = SimpleNamespace(play_rounds=play_rounds, save=nothing, poll=nothing, observe=nothing)
+    supervisor = SimpleNamespace(play_rounds=play_rounds, save=nothing, poll=nothing, observe=nothing, batch_seconds=2)
     assert len(list(rounds.SynchronousPlay(supervisor, Deployment(), 23, 10))) == 4
     assert reached == ends

@@ -115,7 +115,7 @@ class Player:
         self.exchanger: Exchanger = exchanger_of(self, plan)
         self.speaker = self.exchanger.speaker
         moves = partial(getattr, self, "moves")
-        owner = Owner(name, spec, self.data, model, self.key, moves, self.speaker.peers.use_sampler)
+        owner = Owner(name, spec, self.data, model, self.key, moves, self.speaker.use_sampler)
         self.weighting: Weighting | None = weighting_of(owner, weighting)
         self.metrics = {key: Plugin("player metric", cast("Any", metric)) for key, metric in spec.metrics.items()}
 

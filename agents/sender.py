@@ -12,6 +12,7 @@ from ..games import Batch, PlayerSpec, Space, SpaceError
 from ..games.adversaries import Occasion
 from ..games.messages.balanced import ClassWeights
 from ..games.messages.rounding import round_rows
+from ..games.peer_sampling import PeerSampler
 from .forecast import Forecast, SizeOf, Work
 from .mailbox import Mailbox, Received
 from .messages import Message
@@ -87,6 +88,10 @@ class Speaker:
         self.rounding: Callable[[Batch], Batch] | None = None
         if "rounding" in streams:
             self.rounding = partial(round_rows, encoding=spec.gossip.encoding, rng=streams["rounding"])
+
+    def use_sampler(self, sampler: PeerSampler) -> None:
+        """Replaces the peer sampler of the gossip policy."""
+        self.peers.use_sampler(sampler)
 
     def connect(self, listeners: Mapping[Hashable, Space], former: Mapping[Hashable, Space] | None = None) -> None:
         """Sets the players that receive this player's messages; see `Player.connect`.

@@ -4,6 +4,7 @@ import asyncio
 import os
 import pickle
 from collections.abc import Awaitable, Callable, Hashable, Mapping, Sequence
+from contextlib import nullcontext
 from dataclasses import replace
 from typing import Any, TypeVar, final
 
@@ -342,7 +343,8 @@ class PlayerActor:
             for name, player in self._host.players.items():
                 if name not in self._failures.aside and not player.serves:
                     try:
-                        answers[name] = ask(player, *arguments)
+                        with nullcontext() if self._simulated is None else self._simulated.busy_with(name):
+                            answers[name] = ask(player, *arguments)
                     except ModelError as error:
                         self._failures.skip_or_raise(name, error)
             return answers

@@ -5,7 +5,7 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, final
 
-from ray.exceptions import RayError
+from ray.exceptions import RayError, RayTaskError
 
 from .worker import Letter
 
@@ -71,6 +71,8 @@ class Courier:
             if home not in self._handles:
                 self._handles[home] = await asyncio.to_thread(self._find, home)
             await self._send(self._handles[home], self._parcels_sent[home], letters)
+        except RayTaskError as error:  # The other actor is alive, and has raised an exception.
+            raise error.cause from None
         except (RayError, LookupError):
             return False
         return True

@@ -1,8 +1,10 @@
 """The calls that an actor answers in simulated time."""
 
 import asyncio
+import warnings
 from collections import Counter
 from collections.abc import Collection, Hashable, Sequence
+from contextlib import AbstractContextManager
 from typing import Any, final
 
 from ...garbage import allocating_in_bulk
@@ -13,7 +15,7 @@ from ..host import Host
 from ..plan import Failure, HostPlan, Store
 from ..side_thread import SideThread
 from .courier import Courier
-from .steps import Order, Pulse, Reply
+from .steps import Order, Pulse, Reply, Warned
 from .worker import Letter, Worker
 
 
@@ -39,6 +41,8 @@ class SimulatedPlay:
         self._working: asyncio.Task[None] | None = None
         self._closed = False
         self._error: Exception | None = None
+        self._warnings: list[Warned] = []
+        warnings.showwarning = self._keep_warning  # The process belongs to this run, and nobody reads its output.
 
     async def run(self, order: Order) -> Reply | None:
         """Computes the steps of an order. Returns None if the attempt has ended, and `pulse` then gives the reason."""
@@ -69,10 +73,17 @@ class SimulatedPlay:
             raise self._error
         return self._worker.pulse
 
-    async def views(self, have_read: Collection[Hashable]) -> ViewTable:
-        """Returns a view of each player except a server. `have_read` names those that are in the middle of a move."""
+    async def views(self, have_read: Collection[Hashable]) -> tuple[ViewTable, list[Warned]]:
+        """Returns a view of each player except a server, and the new warnings of the process.
+
+        `have_read` names the players that are in the middle of a move.
+        """
         players = [player for player in self._host.players.values() if not player.serves]
-        return await self._thread.run(lambda: ViewTable.of_players(players, (one.name in have_read for one in players)))
+        moving = [player.name in have_read for player in players]
+        table = await self._thread.run(lambda: ViewTable.of_players(players, moving))
+        new = self._warnings
+        self._warnings = []
+        return table, new
 
     async def save(self, number: int, time: float) -> bool:
         """Saves the checkpoint `number`, which belongs to the given time of the run, and returns True."""
@@ -95,6 +106,10 @@ class SimulatedPlay:
             return float(saved["time"])
 
         return await self._thread.run(lambda: set(map(load, stores)))
+
+    def busy_with(self, player: Hashable) -> AbstractContextManager[None]:
+        """Returns a block that counts as a step of a player, such as its measurement."""
+        return self._worker.busy_with(player)
 
     def close(self) -> None:
         """Ends the attempt. A step in progress is still finished."""
@@ -134,6 +149,10 @@ class SimulatedPlay:
             self._plan.tell("failed", error.player, level="error", **failure)
         self._error = error
         self.close()
+
+    def _keep_warning(self, message: Warning | str, category: type[Warning], *_: object, **__: object) -> None:
+        if issubclass(category, UserWarning | RuntimeWarning):
+            self._warnings.append(Warned(str(message), category))
 
     def _send(self, actor: Any, number: int, letters: list[Letter]) -> Any:
         return actor.simulate.remote(self.attempt, SimulatedPlay.receive, self._plan.index, number, letters)

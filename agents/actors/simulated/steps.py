@@ -93,6 +93,13 @@ class Reply:
     forecasts: dict[Hashable, Forecast] = field(default_factory=dict)
 
 
+class Warned(NamedTuple):
+    """A warning in an actor, which the driver repeats."""
+
+    message: str
+    category: type[Warning]
+
+
 class Pulse(NamedTuple):
     """The number of steps that an actor has begun, and the player of the step in progress, if there is one."""
 

@@ -2,7 +2,8 @@
 
 import time
 from collections import deque
-from collections.abc import Hashable, Iterable, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple, final
 
@@ -92,6 +93,15 @@ class Worker:
             del self._steps_left[order]
             output.replies[order] = self._replies.pop(order)
         return output
+
+    @contextmanager
+    def busy_with(self, player: Hashable) -> Iterator[None]:
+        """Counts a block as a step of a player."""
+        self.pulse = Pulse(self.pulse.steps + 1, (player,))
+        try:
+            yield
+        finally:
+            self.pulse = Pulse(self.pulse.steps, ())
 
     def state(self) -> dict[str, Any]:
         """Returns the players and the messages in transit to them. No step may be left."""

@@ -39,7 +39,7 @@ from .placement import find_shortage
 from .provisioning import provide, require_whole_devices
 from .ray_internals import warnings_of_ray
 from .session import RAY_START_S, nodes_to_start, ray_session
-from .simulated.run import SimulatedRun
+from .simulated.run import SimulatedRun, require_resumable
 
 _INTERVAL_S, _INTERVAL_PER_PLAYER_S = 0.1, 5e-4
 """The minimum and the per-player value of the default interval between observations, in seconds.
@@ -131,6 +131,8 @@ def _in_simulated_time(
     game: Game, seed: int, deployment: Deployment, new_simulation: Callable[..., Simulation], timetable: Timetable
 ) -> Iterator[Observation]:
     resume = deployment.persistence.resume
+    if resume is not None:
+        require_resumable(resume, timetable.moves)
     # The actors are placed as for a new run, because each can load its players from any checkpoint.
     deployment = replace(deployment, rate=None, persistence=replace(deployment.persistence, resume=None))
     with (

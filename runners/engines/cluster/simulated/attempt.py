@@ -1,14 +1,18 @@
 """Calls the actors during one attempt at a run, and notices when they die or stall."""
 
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from typing import Any, final
 
-from .....agents import ModelError
 from .....agents.actors.simulated.play import SimulatedPlay
 from .....agents.actors.simulated.steps import Pulse
-from ..driver.actors import ActorPool, Rollback, Silent
+from .....agents.models.protocol import WaitingFor
+from ..driver.actors import ActorPool, Lost, Rollback, Silent, ready_of
 from ..driver.failures import FailurePolicy
+
+_PULSE_S = 2.0
+"""The seconds between two checks of the actors while the driver waits."""
 
 
 @final
@@ -47,17 +51,44 @@ class Attempt:
             raise Rollback
         return answers
 
-    def query(self, method: str, **options: Any) -> dict[int, Any]:
-        """Like `call`, but makes sure that no answer is from a restarted actor, whose players are untrained."""
-        try:
-            answers = self.call(method, **options)
-        except ModelError:
-            self.ask(SimulatedPlay.pulse)
-            raise
-        self.ask(SimulatedPlay.pulse)
-        return answers
+    def query(
+        self, method: str, each: Callable[[int], tuple[Any, ...]] = lambda index: (), patience: float | None = None
+    ) -> dict[int, Any]:
+        """Like `call`, but the patience applies to each player, and no answer is from a restarted actor."""
 
-    def require_progress(self, waiting_since: float, waiting_for: Sequence[int]) -> None:
+        def issue(index: int) -> Any:
+            return getattr(self.pool.handles[index], method).remote(*each(index))
+
+        calls = {issue(index): index for index in self.pool.handles}
+        answers = {}
+        while calls:
+            finished = self.wait(calls, patience)
+            self.ask(SimulatedPlay.pulse, on=[calls[call] for call in finished])
+            for call in finished:
+                index = calls.pop(call)
+                try:
+                    answers[index] = self.pool.result(index, call)
+                except Lost as error:
+                    self.allow_retry(error)
+                    calls[issue(index)] = index
+        return dict(sorted(answers.items()))
+
+    def wait(self, calls: Mapping[Any, int], patience: float | None = None) -> list[Any]:
+        """Waits until some of the calls have finished, and returns these. `calls` gives the actor of each call."""
+        began = time.monotonic()
+        behind = sorted(set(calls.values()))
+        while True:
+            with WaitingFor(partial(self.pool.layout.hosted_by, *behind)):
+                if ready_of(calls, 1, min(_PULSE_S, self._patience / 4)):
+                    return ready_of(calls, len(calls), 0.0)
+            self._require_progress(began, behind, patience or self._patience)
+
+    def allow_retry(self, error: Lost) -> None:
+        """Applies the failure policy to a lost call, and returns only if its process has answered again."""
+        self.policy.lost(error)
+        self.ask(SimulatedPlay.pulse, on=[error.index])
+
+    def _require_progress(self, waiting_since: float, waiting_for: Sequence[int], patience: float) -> None:
         """Raises `StallError` if one step has exceeded the patience, or if no actor has begun a step for that long."""
         pulses: dict[int, Pulse] = self.ask(SimulatedPlay.pulse)
         now = time.monotonic()
@@ -66,8 +97,8 @@ class Attempt:
                 self._changed[index] = now
         self._pulses = pulses
 
-        unchanged = [index for index in pulses if now - self._changed[index] > self._patience]
+        unchanged = [index for index in pulses if now - self._changed[index] > patience]
         if hanging := [player for index in unchanged for player in pulses[index].busy]:
             self.policy.give_up(hanging)
-        if len(unchanged) == len(pulses) and now - waiting_since > self._patience:
+        if len(unchanged) == len(pulses) and now - waiting_since > patience:
             self.policy.give_up(self.pool.layout.players_of(*waiting_for))

@@ -1,17 +1,14 @@
 """Sends steps to the actors in batches, and bounds how far the scheduler runs ahead of them."""
 
-import time
 from collections import deque
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass
-from functools import partial
 from typing import Any, final
 
 from .....agents.actors.simulated.play import SimulatedPlay
 from .....agents.actors.simulated.steps import AnswerStep, Key, MoveStep, Order, Reply, Step, needs_outline
 from .....agents.forecast import Forecast, Outline
-from .....agents.models.protocol import WaitingFor
-from ..driver.actors import Lost, Rollback, ready_of
+from ..driver.actors import Lost, Rollback
 from .attempt import Attempt
 
 _MOVES_PER_ORDER = 128
@@ -19,11 +16,6 @@ _MOVES_PER_ORDER = 128
 
 _ORDERS_AHEAD = 4
 """The largest number of unanswered orders per actor."""
-
-_PULSE_S = 2.0
-"""The seconds between two checks of the actors while the scheduler waits."""
-
-_RETRY_S = 0.2
 
 
 @dataclass(eq=False, slots=True)
@@ -51,7 +43,6 @@ class Dispatcher:
         self._homes = layout.homes
         self._home_at = list(layout.homes.values())
         self._moves_per_flush = min(len(layout.homes), _MOVES_PER_ORDER * len(layout.indices))
-        self._pulse_seconds = min(_PULSE_S, layout.deployment.patience / 4)
 
         self._orders = {index: Order(0) for index in layout.indices}
         self._unsent_moves = 0
@@ -110,15 +101,8 @@ class Dispatcher:
         self._calls[call] = index, order
 
     def _read_until(self, condition: Callable[[], bool]) -> None:
-        began = checked = time.monotonic()
         while not condition():
-            behind = [index for index, numbers in self._unanswered.items() if numbers]
-            if time.monotonic() - checked >= self._pulse_seconds:
-                self._attempt.require_progress(began, behind)
-                checked = time.monotonic()
-            with WaitingFor(partial(self._pool.layout.hosted_by, *behind)):
-                ready_of(self._calls, 1, self._pulse_seconds)
-            for call in ready_of(self._calls, len(self._calls), 0.0):
+            for call in self._attempt.wait({call: index for call, (index, _) in self._calls.items()}):
                 self._read(call)
 
     def _read(self, call: Any) -> None:
@@ -126,8 +110,7 @@ class Dispatcher:
         try:
             reply: Reply | None = self._pool.result(index, call)
         except Lost as error:
-            self._attempt.policy.lost(error)  # It returns only if the process is still alive.
-            time.sleep(_RETRY_S)
+            self._attempt.allow_retry(error)
             self._send(index, order)
             return
         if reply is None:

@@ -1,5 +1,6 @@
 """Computes the moves of a simulation in Ray actors."""
 
+import warnings
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from typing import Any, final
@@ -130,9 +131,12 @@ class ActorExecutor:
         """Waits for all steps, and returns a view of each player."""
         self._dispatcher.drain()
         hosted_by = self._layout.hosted_by
-        tables = self._attempt.ask(SimulatedPlay.views, lambda index: (set(filter(has_read, hosted_by(index))),))
-        positions = self._layout.positions_of(hosted_by(*tables))
-        return ViewTable.concatenate(list(tables.values())).take(np.argsort(positions))
+        answers = self._attempt.ask(SimulatedPlay.views, lambda index: (set(filter(has_read, hosted_by(index))),))
+        for _, warned in answers.values():
+            for message, category in warned:
+                warnings.warn(message, category, stacklevel=1)
+        positions = self._layout.positions_of(hosted_by(*answers))
+        return ViewTable.concatenate([table for table, _ in answers.values()]).take(np.argsort(positions))
 
     def measure(
         self, measurements: Measurements, absent: Collection[Hashable], *, first: bool, last: bool

@@ -15,7 +15,7 @@ from ...local.loop import Timetable, simulate
 from ...local.simulation import Simulation
 from ...observation import Observation
 from ..capacity import start_limit
-from ..driver.actors import ActorPool, Rollback
+from ..driver.actors import ActorPool, Rollback, reason_of
 from ..driver.failures import FailurePolicy
 from ..driver.journal import DriverJournal
 from ..driver.queries import Queries
@@ -38,10 +38,7 @@ class SimulatedRun:
 
     Arguments:
         new_simulation: a function that builds the simulation from the keyword argument `executor`.
-        resume: the `Persistence.resume` of the run.
-
-    Raises:
-        CheckpointError: the checkpoint is not from simulated time, or not from before the end.
+        resume: the `Persistence.resume` of the run, which `require_resumable` has checked.
     """
 
     def __init__(
@@ -61,10 +58,10 @@ class SimulatedRun:
 
         self._saved: Mapping[str, Any] | None = None  # The state of the simulation in the newest checkpoint.
         self._number = -1  # The number of that checkpoint.
+        self._rollbacks = 0  # The rollbacks since it was saved.
         self._yielded = -math.inf  # The time up to which the caller has all observations.
         self._next_save = -math.inf
         if resume is not None:
-            _require_resumable(resume, timetable.moves)
             self._saved = resume["simulation"]
             self._number = resume["checkpoint"]
             self._yielded = resume["time"]
@@ -80,9 +77,20 @@ class SimulatedRun:
                     yield from self._play(Attempt(self._pool, self._policy, number))
                     return
                 except Rollback as error:
-                    if self._deployment.on_failure != "restart":
-                        raise PlayerLostError("the process of a player died, so the run was aborted") from error
-                    self._journal.tell("taken back", checkpoint=None if self._saved is None else self._number)
+                    self._allow_rollback(error)
+
+    def _allow_rollback(self, error: Rollback) -> None:
+        """Logs a rollback, or raises `PlayerLostError`. An error of Ray may recur although no process has died."""
+        self._rollbacks += 1
+        restarts = self._deployment.restarts if self._deployment.on_failure == "restart" else 0
+        if self._rollbacks > restarts:
+            cause = error.__cause__
+            reason = reason_of(cause) if isinstance(cause, Exception) else "a process died"
+            raise PlayerLostError(
+                f"the actors failed, and {restarts} rollbacks to one checkpoint are allowed: {reason}; check the "
+                "memory of the nodes, and continue with `nashgossip resume`"
+            ) from error
+        self._journal.tell("taken back", checkpoint=None if self._saved is None else self._number)
 
     def _play(self, attempt: Attempt) -> Iterator[Observation]:
         layout = self._pool.layout
@@ -123,14 +131,27 @@ class SimulatedRun:
         executor.save(self._number + 1, simulation.time)
         self._saved = copy.deepcopy(simulation.state())
         self._number += 1
+        self._rollbacks = 0
         on_checkpoint = self._deployment.persistence.on_checkpoint
         if on_checkpoint is not None:
             on_checkpoint(self._number, {"time": simulation.time, "simulation": self._saved})
+        self._remove_stale_checkpoints()
         now = time.monotonic()
         self._next_save = now + max(self._deployment.checkpoint_seconds, _LEAST_SPACING * (now - began))
 
+    def _remove_stale_checkpoints(self) -> None:
+        """Removes the outdated checkpoints of actors that the run had before it was resumed on fewer processes."""
+        layout = self._pool.layout
+        for index in itertools.count(len(layout.indices)):
+            store = layout.store(index)
+            if store is None or not (numbers := store.numbers()):
+                return
+            if numbers[-1] <= self._number - store.kept:
+                store.forget_after(-1)
 
-def _require_resumable(resume: Mapping[str, Any], moves: int) -> None:
+
+def require_resumable(resume: Mapping[str, Any], moves: int) -> None:
+    """Raises `CheckpointError` unless a checkpoint is from simulated time, and from before the end."""
     if "simulation" not in resume:
         raise CheckpointError("the checkpoint is from real time, expected one from simulated time; keep the clock")
     if resume["time"] >= moves:

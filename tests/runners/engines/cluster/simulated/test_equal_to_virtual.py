@@ -1,6 +1,7 @@
 """Simulated time on Ray gives the observations of `virtual`, on any number of processes."""
 
 import sys
+import warnings
 from dataclasses import replace
 from functools import partial
 
@@ -120,6 +121,17 @@ def test_an_audit_gets_the_batches_of_virtual(seed):
     list(on_ray(game, 2, persistence=Persistence(kept=found), **options))
     assert expected.batches
     assert frozen(found.state()) == frozen(expected.state())
+
+
+def test_a_warning_in_an_actor_reaches_the_driver():
+    def complaining(context):
+        warnings.warn(f"player {context.player} has few peers", UserWarning, stacklevel=1)
+        return context.peers
+
+    game = ring_game()
+    game = Game(game.graph, {**game.specs, 3: replace(game.specs[3], gossip=Gossip(order=complaining))})
+    with pytest.warns(UserWarning, match="player 3 has few peers"):
+        list(on_ray(game, 2, seed=1, moves=2))
 
 
 def test_large_messages_travel_through_the_object_store():

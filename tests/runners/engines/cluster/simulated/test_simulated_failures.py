@@ -86,15 +86,16 @@ def test_a_restarted_process_changes_no_observation(when, checkpoint_seconds, tm
 
 
 @pytest.mark.parametrize(
-    ("how", "error", "message"),
+    ("how", "when", "error", "message"),
     [
-        pytest.param("raises", ModelError, "player 2 .*the matrix is singular", marks=pytest.mark.slow),
-        pytest.param("hangs", StallError, "^player 2 did not move or answer for 15 s", marks=pytest.mark.slow),
-        pytest.param("dies", PlayerLostError, "process of player 0, 1, 2 died", marks=pytest.mark.exhaustive),
+        pytest.param("raises", 5, ModelError, "player 2 .*the matrix is singular", marks=pytest.mark.slow),
+        pytest.param("hangs", 5, StallError, "^player 2 did not move or answer for 15 s", marks=pytest.mark.slow),
+        pytest.param("hangs", "measurement", StallError, "^player 2 did not", marks=pytest.mark.exhaustive),
+        pytest.param("dies", 5, PlayerLostError, "process of player 0, 1, 2 died", marks=pytest.mark.exhaustive),
     ],
 )
-def test_a_failure_names_the_player_and_leaves_a_checkpoint(how, error, message, tmp_path):
-    game = ring_game(6, partial(FailsOnce, tmp_path / "failed", how, 5))
+def test_a_failure_names_the_player_and_leaves_a_checkpoint(how, when, error, message, tmp_path):
+    game = ring_game(6, partial(FailsOnce, tmp_path / "failed", how, when))
     saved = {}
     keeping = Persistence(on_checkpoint=lambda number, totals: saved.update(totals, checkpoint=number))
     deployment = Deployment(players_per_actor=3, storage=tmp_path, patience=15, persistence=keeping)

@@ -8,6 +8,10 @@ recorded:
     - '| speech spectrograms (FSDD) | {100 * accuracy_mean("speech")} | … | {membership_auc("speech")} |'
     - '| features in mixed units (Multiple Features) | {100 * accuracy_mean("mixed-units")} | … | {membership_auc("mixed-units")} |'
     - '| one-hot Adult | {100 * accuracy_mean("one-hot")} | … | {membership_auc("one-hot")} |'
+    - '| blood cells | {100 * accuracy_mean("blood-cells")} | … | {membership_auc("blood-cells")} |'
+    - '| image features (Office-Caltech) | {100 * accuracy_mean("office-features")} | … | {membership_auc("office-features")} |'
+  defaults-asynchronous:
+    - 'Fashion-MNIST reaches {100 * accuracy_mean("fashion")} %, but the image features fall to {100 * accuracy_mean("office-features")} %'
 unrecorded:
-  python -m benchmarks.studies.defaults.prepare: 90.0 82.6 94.6 98.3 99.0 79.5
+  python -m benchmarks.studies.defaults.prepare: 90.0 82.6 94.6 98.3 99.0 79.5 79.1 68.6
 constants: 0.6 10 25.5 30 64.5

@@ -149,8 +149,7 @@ def _provided(
     """Opens a Ray session with room for the actors, and yields the deployment that is fitted to its nodes."""
     if deployment.on_failure == "restart" and deployment.storage is None:
         raise ValueError(
-            "on_failure is restart, but there is no storage for checkpoints; set the deployment's storage, or use "
-            "fail or skip"
+            "on_failure is restart, but there is no storage for checkpoints; set the deployment's storage, or use fail"
         )
     deployment = replace(deployment, run=deployment.run or f"run-{uuid.uuid4().hex[:12]}")
     require_requested_gpus(game, deployment)

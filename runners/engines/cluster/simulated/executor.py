@@ -1,6 +1,5 @@
 """Computes the moves of a simulation in Ray actors."""
 
-import warnings
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from typing import Any, final
@@ -14,6 +13,7 @@ from .....agents.actors.simulated.steps import AnswerStep, ConnectStep, Forecast
 from .....agents.forecast import Forecast, Work
 from .....agents.metrics.view_table import ViewTable
 from .....agents.placement import Connection
+from .....topology._support.ignored import warn_caller
 from ....storage.checkpoints import CheckpointError
 from ...local.executor import OnDelivery, Sent
 from ...local.world import Delivery
@@ -134,7 +134,7 @@ class ActorExecutor:
         answers = self._attempt.ask(SimulatedPlay.views, lambda index: (set(filter(has_read, hosted_by(index))),))
         for _, warned in answers.values():
             for message, category in warned:
-                warnings.warn(message, category, stacklevel=1)
+                warn_caller(message, category)
         positions = self._layout.positions_of(hosted_by(*answers))
         return ViewTable.concatenate([table for table, _ in answers.values()]).take(np.argsort(positions))
 

@@ -44,7 +44,7 @@ class ReusedActor(PlayerActor):
 def actors():
     handles = {}
 
-    def start(pool, indices):
+    def admit(pool, indices, moves):
         ray.get([handle.finish.remote() for handle in handles.values()])
         for index in indices:
             find = partial(find_actor, "reused", "run")
@@ -57,7 +57,7 @@ def actors():
             pool.handles[index] = handles[index]
 
     with ray_session(models=sys.modules[__name__]), pytest.MonkeyPatch.context() as patch:
-        patch.setattr(ActorPool, "start", start)
+        patch.setattr(ActorPool, "admit", admit)
         patch.setattr(ActorPool, "__exit__", lambda *_: None)
         yield handles
         for handle in handles.values():

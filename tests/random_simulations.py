@@ -8,7 +8,7 @@ import numpy as np
 
 from nashgossip.agents import LowRankMixtureModel
 from nashgossip.games import Batch, Game, Gaussian, Gossip, PlayerSpec, Space, Variable
-from nashgossip.games.adversaries import Flooder, FreeRider, SignFlipper
+from nashgossip.games.adversaries import Flooder, FreeRider, Poisoner, SignFlipper
 from nashgossip.games.families import Poisson
 from nashgossip.runners import Churn, Duration, Link, Measurements, Network, Partition
 from nashgossip.topology import attach_alpha, membership, sequence
@@ -70,7 +70,7 @@ def _graph(rng):
 
 def _game(pick, rng, exchange):
     kind = "gaussian" if exchange else pick("gaussian", "counts", "mixture")
-    attack = pick(None, None, None, SignFlipper(), FreeRider(), Flooder(messages=3))
+    attack = pick(None, None, None, Poisoner() if kind == "counts" else SignFlipper(), FreeRider(), Flooder(messages=3))
     gossip = _gossip(pick, exchange, balanced=kind == "mixture" and attack is None)
     too_small = pick(None, 5) if kind == "mixture" else None
     specs = {}

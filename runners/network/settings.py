@@ -116,7 +116,7 @@ class Partition:
 
 @dataclass(frozen=True, init=False)
 class Network:
-    """The simulated network of the `virtual` engine.
+    """The simulated network of the engines `virtual` and `ray`.
 
     By default, a move takes one unit of time, and messages arrive instantly.
 

@@ -5,18 +5,20 @@ import warnings
 from dataclasses import replace
 from functools import partial
 
+import numpy as np
 import pytest
 import ray
 
 from nashgossip.agents import PlayerActor
 from nashgossip.agents.actors.actor import find_actor, was_restarted
 from nashgossip.games import Game, Gossip
-from nashgossip.runners import Deployment, Duration, Link, Network, cluster, virtual
+from nashgossip.runners import Deployment, Duration, Link, Network, cluster, load_experiment, virtual
 from nashgossip.runners.engines.checkpointing import Interrupted
 from nashgossip.runners.engines.cluster.deployment import Persistence
 from nashgossip.runners.engines.cluster.driver.actors import ActorPool
 from nashgossip.runners.engines.cluster.simulated.dispatcher import Dispatcher
 from nashgossip.runners.engines.published import PublishedBatches
+from nashgossip.runners.experiments.prepare import prepare
 
 from .....random_simulations import PLAYERS, comparable, random_simulation
 from .....ray_runs import ray_session, ring_game
@@ -121,6 +123,50 @@ def test_an_audit_gets_the_batches_of_virtual(seed):
     list(on_ray(game, 2, persistence=Persistence(kept=found), **options))
     assert expected.batches
     assert frozen(found.state()) == frozen(expected.state())
+
+
+def digits(*settings):
+    """Returns a game of four players with labelled digits, and the arguments of `virtual`."""
+    experiment = {
+        "topology": {"generator": "complete", "arguments": {"n": 4}},
+        "data": {"source": "digits", "train_rows": 120, "test_share": 0.05},
+        "play": {"runner": "virtual", "samples": 40},
+    }
+    ready = prepare(load_experiment(experiment, settings), examined=False)
+    network = replace(LOSSY, uplink=1e6)
+    return ready.game, {
+        "seed": 1,
+        "moves": 4,
+        "network": network,
+        "measurements": ready.measurements,
+        "keep_states": True,
+    }
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize(
+    "settings",
+    [
+        ["alpha.rule=learned"],
+        ["privacy.epsilon=5"],
+        ["gossip.sampling=stratified"],
+        ["model.kind=low-rank-mixture", "play.regret_steps=1"],
+        ["model.personal={kind: mlp, curve: true, options: {steps: 5}}", "play.measurements=3"],
+    ],
+)
+def test_other_features_of_players_give_the_observations_of_virtual(settings):
+    game, options = digits(*settings)
+    assert comparable(on_ray(game, 2, **options)) == comparable(virtual(game, **options))
+
+
+@pytest.mark.slow
+def test_networks_do_not_depend_on_the_processes_and_differ_from_virtual_only_by_rounding():
+    game, options = digits("model.personal.kind=mlp", "play.exchange={kind: d-psgd, options: {steps: 2}}")
+    observed = list(on_ray(game, 2, **options))
+    assert comparable(on_ray(game, 1, **options)) == comparable(observed)
+    *_, expected = virtual(game, **options)
+    for name, state in observed[-1].states.items():
+        np.testing.assert_allclose(state["exchange"]["own"], expected.states[name]["exchange"]["own"], atol=1e-5)
 
 
 def test_a_warning_in_an_actor_reaches_the_driver():

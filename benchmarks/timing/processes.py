@@ -7,6 +7,7 @@ Run: python benchmarks/timing/processes.py placement | costs [--players N] [--ro
 """
 
 import argparse
+import gc
 import math
 import time
 from collections import Counter
@@ -52,7 +53,7 @@ def crossings(game: Game, homes: dict) -> list[tuple[int, int]]:
 def loads(game: Game, processes: int) -> np.ndarray:
     """Returns what each process handles in a round, `[P, 4]`: players, 1, and calls and messages from other processes.
 
-    The sums of the columns are called N, P, C and M. A relayed message counts once for each hop of the exchange.
+    The sums of the columns are called N, P, C and M. Relays do not unpack messages, so their work counts as calls.
     """
     homes = homes_of(game, deployment_of(game, processes))
     players = np.bincount(list(homes.values()))
@@ -63,14 +64,15 @@ def loads(game: Game, processes: int) -> np.ndarray:
     rows = []
     for index, messages in senders.items():
         hops = hops_of(index, list(messages), relays)
-        rows.append([players[index], 1, sum(len(hop.sources) for hop in hops), len(hops) * messages.total()])
+        rows.append([players[index], 1, sum(len(hop.sources) for hop in hops), messages.total()])
     return np.array(rows)
 
 
 def seconds_per_round(game: Game, processes: int, rounds: int) -> np.ndarray:
     """Returns the wall time, the driver's CPU time and the actors' CPU time of a round, without start and end.
 
-    They are means over `rounds` rounds and the one observation that follows them.
+    They are means over `rounds` rounds and the one observation that follows them. The CPU time that Ray's threads use
+    in an idle driver is subtracted, because it follows the wall time and delays no actor.
     """
     asked = {"measurements": Measurements(baseline=False), "deployment": deployment_of(game, processes)}
     with closing(cluster(game, seed=0, moves=3 * rounds, every=rounds, mode="synchronous", **asked)) as observations:
@@ -81,9 +83,19 @@ def seconds_per_round(game: Game, processes: int, rounds: int) -> np.ndarray:
         def clocks() -> np.ndarray:
             return np.array([time.perf_counter(), time.process_time(), sum(sum(a.cpu_times()[:2]) for a in actors)])
 
+        gc.collect()  # Otherwise the garbage of the start may be collected during the measurement.
+        idle = idle_share()
         before = clocks()
         next(observations)
-        return (clocks() - before) / rounds
+        wall, driver, playing = (clocks() - before) / rounds
+    return np.array([wall, max(0.0, driver - idle * wall), playing])
+
+
+def idle_share(seconds: float = 3.0) -> float:
+    """Returns the fraction of a core that this process uses while it sleeps."""
+    before = time.process_time()
+    time.sleep(seconds)
+    return (time.process_time() - before) / seconds
 
 
 def placement(players: int, rounds: int, repeats: int) -> None:
@@ -101,7 +113,7 @@ def placement(players: int, rounds: int, repeats: int) -> None:
 def costs(players: int, rounds: int, counts: list[int], estimated: list[int]) -> None:
     """Prints the measured costs, and the speed-up that follows if each process has a core and the network is free."""
     driver, actors = fit_costs(players, rounds, counts)
-    print(f"driver, ms per observation for a player and a process: {(1e3 * driver).round(4)}")
+    print(f"driver, ms per observation for a player, a process and the rest: {(1e3 * driver).round(4)}")
     print(f"actors, ms per round for a player, a process, a call and a message: {(1e3 * actors).round(4)}")
     for count in estimated:
         game = game_of(count)
@@ -116,7 +128,7 @@ def costs(players: int, rounds: int, counts: list[int], estimated: list[int]) ->
 
 
 def fit_costs(players: int, rounds: int, counts: list[int]) -> tuple[np.ndarray, np.ndarray]:
-    """Returns the driver's CPU time per observation for N and P, and the actors' per round for N, P, C and M.
+    """Returns the driver's CPU time per observation for N, P and 1, and the actors' per round for N, P, C and M.
 
     A smaller game separates the cost of players from that of processes, and a random graph separates the cost of
     messages from that of calls.
@@ -133,7 +145,8 @@ def fit_costs(players: int, rounds: int, counts: list[int]) -> tuple[np.ndarray,
             driver, actors = 1e3 * measured[-1]
             print(f"N, P, C, M = {size}: driver {driver:.1f} ms, actors {actors:.0f} ms per round", flush=True)
     driver, actors = np.array(measured).T
-    return nnls(sizes[:, :2], rounds * driver)[0], nnls(sizes, actors)[0]
+    driver_sizes = np.column_stack([sizes[:, :2], np.ones(len(sizes))])
+    return nnls(driver_sizes, rounds * driver)[0], nnls(sizes, actors)[0]
 
 
 def estimate(load: np.ndarray, driver: np.ndarray, actors: np.ndarray, *, every: int) -> tuple[float, float]:
@@ -146,7 +159,7 @@ def estimate(load: np.ndarray, driver: np.ndarray, actors: np.ndarray, *, every:
     round_seconds = (load @ actors).max()
     call_seconds = driver[1] * len(load)
     batch_size = max(1, (round_calls.batch_seconds(len(load)) - call_seconds) // max(round_seconds, 1e-6))
-    driver_seconds = driver[0] * players + math.ceil(every / batch_size) * call_seconds
+    driver_seconds = driver[0] * players + math.ceil(every / batch_size) * call_seconds + driver[2]
     seconds = driver_seconds + every * round_seconds
     in_one_process = (driver[0] + every * actors[0]) * players
     return in_one_process / seconds, driver_seconds / seconds

@@ -133,6 +133,9 @@ _PER_LINE = 10
 _FEW_LINES = 6
 """The target number of image rows in a sheet. With few players, each player gets several rows."""
 
+_FAINT = 0.25
+"""Images without any value above this, such as 12-bit values in 16-bit files, are drawn with more contrast."""
+
 
 def draw_sheet(time: float, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> Sheet | None:
     """Draws a grid with one or more rows of generated images per player, or returns None if there are no images.
@@ -158,6 +161,7 @@ class SheetPlan:
         style: a categorical variable other than the class, or None. Each of its values gets one row of images.
         lines: the number of image rows per player.
         blank: the pixels of an empty grid cell.
+        full_scale: the pixel value that is drawn at full intensity.
     """
 
     image: str
@@ -165,6 +169,7 @@ class SheetPlan:
     style: Variable | None
     lines: int
     blank: NDArray[np.float64]
+    full_scale: float = 1.0
 
     def pixels(self, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> NDArray[np.float64]:
         """Returns the pixels of the grid of generated images (the sheet), with NaN between images.
@@ -186,7 +191,7 @@ class SheetPlan:
         if not batch:
             return np.concatenate([self.blank[:, :1]] * self.lines)
         classes = None if examiner is None else examiner.classes(batch)
-        tiles = _tiles(batch, self.image)
+        tiles = _tiles(batch, self.image) / self.full_scale
         if self.style is not None and self.style.name in batch.space and classes is not None:
             chosen = []
             for value in range(self.lines):  # the first row of each class in this style
@@ -225,7 +230,8 @@ def plan_sheet(
     few = label is not None and len(others) == 1 and (others[0].categories or 0) <= _PER_LINE
     style = others[0] if few else None
     lines = max(1, _FEW_LINES // len(players)) if style is None else style.categories or 1
-    return SheetPlan(image, players, style, lines, np.full_like(_tiles(first, image)[0], np.nan))
+    full_scale = max(_full_scale(batches[player][image]) for player in players)
+    return SheetPlan(image, players, style, lines, np.full_like(_tiles(first, image)[0], np.nan), full_scale)
 
 
 def image_variable(batch: Batch | None) -> str | None:
@@ -238,6 +244,13 @@ def is_image(variable: Variable) -> bool:
     """Returns whether a variable is binary or real-valued, and has the shape (rows, columns) or (3, rows, columns)."""
     shape = variable.shape
     return variable.kind in ("binary", "real") and (len(shape) == 2 or (len(shape) == 3 and shape[0] == 3))
+
+
+def _full_scale(images: NDArray[Any]) -> float:
+    """Returns the pixel value to draw at full intensity, which is 1 unless all images are faint."""
+    if not 0 < images.max(initial=0) <= _FAINT:
+        return 1.0
+    return float(np.quantile(images[images > 0], 0.99))  # Generated values overshoot the range of the data.
 
 
 def _even_choice(batch: Batch, count: int, classes: NDArray[Any] | None) -> list[int]:
@@ -379,7 +392,7 @@ def _class_grid(
 
     For tiny images, a cell shows the mean of all generated images of the class.
     """
-    pixels = images.astype(np.float64).clip(0, 1)
+    pixels = (images.astype(np.float64) / _full_scale(images)).clip(0, 1)
     pixels = 1 - np.stack([pixels] * 3, axis=-1) if pixels.ndim == 3 else pixels.transpose(0, 2, 3, 1)
     thin = -(-max(pixels.shape[1:3]) // _LARGEST)
     pixels = pixels[:, ::thin, ::thin]

@@ -10,6 +10,7 @@ from matplotlib.figure import Figure
 from nashgossip.agents.models.tables import ConditionalGaussianModel
 from nashgossip.games import Game, PlayerSpec, Space, Variable
 from nashgossip.runners import draw_samples, play
+from nashgossip.runners.runs.samples import plan_sheet
 from nashgossip.topology import attach_alpha
 
 
@@ -38,3 +39,11 @@ def test_resumed_run_shows_only_its_end(shape):
     axes = Figure().subplots(1, 2)
     draw_samples(resumed, ax=axes)
     assert [panel.get_title() for panel in axes] == ["no samples from the start", end]
+
+
+@pytest.mark.parametrize(("peaks", "drawn"), [((1 / 16, 1 / 32), (1, 0.5)), ((0.8, 0.1), (0.8, 0.1)), ((0, 0), (0, 0))])
+def test_contrast_is_raised_only_if_all_players_have_faint_images(peaks, drawn):
+    space = Space((Variable("x", "real", (3, 3)),))
+    samples = {k: space.batch({"x": peak * np.eye(3)[None]}) for k, peak in enumerate(peaks)}
+    pixels = plan_sheet(samples, None).pixels(samples, None)
+    assert [np.nanmax(part) for part in np.split(pixels, 2)] == pytest.approx(drawn)

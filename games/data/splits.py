@@ -318,15 +318,20 @@ def owner_notes(dataset: Dataset, players: Sequence[str]) -> list[str]:
     counts, owners = Counter(dataset.owners.tolist()), owners_of(dataset, players)
     notes = []
     if not any(key_of(player) == key_of(owner) for player, owner in zip(players, owners, strict=True)):
-        pairs = [f"{owner} plays as {player}" for player, owner in zip(players, owners, strict=True)]
-        notes.append(
-            f"the players' names do not occur in {dataset.name}, so owners are assigned in order: {name_some(pairs)}"
-        )
+        notes.append(_assignment_note(dataset.name, dict(zip(players, owners, strict=True))))
     others = sorted(set(counts) - set(owners), key=natural_key)
     if others:
         rows = sum(counts[owner] for owner in others)
         notes.append(f"{rows:,} rows of {name_some(others)} are left out, as no player has that name")
     return notes
+
+
+def _assignment_note(source: str, owners: Mapping[str, str]) -> str:
+    """States the owner of each player. Numbers from 0, as in a generated graph, are not names that failed to match."""
+    pairs = name_some([f"{owner} plays as {player}" for player, owner in owners.items()])
+    if set(owners) == set(map(str, range(len(owners)))):
+        return f"the sites in {source} get the graph's player numbers in order: {pairs}"
+    return f"the players' names do not occur in {source}, so owners are assigned in order: {pairs}"
 
 
 def natural_key(name: str) -> list[tuple[int, int, str]]:

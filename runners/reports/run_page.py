@@ -455,6 +455,7 @@ def _script_data(view: Run, at: NDArray[np.int64], drawing: Drawing | None, axis
     return {
         "times": _json_numbers(view.times[at]),
         "unit": view.clock.time_unit,
+        "oneUnit": view.clock.count(1),
         "axis": {"label": timeline.label, "positions": _json_numbers(timeline.positions[at])},
         "curves": {name: values for name, values in curves.items() if any(v is not None for v in values)},
         "predicted": {"floor": predicted.get("noise_floor_rms"), "rate": predicted.get("rate")},

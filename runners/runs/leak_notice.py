@@ -19,10 +19,13 @@ def leak_notes(experiment: Experiment, game: Game) -> list[str]:
     if not exposed:
         return []
     smallest = min(exposed, key=lambda player: game.specs[player].rows)
+    spec = game.specs[smallest]
+    size = f"{spec.rows:,} training rows of {_sent_values(game, smallest):,} values"
+    if held_out := sum(map(len, spec.holdout_parts)):
+        size += f", and holds out {held_out:,} more"
     return [
         f"a large leak is likely for {len(exposed):,} of {len(game.players):,} players (player {smallest} has only "
-        f"{game.specs[smallest].rows:,} rows of {_sent_values(game, smallest):,} values); measure it with "
-        "audit.batches=20 and `nashgossip audit`, or bound it with privacy.epsilon"
+        f"{size}); measure it with audit.batches=20 and `nashgossip audit`, or bound it with privacy.epsilon"
     ]
 
 

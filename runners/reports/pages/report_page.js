@@ -7,6 +7,7 @@ function tell(v) {
   return v === 0 || (size >= 1e-3 && size < 1e5) ? String(Number(Number(v).toPrecision(3))) : v.toExponential(2).replace(/\.?0+e/, "e");
 }
 const tellTime = (v) => Number(v.toPrecision(7)).toLocaleString("en", { maximumFractionDigits: 3 });
+const timeWithUnit = (v) => (tellTime(v) === "1" ? data.oneUnit : `${tellTime(v)} ${data.unit}`);
 let data, N, T, measures, bands, story;
 const CIVIDIS = [[0, 32, 76], [60, 77, 110], [124, 123, 120], [188, 174, 108], [255, 234, 70]];
 
@@ -202,13 +203,13 @@ function drawSheet() {
   if (image.getAttribute("src") !== sheet.url) image.src = sheet.url;
   box.querySelector("ol").replaceChildren(...names.map((name) => Object.assign(document.createElement("li"), { textContent: name, title: name })));
   image.onload = () => { image.style.maxWidth = `${Math.max(24, 1.8 * names.length) * image.naturalWidth / image.naturalHeight}rem`; };
-  box.querySelector("figcaption").textContent = `Generated samples after ${tellTime(sheet.time)} ${data.unit}, ${names.length ? `player ${names.join(", ")} from top to bottom` : "one row per player"}. The slider selects among ${data.sheets.length} snapshots.`;
+  box.querySelector("figcaption").textContent = `Generated samples after ${timeWithUnit(sheet.time)}, ${names.length ? `player ${names.join(", ")} from top to bottom` : "one row per player"}. The slider selects among ${data.sheets.length} snapshots.`;
 }
 
 const storyCaption = (shows) => `Shown for each player: ${shows}.${shows.includes("image") ? " Rarer classes are fainter." : ""}`;
 function update() {
   const m = measures[chosen];
-  $("when").textContent = T ? `${tellTime(data.times[now])} ${data.unit}` : "no record";
+  $("when").textContent = T ? timeWithUnit(data.times[now]) : "no record";
   $("slider").setAttribute("aria-valuetext", $("when").textContent);
   $("legend").hidden = !m || !data.graph;
   if (chosen === STORY) $("scale").textContent = storyCaption(data.story[lastOf(data.story)].shows) + (data.classes.length ? ` Classes in order: ${data.classes.join(", ")}.` : "");

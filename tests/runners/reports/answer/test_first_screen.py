@@ -38,4 +38,6 @@ def test_first_screen_gives_the_answer(browser, tmp_path, experiment, opening, t
     assert re.search(r"cost \d+ moves and \d+ messages \([\d.]+ [kM]B\) in [\d.]+ s", text)
     assert f"theory {theory}" in text
     assert all(panel.locator("path").count() for panel in page.locator(".panels svg:visible").all())
+    if plan["play"]["moves"] == 1:
+        assert page.text_content("#when") == "1 round"
     assert seen.complaints == []

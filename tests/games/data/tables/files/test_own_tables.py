@@ -234,6 +234,14 @@ def test_rows_are_dealt_in_the_order_of_numbers_if_no_name_agrees() -> None:
     assert "ward 1 plays as x" in owner_notes(data, ["x", "y", "z"])[0]
 
 
+def test_only_named_players_are_reported_as_not_found() -> None:
+    data = owned("B", "A")
+    assert owner_notes(data, ["0", "1"]) == [
+        f"the sites in {data.name} get the graph's player numbers in order: 'A plays as 0', 'B plays as 1'"
+    ]
+    assert "names do not occur" in owner_notes(data, ["101", "102"])[0]
+
+
 def test_classes_are_dealt_by_name_and_rows_without_one_to_nobody() -> None:
     rows = {"state": ["clear", "muddy", None, "frozen"] * 5, "depth": np.arange(20) / 2}
     data, rng = Dataset.of(rows, "state"), np.random.default_rng(0)

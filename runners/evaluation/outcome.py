@@ -5,9 +5,11 @@ from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from html import escape
+from itertools import product
 from typing import TYPE_CHECKING, Any, get_args
 
 from ...agents import State
+from ...agents.metrics.gains import Metric
 from ...games import Batch, Prediction
 from ...games.phases import Change
 from ...topology import require_name
@@ -20,7 +22,16 @@ from .player_outcome import PlayerOutcome as PlayerOutcome
 from .quality.accuracy_summary import accuracy_sentence
 from .quality.copying import Copying
 from .quality.examiner import Examiner, Measurement, References
-from .quality.gain_summary import ROWS, CaresAbout, gain_headline, measured_rows, summarise_gains
+from .quality.gain_summary import (
+    METRICS,
+    ROWS,
+    CaresAbout,
+    gain_headline,
+    measured_rows,
+    rows_by_importance,
+    summarise_gains,
+    verdict_phrase,
+)
 from .quality.personal_summary import personal_sentence
 from .quality.table_quality import TableQuality, table_quality
 from .shares import Share, weights_frame
@@ -193,9 +204,7 @@ class Outcome:
 
     def __str__(self) -> str:
         """Returns the headline and the main metrics, one per line, followed by privacy caveats and warnings."""
-        texts = _main_figures(self.figures())
-        width = max(map(len, texts), default=0)
-        lines = [f"{meaning:{width}}  {text}" for meaning, text in texts.items()]
+        lines = metric_lines(self.figures())
         copies = () if self.copying is None else self.copying.warnings
         return "\n".join([self.headline, *lines, *self.privacy_caveats, *(f"Warning: {copy}." for copy in copies)])
 
@@ -218,6 +227,15 @@ _MAIN = (
     "accuracy.mean",
 )
 """The metrics of a run that `str` and notebooks show, before the gains."""
+
+_CLASSIFICATION: tuple[Metric, ...] = ("accuracy", "auc")
+
+
+def metric_lines(figures: Mapping[str, Any]) -> list[str]:
+    """Returns an aligned line for each main metric. `figures` holds the metrics of `RUN_COLUMNS`, by name."""
+    texts = _main_figures(figures)
+    width = max(map(len, texts), default=0)
+    return [f"{meaning:{width}}  {text}" for meaning, text in texts.items()]
 
 
 def short_html(headline: str, figures: Mapping[str, Any], picture: "Picture | None" = None) -> str:
@@ -261,7 +279,20 @@ def _main_figures(figures: Mapping[str, Any]) -> dict[str, str]:
     values |= _gain_figures(flat(figures))
     texts = {name: f"{value:.4g}" if isinstance(value, float) else f"{value:,}" for name, value in values.items()}
     timed = {name: Clock.stored_in(figures).duration(v) for name, v in values.items() if name.startswith("simulated")}
-    return texts | timed
+    return _classification_texts(flat(figures)) | texts | timed
+
+
+def _classification_texts(figures: Mapping[str, Any]) -> dict[str, str]:
+    """Compares accuracy and AUC with training alone, because the headline usually judges by log-likelihood."""
+    texts = {}
+    order = rows_by_importance(figures.get("gain.cares_about"))
+    for rows, metric in product(order, _CLASSIFICATION):
+        keys = ("played", "alone", "players", "gained", "lost")
+        gain = {key: figures.get(f"gain.{rows}.{metric}.{key}") for key in keys}
+        if None not in gain.values():
+            means = f"{gain['played']:.3f} with the exchange, {gain['alone']:.3f} alone"
+            texts[f"{METRICS[metric]} on {ROWS[rows]}"] = f"{means}; {verdict_phrase(gain, named=False)}"
+    return texts
 
 
 def _gain_figures(figures: Mapping[str, Any]) -> dict[str, float]:

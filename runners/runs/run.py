@@ -18,7 +18,7 @@ from numpy.typing import NDArray
 from ...topology import read_graph
 from ..engines.clocks import Clock
 from ..evaluation.columns import OPTIONAL_COLUMNS, PLAYER_COLUMNS, RUN_COLUMNS
-from ..evaluation.outcome import short_html
+from ..evaluation.outcome import metric_lines, short_html
 from ..evaluation.quality.examiner import Measurement, Resemblance
 from ..evaluation.quality.honest_scores import without_scores
 from ..evaluation.quality.table_quality import TableQuality
@@ -99,6 +99,10 @@ class Run:
 
     def __repr__(self) -> str:
         return f"<Run in {self.path}: {self.headline}>"
+
+    def __str__(self) -> str:
+        """Returns the directory and the headline, followed by the main metrics of a finished run."""
+        return "\n".join([repr(self), *metric_lines(flat(self.summary or {}))])
 
     def _repr_html_(self) -> str:
         return short_html(self.headline, flat(self.summary or {}))

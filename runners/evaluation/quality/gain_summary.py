@@ -73,6 +73,13 @@ def measured_rows(summary: Mapping[str, Any]) -> list[Rows]:
     return sorted((rows for rows in ROWS if summary.get(rows)), key=lambda rows: rows not in _wanted_rows(summary))
 
 
+def rows_by_importance(cares_about: str | None) -> tuple[Rows, ...]:
+    """Returns all kinds of rows. Common rows come first, unless the players care about their own distribution."""
+    if cares_about == "own":
+        return ("held_out", "test", "pooled")
+    return ("test", "pooled", "held_out")
+
+
 def gain_headline(summary: Mapping[str, Any]) -> str:
     """Returns sentences that state which players gained or lost over training alone.
 

@@ -26,7 +26,7 @@ def answer_of_run(run: Run) -> Answer:
     return Answer(
         main_comparisons(scores, run.experiment.cares_about),
         _status(run.headline, run.summary["gain"], scores),
-        final_facts(run.summary, (run.diagnosis or {}).get("theory"), run.clock),
+        final_facts(run.summary, (run.diagnosis or {}).get("theory"), run.clock, _counted(run.players or ())),
     )
 
 
@@ -37,7 +37,7 @@ def answer_of_outcome(outcome: Outcome, driver_scores: Iterable[PlayerScore] = (
     return Answer(
         main_comparisons(scores, outcome.cares_about),
         _status(outcome.headline, outcome.gain, scores),
-        final_facts(outcome.summary(), agreement_with_theory(outcome), outcome.clock),
+        final_facts(outcome.summary(), agreement_with_theory(outcome), outcome.clock, _counted(players)),
     )
 
 
@@ -62,8 +62,13 @@ def _counted_scores(
     scores = [*_first_scores(measurements), *driver_scores]
     for player in players:
         scores += final_scores(player, personal=personal)
-    counted = {one["player"] for one in players if one["conduct"] is None and one["present"] is not False}
+    counted = {one["player"] for one in _counted(players)}
     return [score for score in scores if score.player in counted]
+
+
+def _counted(players: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
+    """Returns the honest players that are present at the end."""
+    return [one for one in players if one["conduct"] is None and one["present"] is not False]
 
 
 def _first_scores(measurements: Sequence[Measurement]) -> Iterable[PlayerScore]:

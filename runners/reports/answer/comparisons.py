@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 from ....agents.metrics.gains import Rows
+from ...evaluation.quality.gain_summary import rows_by_importance
 from ...evaluation.quality.player_scores import PlayerScore, Training
 
 
@@ -73,9 +74,8 @@ def main_comparisons(scores: Iterable[PlayerScore], cares_about: str | None) -> 
     grouped: dict[tuple[Rows, str], dict[Training, dict[str, PlayerScore]]] = defaultdict(dict)
     for score in scores:
         grouped[score.rows, score.metric].setdefault(score.training, {})[score.player] = score
-    order: list[Rows] = ["held_out", "test", "pooled"] if cares_about == "own" else ["test", "pooled", "held_out"]
     chosen: list[MetricComparison] = []
-    for rows in order:
+    for rows in rows_by_importance(cares_about):
         metrics = [metric for metric in _METRICS if "played" in grouped[rows, metric]]
         found = [_compare(rows, metric, grouped[rows, metric]) for metric in metrics]
         found.sort(key=lambda comparison: "alone" not in comparison.means)

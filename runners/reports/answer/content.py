@@ -38,17 +38,19 @@ class Answer:
 
     @property
     def lead(self) -> str:
-        """The opening sentence, which states the first comparison, or else the status."""
+        """The opening sentence, which states the first comparison, or else the status.
+
+        A sentence on the AUC follows if it shows gains or losses that accuracy misses, as is common with a rare class.
+        """
         if not self.comparisons:
             return self.status
         first = self.comparisons[0]
         rows = ROWS[first.rows].replace("their", "the players'")
-        values = ", ".join(_value_phrase(first, training) for training in first.means)
-        sentence = f"Mean {first.name} on {rows}: {values}"
-        if "alone" not in first.means:
-            return f"{sentence}."
-        counts = {"players": first.players, "gained": first.gained, "lost": first.lost}
-        return f"{sentence}; {verdict_phrase(counts, named=False)}."
+        sentence = f"Mean {first.name} on {rows}: {_result_phrase(first)}."
+        for other in self.comparisons[1:]:
+            if other.metric == "auc" and _adds_verdict(other, first):
+                return f"{sentence} By AUC, however: {_result_phrase(other)}."
+        return sentence
 
     @property
     def lines(self) -> dict[str, str]:
@@ -74,6 +76,21 @@ class Answer:
             if "pooled" in one.means:
                 means.setdefault(one.rows, {})[one.metric] = finite(one.means["pooled"])
         return means
+
+
+def _adds_verdict(other: MetricComparison, first: MetricComparison) -> bool:
+    """Returns whether more players gained, or more lost, by another metric on the same rows."""
+    more_gained = len(other.gained) > len(first.gained)
+    more_lost = len(other.lost) > len(first.lost)
+    return other.rows == first.rows and (more_gained or more_lost)
+
+
+def _result_phrase(comparison: MetricComparison) -> str:
+    values = ", ".join(_value_phrase(comparison, training) for training in comparison.means)
+    if "alone" not in comparison.means:
+        return values
+    counts = {"players": comparison.players, "gained": comparison.gained, "lost": comparison.lost}
+    return f"{values}; {verdict_phrase(counts, named=False)}"
 
 
 def _value_phrase(comparison: MetricComparison, training: Training) -> str:

@@ -1,22 +1,34 @@
 """The lines of an answer on the cost of a run and on its agreement with theory."""
 
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final
 
 from rich.filesize import decimal
 
+from ....agents.metrics.gains import Rows
 from ...engines.clocks import Clock
 from ...evaluation.reference.costs import privacy_sentence
 from ...evaluation.reference.long_run import reference_name
 from ...runs.run import Run
 from ..numbers import number_text
 
+_FEW_ROWS: Final = 20
+"""With fewer rows than this, a single row changes a player's accuracy by more than five points."""
 
-def final_facts(summary: Mapping[str, Any], agreement: str | None, clock: Clock) -> dict[str, str]:
-    """Returns the facts of a finished run by title. `agreement` is the key `theory` of its diagnosis."""
+_ROW_NAMES: Final[Mapping[Rows, str]] = {"test": "test row", "held_out": "own held-out row"}
+
+
+def final_facts(
+    summary: Mapping[str, Any], agreement: str | None, clock: Clock, players: Sequence[Mapping[str, Any]]
+) -> dict[str, str]:
+    """Returns the facts of a finished run by title.
+
+    `agreement` is the key `theory` of its diagnosis, and `players` are the rows of `players.json` that the means cover.
+    """
     metrics = summary.get("metrics") or {}
+    gain_notes = [summary["gain"]["note"], *_few_rows_notes(players)]
     facts = {
-        "gain": summary["gain"]["note"],
+        "gain": "; ".join(filter(None, gain_notes)),
         "metrics": ", ".join(f"{name} {number_text(value)}" for name, value in metrics.items()),
         "cost": _cost(summary, clock),
         "privacy": privacy_sentence(summary["privacy"], summary["players"]),
@@ -35,6 +47,23 @@ def interim_facts(run: Run) -> dict[str, str]:
     if last["error_rms"] is not None and run.prediction is not None:
         facts["theory"] = f"tested when the run ends; {_distance(last['error_rms'], run.prediction)}"
     return facts
+
+
+def _few_rows_notes(players: Sequence[Mapping[str, Any]]) -> Iterator[str]:
+    """Names the player with the fewest rows of each kind if it has few, because a mean weights all players equally."""
+    for rows, noun in _ROW_NAMES.items():
+        counts = [(count, player["player"]) for player in players for count in _scored_rows(player, rows)]
+        if not counts:
+            continue
+        fewest, name = min(counts)
+        if fewest < _FEW_ROWS:
+            yield f"player {name} has only {fewest} {noun}{'s' * (fewest != 1)}, so its score there is noisy"
+
+
+def _scored_rows(player: Mapping[str, Any], rows: Rows) -> list[int]:
+    """Returns the number of rows behind each of a player's gains on one kind of rows."""
+    gains = player["gains"] or {}
+    return [gain["count"] for gain in gains.get(rows, {}).values()]
 
 
 def _cost(summary: Mapping[str, Any], clock: Clock) -> str:

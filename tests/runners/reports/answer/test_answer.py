@@ -103,6 +103,32 @@ def test_means_cover_the_same_players_and_rows():
     assert main_comparisons(scores, "own") == [on_own, on_test]
 
 
+@pytest.mark.parametrize("verdict", ["gained", "lost", "unclear"])
+def test_lead_adds_the_auc_if_accuracy_misses_a_difference(verdict):
+    scores = [
+        PlayerScore("a", "played", "test", "accuracy", 0.95, "unclear"),
+        PlayerScore("a", "alone", "test", "accuracy", 0.95),
+        PlayerScore("a", "played", "test", "auc", 0.9, verdict),
+        PlayerScore("a", "alone", "test", "auc", 0.6),
+    ]
+    _, added = Answer(main_comparisons(scores, None), "", {}).lead.split("no clear difference.", 1)
+    sentence = f" By AUC, however: 0.900 with the exchange, 0.600 alone; the player {verdict}."
+    assert added == ("" if verdict == "unclear" else sentence)
+
+
+def test_answer_names_a_player_that_is_scored_on_few_rows(tested):
+    run = run_experiment(TABLE, ["data.holdout=0.02"])
+    assert answer_of_run(run).facts["gain"] == "player 0 has only 3 own held-out rows, so its score there is noisy"
+    assert "gain" not in answer_of_run(tested).facts
+
+
+def test_printed_run_compares_its_accuracy_with_training_alone(tested):
+    played, alone = first(tested).means.values()
+    line = f"accuracy on the test rows {played:.3f} with the exchange, {alone:.3f} alone; all 3 players gained"
+    assert line in " ".join(str(tested).split())
+    assert str(tested).startswith(repr(tested))
+
+
 def test_terminal_shows_the_stored_answer_on_one_screen():
     done = command(
         TABLE, "--pooled", "--set=topology={generator: ring, arguments: {n: 30}}", "--set=model.kind=naive-bayes"

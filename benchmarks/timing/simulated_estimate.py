@@ -4,28 +4,31 @@
 
 The settings change the case `thousand` of simulated_time.yaml. The script records which moves depend on which, and
 replays them on more processes. Each process computes its earliest move that is ready. Every move costs the measured
-mean, and one Ray call for each other process that it sends to. The driver schedules a move per player, and then calls
-every process. At an observation it waits for all processes, and calls them again.
+mean, and one Ray call for each other process that it sends to. The driver schedules the moves up to an observation,
+calls every process, and stays at most three observations ahead.
 
-The estimate leaves out the network between machines, unequal costs of moves, the bound on running ahead, the start,
-evaluation and checkpoints. Players are assigned in turn, without partitioning the graph.
+The estimate leaves out the network between machines, unequal costs of moves, the start, evaluation and checkpoints.
+Players are assigned in turn, without partitioning the graph.
 """
 
 import heapq
 import sys
 import time
-from collections import defaultdict
+from collections import Counter, defaultdict, deque
 from collections.abc import Sequence
+from itertools import groupby
+from operator import attrgetter
 from typing import NamedTuple
 from unittest.mock import patch
 
 import psutil
 import ray
-from simulated_time import EXPERIMENT, TWO_ACTORS
+from simulated_time import EXPERIMENT, NO_EVALUATION, TWO_ACTORS
 
-from nashgossip.agents.actors.simulated.steps import MoveStep, ReceiveStep, Step
+from nashgossip.agents.actors.simulated.steps import MoveStep, ReceiveStep, Step, ViewStep
 from nashgossip.runners import load_experiment
 from nashgossip.runners.engines.cluster.simulated.dispatcher import Dispatcher
+from nashgossip.runners.engines.cluster.simulated.run import _OBSERVATIONS_AHEAD
 from nashgossip.runners.experiments.prepare import prepare
 
 CALLS = 500
@@ -41,12 +44,13 @@ class Costs(NamedTuple):
 
 
 class Move(NamedTuple):
-    """A move, with the serial numbers of the moves that must precede it."""
+    """A move, with the serial numbers of the moves that must precede it, and the number of earlier observations."""
 
     serial: int
     player: int
     receivers: tuple[int, ...]
     after: set[int]
+    interval: int
 
 
 class Idle:
@@ -59,34 +63,31 @@ class Idle:
 
 def main(settings: Sequence[str]) -> None:
     """Plays the run, and prints the estimates."""
-    plan = load_experiment(EXPERIMENT, ["case=thousand", "play.moves=5", *TWO_ACTORS, *settings])
+    plan = load_experiment(EXPERIMENT, ["case=thousand", "model.personal={}", *TWO_ACTORS, *settings])
     ready = prepare(plan, examined=False)
-    observations = ready.engine(ready.game, seed=plan.seed, moves=plan.play.moves)
+    observations = ready.engine(ready.game, seed=plan.seed, moves=plan.play.moves, measurements=NO_EVALUATION)
     next(observations)
-    intervals: list[list[Step]] = []
+    steps: list[Step] = []
     add = Dispatcher.add
 
     def recording(dispatcher: Dispatcher, step: Step) -> None:
-        intervals[-1].append(step)
+        steps.append(step)
         add(dispatcher, step)
 
     driver = time.process_time()
     actors = actor_seconds()
     with patch.object(Dispatcher, "add", recording):
-        for _ in range(plan.play.moves - 1):
-            intervals.append([])
-            next(observations)
-    everything = [step for interval in intervals for step in interval]
-    count = sum(isinstance(step, MoveStep) for step in everything)
+        next(one for one in observations if one.time >= plan.play.moves)
+    count = sum(isinstance(step, MoveStep) for step in steps)
     costs = Costs((time.process_time() - driver) / count, (actor_seconds() - actors) / count, *call_costs())
     observations.close()
 
     print(f"{count} moves; CPU ms:", ", ".join(f"{name} {1e3 * cost:.2f}" for name, cost in costs._asdict().items()))
-    for title, parts in {"an observation after each unit": intervals, "one observation": [everything]}.items():
-        for own in (costs, costs._replace(move=1.0)):
-            for cores in (2, 64, 512):
-                seconds = sum(duration(moves_of(part), cores, len(ready.game.players), own) for part in parts)
-                print(f"{title}, moves of {own.move:.3f} s, {cores} cores: estimate {count * own.move / seconds:.1f}")
+    moves = moves_of(steps)
+    for own in (costs, costs._replace(move=1.0)):
+        for cores in (2, 64, 512):
+            speed_up = count * own.move / duration(moves, cores, own)
+            print(f"moves of {own.move:.3f} s, {cores} cores: estimated speed-up {speed_up:.1f}")
 
 
 def actor_seconds() -> float:
@@ -105,40 +106,49 @@ def call_costs() -> tuple[float, float]:
 
 
 def moves_of(steps: Sequence[Step]) -> list[Move]:
-    """Returns the moves between two observations. Each depends on its player's last move and on those it received."""
+    """Returns the moves. Each depends on its player's last move and on those it received."""
     moves: dict[int, Move] = {}
     needs = defaultdict(set)
+    views = Counter()
     for step in steps:
         if isinstance(step, ReceiveStep) and step.key[0] in moves:
             needs[step.player].add(step.key[0])
+        elif isinstance(step, ViewStep):
+            views[step.player] += 1
         elif isinstance(step, MoveStep):
             if step.expected is None:
                 sys.exit("the estimate does not cover moves for which the scheduler waits")
-            moves[step.serial] = Move(step.serial, step.player, step.expected.receivers, needs[step.player])
+            moves[step.serial] = Move(
+                step.serial, step.player, step.expected.receivers, needs[step.player], views[step.player]
+            )
             needs[step.player] = {step.serial}
     return list(moves.values())
 
 
-def duration(moves: Sequence[Move], cores: int, players: int, costs: Costs) -> float:
-    """Returns the estimated seconds from one observation to the next."""
+def duration(moves: Sequence[Move], cores: int, costs: Costs) -> float:
+    """Returns the estimated seconds of the run."""
     followers = defaultdict(list)
-    events = []  # The time, whether the move ends or one of its conditions is met, and the move.
-    for k, move in enumerate(moves):
-        batches = k // players + 1
-        sent = min(batches * players, len(moves)) * costs.scheduling + batches * cores * costs.calling
-        heapq.heappush(events, (sent, False, move))
+    for move in moves:
         for serial in move.after:
             followers[serial].append(move)
-
+    unsent = deque(list(group) for _, group in groupby(moves, key=attrgetter("interval")))
+    unfinished = Counter(move.interval for move in moves)
+    events = []  # The time, whether the move ends or one of its conditions is met, and the move.
+    driver_free = 0.0
     conditions = {move.serial: len(move.after) + 1 for move in moves}
     ready = defaultdict(list)
     busy = set()
     now = 0.0
-    while events:
+    while events or unsent:
+        while unsent and unsent[0][0].interval <= min(+unfinished) + _OBSERVATIONS_AHEAD:
+            driver_free = max(driver_free, now) + len(unsent[0]) * costs.scheduling + cores * costs.calling
+            for move in unsent.popleft():
+                heapq.heappush(events, (driver_free, False, move))
         now, ends, move = heapq.heappop(events)
         home = move.player % cores
         if ends:
             busy.remove(home)
+            unfinished[move.interval] -= 1
             for follower in followers[move.serial]:
                 heapq.heappush(events, (now, False, follower))
         else:

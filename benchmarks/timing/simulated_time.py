@@ -5,7 +5,7 @@
     python benchmarks/timing/simulated_time.py hosts [KEY=VALUE ...]     needs what tests/tools/on_three_hosts.py needs
 
 The settings change simulated_time.yaml, as in `case=d-psgd`. Speed counts the time from the first observation to the
-last but one, so it leaves out the start and the final evaluation. Memory is the proportional set size of all processes.
+last, without the start, evaluation and checkpoints. Memory is the proportional set size of all processes.
 Use an idle machine, and set OMP_NUM_THREADS=1.
 """
 
@@ -24,12 +24,13 @@ from typing import NamedTuple
 import psutil
 from scale import sample
 
-from nashgossip.runners import load_experiment
+from nashgossip.runners import Measurements, load_experiment
 from nashgossip.runners.experiments.prepare import prepare
 
 EXPERIMENT = Path(__file__).with_suffix(".yaml")
 ON_THREE_HOSTS = Path(__file__).parents[2] / "tests" / "tools" / "on_three_hosts.py"
-TWO_ACTORS = ("play.runner=ray", "play.workers=2")
+NO_EVALUATION = Measurements(baseline=False)
+TWO_ACTORS = ("play.runner=ray", "play.workers=2", "cluster.on_failure=fail")
 
 
 class Timing(NamedTuple):
@@ -42,14 +43,15 @@ class Timing(NamedTuple):
 
 
 def timed(settings: Sequence[str]) -> Timing:
-    """Plays the experiment up to its last observation but one."""
+    """Plays the experiment without evaluation."""
     ready = prepare(load_experiment(EXPERIMENT, settings), examined=False)
-    play = ready.plan.play
-    observations = ready.engine(ready.game, seed=ready.plan.seed, moves=play.moves)
+    observations = ready.engine(
+        ready.game, seed=ready.plan.seed, moves=ready.plan.play.moves, measurements=NO_EVALUATION
+    )
     next(observations)
     began = time.perf_counter()
     cpu = time.process_time()
-    last = next(one for one in observations if one.time >= play.moves - (play.every or 1))
+    last = next(one for one in observations if one.time >= ready.plan.play.moves)
     moves = sum(player.moves for player in last.players)
     timing = Timing(moves, last.bytes, time.perf_counter() - began, time.process_time() - cpu)
     observations.close()

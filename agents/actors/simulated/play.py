@@ -3,12 +3,11 @@
 import asyncio
 import warnings
 from collections import Counter
-from collections.abc import Collection, Hashable, Sequence
+from collections.abc import Hashable, Sequence
 from contextlib import AbstractContextManager
 from typing import Any, final
 
 from ...garbage import allocating_in_bulk
-from ...metrics.view_table import ViewTable
 from ...models.protocol import ModelError
 from ...saved_rows import sharing_rows
 from ..host import Host
@@ -73,18 +72,6 @@ class SimulatedPlay:
             raise self._error
         return self._worker.pulse
 
-    async def views(self, have_read: Collection[Hashable]) -> tuple[ViewTable, list[Warned]]:
-        """Returns a view of each player except a server, and the new warnings of the process.
-
-        `have_read` names the players that are in the middle of a move.
-        """
-        players = [player for player in self._host.players.values() if not player.serves]
-        moving = [player.name in have_read for player in players]
-        table = await self._thread.run(lambda: ViewTable.of_players(players, moving))
-        new = self._warnings
-        self._warnings = []
-        return table, new
-
     async def save(self, number: int, time: float) -> bool:
         """Saves the checkpoint `number`, which belongs to the given time of the run, and returns True."""
         store = self._plan.store
@@ -141,6 +128,8 @@ class SimulatedPlay:
                 return
             self._courier.post(output.letters)
             for number, reply in output.replies.items():
+                reply.warnings = self._warnings
+                self._warnings = []
                 self._replies[number].set_result(reply)
 
     def _fail(self, error: Exception) -> None:

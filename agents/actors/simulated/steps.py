@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple, TypeAlias
 
 from ...forecast import Forecast, Outline
+from ...metrics.view_table import ViewTable
 from ...placement import Connection
 
 Key: TypeAlias = tuple[int, int, int]
@@ -58,7 +59,14 @@ class ForecastStep(NamedTuple):
     player: Hashable
 
 
-Step: TypeAlias = MoveStep | AnswerStep | ReceiveStep | ConnectStep | ForecastStep
+class ViewStep(NamedTuple):
+    """A player is observed. `has_read` is whether it is in the middle of a move that has read its mailbox."""
+
+    player: Hashable
+    has_read: bool
+
+
+Step: TypeAlias = MoveStep | AnswerStep | ReceiveStep | ConnectStep | ForecastStep | ViewStep
 
 
 def needs_outline(step: MoveStep | AnswerStep) -> bool:
@@ -85,19 +93,28 @@ class Order:
     settles: bool = False
 
 
-@dataclass(eq=False)
-class Reply:
-    """The results of an order: the needed outlines by their `serial`, and the forecasts by player."""
-
-    outlines: dict[int, Outline] = field(default_factory=dict)
-    forecasts: dict[Hashable, Forecast] = field(default_factory=dict)
-
-
 class Warned(NamedTuple):
     """A warning in an actor, which the driver repeats."""
 
     message: str
     category: type[Warning]
+
+
+@dataclass(eq=False)
+class Reply:
+    """The results of an order.
+
+    Arguments:
+        outlines: the needed outlines, by their `serial`.
+        forecasts: the requested forecasts, by player.
+        views: the views of the observed players, in the graph's order. An order holds at most one observation.
+        warnings: the warnings of the process since its last reply.
+    """
+
+    outlines: dict[int, Outline] = field(default_factory=dict)
+    forecasts: dict[Hashable, Forecast] = field(default_factory=dict)
+    views: ViewTable | None = None
+    warnings: list[Warned] = field(default_factory=list)
 
 
 class Pulse(NamedTuple):

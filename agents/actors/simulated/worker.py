@@ -7,15 +7,29 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple, final
 
-from ...deferred_calls import DeferredCalls
+from ...deferred_calls import DeferredCalls, flush
 from ...forecast import Outline
 from ...messages import Message
+from ...metrics.view_table import ViewTable
+from ...metrics.views import PlayerView, view_player
 from ...player import Player
 from ..host import Host
 from ..plan import HostPlan
 from ..transport import LARGE
 from .step_queue import StepQueue
-from .steps import AnswerStep, ConnectStep, Key, MoveStep, Order, Pulse, ReceiveStep, Reply, Step, needs_outline
+from .steps import (
+    AnswerStep,
+    ConnectStep,
+    Key,
+    MoveStep,
+    Order,
+    Pulse,
+    ReceiveStep,
+    Reply,
+    Step,
+    ViewStep,
+    needs_outline,
+)
 
 _TOGETHER = 128
 """The largest number of light moves that are computed in one batch."""
@@ -65,6 +79,7 @@ class Worker:
         self._queue = StepQueue()
         self._replies: dict[int, Reply] = {}
         self._steps_left: dict[int, int] = {}  # by order
+        self._views: dict[int, dict[Hashable, PlayerView]] = {}  # by order and player
         self.inbox: deque[Order | Letter] = deque()
         self.pulse = Pulse(0, ())
 
@@ -90,8 +105,7 @@ class Worker:
                 break
         self.pulse = Pulse(self.pulse.steps, ())
         for order in [order for order, left in self._steps_left.items() if not left]:
-            del self._steps_left[order]
-            output.replies[order] = self._replies.pop(order)
+            output.replies[order] = self._finish(order)
         return output
 
     @contextmanager
@@ -136,6 +150,13 @@ class Worker:
                 self._replies[item.number] = Reply()
                 self._steps_left[item.number] = len(item.steps)
 
+    def _finish(self, order: int) -> Reply:
+        del self._steps_left[order]
+        reply = self._replies.pop(order)
+        if views := self._views.pop(order, None):
+            reply.views = ViewTable.of([views[name] for name in self._host.players if name in views])
+        return reply
+
     def _open(self, letter: Letter) -> None:
         message = Message.from_state(letter.sender, letter.content)  # Each receiver validates it.
         for key in letter.keys:
@@ -171,6 +192,9 @@ class Worker:
         elif isinstance(step, AnswerStep):
             answer = player.answer(step.asker)
             return _Sent(order, step, [] if answer is None else [(step.asker, answer)], ())
+        elif isinstance(step, ViewStep):
+            flush(player.model)
+            self._views.setdefault(order, {})[player.name] = view_player(player, moving=step.has_read)
         elif isinstance(step, ConnectStep):
             step.connection.apply(player, step.graph)
         else:

@@ -61,8 +61,9 @@ class Persistence:
         on_observation: a callback that is called after the caller has processed an observation and asks for the next
             one. It is also called while a resumed run repeats the moves that were made after its checkpoint. Its
             argument is a function that makes all actors save a checkpoint. After a call of that function, the run can
-            be stopped and resumed later.
-        on_checkpoint: a callback that is called in synchronous play when all actors have saved a checkpoint. It gets
+            be stopped and resumed later. In simulated time, it is called only at measurements, checkpoints and stop
+            requests, because the actors are otherwise ahead of the observations.
+        on_checkpoint: a callback that is called when all actors have saved a common checkpoint. It gets
             the checkpoint's number and the progress for `resume`.
         whole_states: whether `keep_states` fetches the whole state of each player. Otherwise the mailboxes and random
             streams stay with the actors, and only the models are fetched.

@@ -6,7 +6,7 @@ from typing import Any, Protocol, TypeAlias
 
 from ....agents import Message, Player, State
 from ....agents.forecast import Work
-from ....agents.metrics.view_table import ViewTable
+from ....agents.metrics.views import PlayerView
 from ....agents.placement import Connection
 from ..observation import Measurements
 from .transfers import Payload
@@ -56,7 +56,7 @@ class Executor(Protocol):
     def connect(self, name: Hashable, connection: Connection, graph: int) -> None:
         """Gives a player its edges in the graph with the index `graph`."""
 
-    def views(self, has_read: Callable[[Hashable], bool]) -> ViewTable:
+    def views(self, has_read: Callable[[Hashable], bool]) -> Sequence[PlayerView]:
         """Returns a view of each player. `has_read` is `World.has_read`."""
 
     def measure(

@@ -83,36 +83,33 @@ def virtual(
     simulation = Simulation(game, seed, network or Network(), graphs, timed=True, mode=mode, deadline=deadline)
     simulation.on_delivery = on_delivery
     timetable = Timetable(moves, every, measurements or Measurements(), keep_states, time_limit)
-    yield from simulate(simulation, timetable, resume, on_observation=on_observation, on_pause=on_pause)
-
-
-def simulate(
-    simulation: Simulation,
-    timetable: "Timetable",
-    resume: Resume | None,
-    *,
-    on_observation: Callable[[Simulation], None] | None,
-    on_pause: Callable[[Simulation], None] | None,
-) -> Iterator[Observation]:
-    """Plays a simulation to its end, wherever its moves are computed. The other arguments are those of `virtual`."""
-    every = timetable.every
-    time_limit = timetable.time_limit
-
-    def advance(until: float) -> None:
-        # A pause runs the deferred calls. Pauses are at fixed times, so that saving at one cannot change the results.
-        while simulation.time + 1 < until - 2e-9 * every:  # A later time would count as the observation itself.
-            simulation.advance(simulation.time + 1)
+    for observation in simulate(simulation, timetable, resume):
+        if observation is None:
             if on_pause is not None:
                 on_pause(simulation)
+            continue
+        yield observation
+        if on_observation is not None and not timetable.is_at_limit(observation):
+            on_observation(simulation)
+
+
+def simulate(simulation: Simulation, timetable: "Timetable", resume: Resume | None) -> Iterator[Observation | None]:
+    """Plays a simulation to its end, wherever its moves are computed.
+
+    Yields:
+        Each observation, and None at each pause between two observations. At both, the simulation can be saved.
+    """
+
+    def advance(until: float) -> Iterator[None]:
+        # A pause runs the deferred calls. Pauses are at fixed times, so that saving at one cannot change the results.
+        while simulation.time + 1 < until - 2e-9 * timetable.every:  # A later time would count as the observation.
+            simulation.advance(simulation.time + 1)
+            yield None
         simulation.advance(until)
 
     if resume is not None:
         simulation.load(_saved_state(resume))
-    for observation in timetable.observations(simulation, advance, resumed=resume is not None):
-        yield observation
-        at_limit = time_limit is not None and (observation.simulated_time or 0.0) >= time_limit
-        if on_observation is not None and not at_limit:  # A finished run has nothing to resume.
-            on_observation(simulation)
+    yield from timetable.observations(simulation, advance, resumed=resume is not None)
 
 
 @checked(rounds_usage)
@@ -162,18 +159,22 @@ def rounds(
     simulation = Simulation(game, seed, Network(), each=side_by_side if workers > 1 else map)
     simulation.on_delivery = on_delivery
 
-    def advance(until: float) -> None:
+    def advance(until: float) -> Iterator[None]:
         for number in range(simulation.number, int(until) + 1):
             if on_round is not None:
                 simulation.hear()
-                on_round(simulation)
+                yield None
             simulation.advance(number)
 
     if resume is not None:
         simulation.load({**_saved_state(resume), "every": every})
     timetable = Timetable(moves, every, measurements or Measurements(), keep_states)
     try:
-        yield from timetable.observations(simulation, advance, resumed=resume is not None)
+        for observation in timetable.observations(simulation, advance, resumed=resume is not None):
+            if observation is not None:
+                yield observation
+            elif on_round is not None:
+                on_round(simulation)
     finally:
         pool.shutdown(wait=False, cancel_futures=True)  # An interrupted run does not wait for training to finish.
 
@@ -189,21 +190,25 @@ class Timetable:
     time_limit: float | None = None
 
     def observations(
-        self, simulation: Simulation, advance: Callable[[float], None], *, resumed: bool
-    ) -> Iterator[Observation]:
-        """Calls `advance` with the time of each observation, and yields the observations."""
+        self, simulation: Simulation, advance: Callable[[float], Iterator[None]], *, resumed: bool
+    ) -> Iterator[Observation | None]:
+        """Calls `advance` with the time of each observation, and yields its pauses and then the observation."""
         if not resumed:
             simulation.open(self.every)
             yield simulation.observe(simulation.began, self.measurements, first=True)
         last = simulation.time >= self.moves
         while not last:
             before = self._progress(simulation, simulation.observations * simulation.every)
-            advance(min(simulation.next_observation, float(self.moves)))
+            yield from advance(min(simulation.next_observation, float(self.moves)))
             simulation.read_clock()
             now = self._progress(simulation, simulation.time)
             due = self.measurements if self.measurements.due(before, now, self.moves) else None
             last = now >= self.moves
             yield simulation.observe(simulation.began, due, last=last, keep_states=self.keep_states)
+
+    def is_at_limit(self, observation: Observation) -> bool:
+        """Returns whether the time limit ends the run at an observation, which leaves nothing to resume."""
+        return self.time_limit is not None and (observation.simulated_time or 0.0) >= self.time_limit
 
     def _progress(self, simulation: Simulation, played: float) -> float:
         """Returns how far the run has come, from 0 to `moves`, by its moves or by its time limit if that is nearer."""

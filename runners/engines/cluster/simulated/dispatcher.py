@@ -8,6 +8,8 @@ from typing import Any, final
 from .....agents.actors.simulated.play import SimulatedPlay
 from .....agents.actors.simulated.steps import AnswerStep, Key, MoveStep, Order, Reply, Step, needs_outline
 from .....agents.forecast import Forecast, Outline
+from .....agents.metrics.view_table import ViewTable
+from .....topology._support.ignored import warn_caller
 from ..driver.actors import Lost, Rollback
 from .attempt import Attempt
 
@@ -49,6 +51,7 @@ class Dispatcher:
         self._calls: dict[Any, tuple[int, Order]] = {}
         self._unanswered: dict[int, set[int]] = {index: set() for index in layout.indices}
         self._awaited: dict[int, Sending] = {}
+        self._tables: dict[Order, dict[int, ViewTable]] = {}  # Where the views in the reply to an order go.
         self.forecasts: dict[Hashable, Forecast] = {}
         self.discarded: deque[Key] = deque()
 
@@ -66,6 +69,13 @@ class Dispatcher:
         if needs_outline(step):
             self._awaited[step.serial] = sending
         return sending
+
+    def send_views(self) -> dict[int, ViewTable]:
+        """Sends orders that end with view steps. Returns a dictionary that gets each actor's views as they arrive."""
+        tables: dict[int, ViewTable] = {}
+        self._tables |= dict.fromkeys(self._orders.values(), tables)
+        self._flush()
+        return tables
 
     def wait_until(self, is_known: Callable[[], bool]) -> None:
         """Sends the collected steps and reads replies, until a result is known."""
@@ -120,3 +130,7 @@ class Dispatcher:
         self.forecasts.update(reply.forecasts)
         for serial, outline in reply.outlines.items():
             self._awaited.pop(serial).outline = outline
+        if reply.views is not None:
+            self._tables.pop(order)[index] = reply.views
+        for message, category in reply.warnings:
+            warn_caller(message, category)

@@ -5,15 +5,19 @@ from contextlib import AbstractContextManager, nullcontext
 from typing import Any, final
 from weakref import WeakValueDictionary
 
-import numpy as np
-
 from .....agents import Player, State
 from .....agents.actors.simulated.play import SimulatedPlay
-from .....agents.actors.simulated.steps import AnswerStep, ConnectStep, ForecastStep, Key, MoveStep, ReceiveStep
+from .....agents.actors.simulated.steps import (
+    AnswerStep,
+    ConnectStep,
+    ForecastStep,
+    Key,
+    MoveStep,
+    ReceiveStep,
+    ViewStep,
+)
 from .....agents.forecast import Forecast, Work
-from .....agents.metrics.view_table import ViewTable
 from .....agents.placement import Connection
-from .....topology._support.ignored import warn_caller
 from ....storage.checkpoints import CheckpointError
 from ...local.executor import OnDelivery, Sent
 from ...local.world import Delivery
@@ -21,6 +25,7 @@ from ...observation import Measurements
 from ..driver.queries import Queries
 from .attempt import Attempt
 from .dispatcher import Dispatcher, Sending
+from .pending_views import PendingViews
 from .tickets import Ticket
 
 
@@ -127,16 +132,11 @@ class ActorExecutor:
 
     # --- observations ---------------------------------------------------------------------------------------------
 
-    def views(self, has_read: Callable[[Hashable], bool]) -> ViewTable:
-        """Waits for all steps, and returns a view of each player."""
-        self._dispatcher.drain()
-        hosted_by = self._layout.hosted_by
-        answers = self._attempt.ask(SimulatedPlay.views, lambda index: (set(filter(has_read, hosted_by(index))),))
-        for _, warned in answers.values():
-            for message, category in warned:
-                warn_caller(message, category)
-        positions = self._layout.positions_of(hosted_by(*answers))
-        return ViewTable.concatenate([table for table, _ in answers.values()]).take(np.argsort(positions))
+    def views(self, has_read: Callable[[Hashable], bool]) -> PendingViews:
+        """Queues a view of each player, so that no actor has to wait for the others."""
+        for name in self._layout.game.players:
+            self._dispatcher.add(ViewStep(name, has_read(name)))
+        return PendingViews(self._dispatcher.send_views(), self._dispatcher, self._layout)
 
     def measure(
         self, measurements: Measurements, absent: Collection[Hashable], *, first: bool, last: bool

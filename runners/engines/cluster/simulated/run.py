@@ -4,9 +4,11 @@ import copy
 import itertools
 import math
 import time
+from collections import deque
 from collections.abc import Callable, Iterator, Mapping
+from dataclasses import replace
 from functools import partial
-from typing import Any, final
+from typing import Any, cast, final
 
 import numpy as np
 
@@ -23,6 +25,10 @@ from ..errors import PlayerLostError
 from ..ray_internals import warnings_of_ray
 from .attempt import Attempt
 from .executor import ActorExecutor
+from .pending_views import PendingViews
+
+_OBSERVATIONS_AHEAD = 2
+"""The number of observations that the scheduler may pass before the slowest actor has reached them."""
 
 _LEAST_SPACING = 20.0
 """The minimum interval between checkpoints, as a multiple of the time that the last one took."""
@@ -92,35 +98,56 @@ class SimulatedRun:
             ) from error
         self._journal.tell("taken back", checkpoint=None if self._saved is None else self._number)
 
-    def _play(self, attempt: Attempt) -> Iterator[Observation]:
+    def _begin(self, attempt: Attempt) -> ActorExecutor:
+        """Waits until every actor, including any that restarts, has players that have not moved."""
         layout = self._pool.layout
         patience = max(self._deployment.patience, start_limit(self._deployment, len(layout.indices), len(layout.homes)))
         attempt.call("begin_attempt", attempt.number, lost=self._policy.lost_at_restore, patience=patience)
         self._policy.away.clear()
-        executor = ActorExecutor(attempt, self._queries)
-        observations = simulate(
-            self._new_simulation(executor=executor),
-            self._timetable,
-            copy.deepcopy(self._saved),
-            on_observation=partial(self._pause, executor, observed=True),
-            on_pause=partial(self._pause, executor, observed=False),
-        )
-        for observation in observations:
-            if observation.time > self._yielded:
-                self._yielded = observation.time
-                yield observation
+        return ActorExecutor(attempt, self._queries)
 
-    def _pause(self, executor: ActorExecutor, simulation: Simulation, *, observed: bool) -> None:
-        """Handles a stop request, and saves a checkpoint if one is due."""
-        moves = self._timetable.moves
-        if simulation.time >= moves:  # A finished run has nothing to resume.
-            return
+    def _play(self, attempt: Attempt) -> Iterator[Observation]:
         persistence = self._deployment.persistence
-        if persistence.on_observation is not None and (observed or persistence.stop_requested()):
-            persistence.on_observation(partial(self._save, executor, simulation))
-        is_before_end = observed and simulation.next_observation >= moves
-        if is_before_end or time.monotonic() >= self._next_save:
-            self._save(executor, simulation)
+        executor = self._begin(attempt)
+        simulation = self._new_simulation(executor=executor)
+        pending: deque[Observation] = deque()
+        for observation in simulate(simulation, self._timetable, copy.deepcopy(self._saved)):
+            if observation is not None and observation.time > self._yielded:
+                pending.append(observation)
+            if self._has_ended(simulation, observation):
+                continue
+            was_measured = observation is not None and observation.close
+            yield from self._complete(pending, simulation, leave=_OBSERVATIONS_AHEAD)
+
+            must_save = self._must_save(simulation, observed=observation is not None)
+            if must_save or was_measured or persistence.stop_requested():
+                yield from self._complete(pending, simulation, leave=0)
+                if persistence.on_observation is not None:
+                    persistence.on_observation(partial(self._save, executor, simulation))
+            if must_save:
+                self._save(executor, simulation)
+        yield from self._complete(pending, simulation, leave=0)
+
+    def _complete(self, pending: deque[Observation], simulation: Simulation, *, leave: int) -> Iterator[Observation]:
+        """Yields the observations whose views have arrived, and waits for more until at most `leave` are pending."""
+        while pending:
+            views = cast("PendingViews", pending[0].players)
+            if len(pending) <= leave and not views.have_arrived():
+                return
+            observation = replace(
+                pending.popleft(), players=views.table, seconds=time.perf_counter() - simulation.began
+            )
+            self._yielded = observation.time
+            yield observation
+
+    def _has_ended(self, simulation: Simulation, observation: Observation | None) -> bool:
+        if observation is None:
+            return False
+        return simulation.time >= self._timetable.moves or self._timetable.is_at_limit(observation)
+
+    def _must_save(self, simulation: Simulation, *, observed: bool) -> bool:
+        is_before_end = observed and simulation.next_observation >= self._timetable.moves
+        return self._deployment.storage is not None and (is_before_end or time.monotonic() >= self._next_save)
 
     def _save(self, executor: ActorExecutor, simulation: Simulation) -> None:
         records_are_ahead = simulation.time < self._yielded

@@ -7,11 +7,14 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple, final
 
+import numpy as np
+from numpy.typing import NDArray
+
 from ...deferred_calls import DeferredCalls, flush
 from ...forecast import Outline
 from ...messages import Message
 from ...metrics.view_table import ViewTable
-from ...metrics.views import PlayerView, view_player
+from ...metrics.views import PlayerView, mean_parameters, view_player
 from ...player import Player
 from ..host import Host
 from ..plan import HostPlan
@@ -194,7 +197,7 @@ class Worker:
             return _Sent(order, step, [] if answer is None else [(step.asker, answer)], ())
         elif isinstance(step, ViewStep):
             flush(player.model)
-            self._views.setdefault(order, {})[player.name] = view_player(player, moving=step.has_read)
+            self._views.setdefault(order, {})[player.name] = view_player(player, _copied_mean, moving=step.has_read)
         elif isinstance(step, ConnectStep):
             step.connection.apply(player, step.graph)
         else:
@@ -247,6 +250,12 @@ class Worker:
         if self._plan.archive is not None:  # An audit needs the rows even if the receiver never unpacks them.
             return message.state()
         return list(message.wire()[1:])
+
+
+def _copied_mean(player: Player) -> NDArray[np.float64] | None:
+    """Returns a copy of the mean parameters, because the player may move again before its view is sent."""
+    mean = mean_parameters(player)
+    return None if mean is None else mean.copy()
 
 
 def _is_light(player: Player) -> bool:

@@ -23,10 +23,11 @@ def answer_of_run(run: Run) -> Answer:
     if run.summary is None:
         return _interim_answer(run)
     scores = _counted_scores(run.players or (), run.measurements, read_scores(run))
+    totals = {**run.summary, "undelivered": _undelivered(run)}
     return Answer(
         main_comparisons(scores, run.experiment.cares_about),
         _status(run.headline, run.summary["gain"], scores),
-        final_facts(run.summary, (run.diagnosis or {}).get("theory"), run.clock, _counted(run.players or ())),
+        final_facts(totals, (run.diagnosis or {}).get("theory"), run.clock, _counted(run.players or ())),
     )
 
 
@@ -34,11 +35,17 @@ def answer_of_outcome(outcome: Outcome, driver_scores: Iterable[PlayerScore] = (
     """Returns the same answer from memory, because a full disk may have refused the results."""
     players = outcome_rows(examined_players(outcome)[:MOST_PLAYERS])
     scores = _counted_scores(players, outcome.measurements, driver_scores)
+    totals = {**outcome.summary(), "undelivered": outcome.last.undelivered}
     return Answer(
         main_comparisons(scores, outcome.cares_about),
         _status(outcome.headline, outcome.gain, scores),
-        final_facts(outcome.summary(), agreement_with_theory(outcome), outcome.clock, _counted(players)),
+        final_facts(totals, agreement_with_theory(outcome), outcome.clock, _counted(players)),
     )
+
+
+def _undelivered(run: Run) -> int | None:
+    """Returns the number of messages that never arrived, which only the records hold."""
+    return run.run["undelivered"][-1].as_py() if len(run.run) else None
 
 
 def _interim_answer(run: Run) -> Answer:

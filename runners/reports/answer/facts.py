@@ -74,7 +74,9 @@ def _cost(summary: Mapping[str, Any], clock: Clock) -> str:
 
 
 def _traffic(totals: Mapping[str, Any]) -> str:
-    return f"{totals['messages']:,} messages ({decimal(totals['bytes'])})"
+    undelivered = totals.get("undelivered")
+    more = f"; {undelivered:,} more did not arrive" if undelivered else ""
+    return f"{totals['messages']:,} messages ({decimal(totals['bytes'])}{more})"
 
 
 def _theory(summary: Mapping[str, Any], agreement: str | None) -> str:

@@ -21,7 +21,7 @@ from ..driver.actors import ActorPool, Rollback, reason_of
 from ..driver.failures import FailurePolicy
 from ..driver.journal import DriverJournal
 from ..driver.queries import Queries
-from ..errors import PlayerLostError
+from ..errors import PlayerLostError, named
 from ..ray_internals import warnings_of_ray
 from .attempt import Attempt
 from .executor import ActorExecutor
@@ -97,13 +97,17 @@ class SimulatedRun:
                 "memory of the nodes, and continue with `nashgossip resume`"
             ) from error
         self._journal.tell("taken back", checkpoint=None if self._saved is None else self._number)
+        lost = named(self._pool.layout.players_of(*self._policy.away))
+        since = 0 if self._saved is None else self._saved["progress"]
+        self._deployment.persistence.say(f"the process of {lost} failed, so play is repeated from time {since:g}")
 
     def _begin(self, attempt: Attempt) -> ActorExecutor:
         """Waits until every actor, including any that restarts, has players that have not moved."""
         layout = self._pool.layout
         patience = max(self._deployment.patience, start_limit(self._deployment, len(layout.indices), len(layout.homes)))
         attempt.call("begin_attempt", attempt.number, lost=self._policy.lost_at_restore, patience=patience)
-        self._policy.away.clear()
+        while self._policy.away:
+            self._journal.tell("back", actor=self._policy.away.pop(), incarnation=attempt.number)
         return ActorExecutor(attempt, self._queries)
 
     def _play(self, attempt: Attempt) -> Iterator[Observation]:

@@ -185,3 +185,9 @@ def test_pooling_is_refused_before_play(setting, reason, tmp_path):
     done = command(TABLE, "--pooled", f"--set={setting}")
     assert (done.exit_code, reason in done.stderr) == (2, True)
     assert not (tmp_path / "run").exists()
+
+
+def test_the_cost_states_the_messages_that_did_not_arrive(tmp_path):
+    settings = ["topology.arguments.n=4", "play.runner=virtual", "play.moves=3", "network.loss=1"]
+    run = run_experiment("ring", settings, out=tmp_path / "run", progress=False)
+    assert f"0 messages (0 bytes; {4 * 2 * (1 + 3)} more did not arrive)" in answer_of_run(run).facts["cost"]

@@ -77,11 +77,12 @@ def session():
         pytest.param("measurement", 1e-3, marks=pytest.mark.exhaustive),
     ],
 )
-def test_a_restarted_process_changes_no_observation(when, checkpoint_seconds, tmp_path):
+def test_a_restarted_process_changes_no_observation(when, checkpoint_seconds, tmp_path, capsys):
     game = ring_game(6, partial(FailsOnce, tmp_path / "failed", "dies", when))
     settings = {"on_failure": "restart", "storage": tmp_path, "checkpoint_seconds": checkpoint_seconds}
     observed = comparable(cluster(game, deployment=Deployment(players_per_actor=3, **settings), **OPTIONS))
     assert "taken back" in [entry["event"] for entry in read_journal(tmp_path / "logs" / "laboratory.jsonl")]
+    assert "failed, so play is repeated from time" in capsys.readouterr().err
     assert observed == comparable(virtual(game, **OPTIONS))
 
 

@@ -4,7 +4,7 @@ Each `…_usage` function takes the arguments of its engine's function, and igno
 """
 
 from collections.abc import Mapping
-from typing import Any, Literal, TypeAlias, get_args
+from typing import Any, get_args
 
 from ...games import FleetGame, Game
 from ...games.exchange.methods import METHODS
@@ -13,13 +13,11 @@ from ...games.game import with_exchange
 from ...topology import require_name
 from ...topology._support.ignored import warn_unknown
 from ..network.settings import Network
+from .capabilities import ClockChoice
 from .cluster.deployment import Deployment
 from .compatibility import Setup
 from .observation import Measurements
 from .usage import Usage
-
-ClockChoice: TypeAlias = Literal["auto", "simulated", "real"]
-"""The clock that is requested of `ray`. `auto` is simulated if another setting needs that, and otherwise real."""
 
 
 def rounds_usage(game: Game | FleetGame, exchange: Any = "data", **_: object) -> Usage:

@@ -5,10 +5,14 @@
 
 from collections.abc import Iterable
 from dataclasses import replace
+from typing import Literal, TypeAlias
 
 from ...games.exchange.settings import ExchangeError
 from ...games.fleet.support import AS_ARRAYS
 from ...games.game_features import FEATURES, PERSONAL_CURVE, Feature, Support, pair
+
+ClockChoice: TypeAlias = Literal["auto", "simulated", "real"]
+"""The clock that is requested of `ray`. `auto` is simulated if another setting needs that, and otherwise real."""
 
 MOST_MEASURED = 1000
 """The largest number of players for which a fleet generates sample rows and computes the held-out density."""

@@ -9,8 +9,9 @@ from ....games.theory.schedule import Schedule
 from ....topology import GraphSequence, require_name
 from ...network.durations import Duration
 from ...network.settings import Network, schedule_of
-from ..arguments import ClockChoice, cluster_usage, is_simulated
+from ..arguments import cluster_usage, is_simulated
 from ..base import BaseEngine, BuiltInEngine, StandIn, Traits
+from ..capabilities import ClockChoice
 from ..checkpointing import Checkpointing, RunStorage
 from ..local.engine import Rounds, Virtual
 from ..local.waiting import Mode

@@ -17,7 +17,6 @@ from ..._compat.stored_settings import as_run_was_stored
 from ...engines.capabilities import ENGINE_KEYS, runner_uses
 from ...storage.directory import format_of, has_consent, require_readable
 from ...storage.paths import RunPath, run_path
-from ..capabilities import simulates_time
 from ..experiment import Experiment, ExperimentError, bound_to_run, inputs_of, left_out
 from ..left_out import without_keys
 from ..sections.cluster import ClusterSection
@@ -174,6 +173,8 @@ def experiment_of(
     experiment = _validated(with_settings(kept, settings), search, source)
     if runner != "ray":
         return experiment
+
+    from ..capabilities import simulates_time  # It imports SciPy, which loading does not otherwise need.
 
     # The dropped keys do not choose the clock, because released versions played such a file in real time.
     if simulates_time(experiment):

@@ -7,8 +7,7 @@ from pydantic import field_validator
 from ....games.exchange.settings import Exchange
 from ....games.player_spec import MAX_ROWS
 from ....topology._support.plugins import check_reference
-from ...engines.arguments import ClockChoice
-from ...engines.capabilities import runner_uses
+from ...engines.capabilities import ClockChoice, runner_uses
 from ...engines.compatibility import Setup
 from ...engines.local.waiting import Mode
 from .section import Conflict, NoEffect, Section, key

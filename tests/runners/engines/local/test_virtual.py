@@ -147,7 +147,7 @@ def test_the_size_of_batched_groups_changes_no_bit(monkeypatch: pytest.MonkeyPat
     network = Network(link=Link(latency=0.2, loss=0.3))
     expected = whole(virtual(game, seed=0, moves=6, network=network, keep_states=True))
     for size in (1, 3):
-        monkeypatch.setattr("nashgossip.runners.engines.local.executor._TOGETHER", size)
+        monkeypatch.setattr("nashgossip.runners.engines.local.local_executor._TOGETHER", size)
         assert whole(virtual(game, seed=0, moves=6, network=network, keep_states=True)) == expected
 
 

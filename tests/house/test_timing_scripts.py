@@ -211,3 +211,17 @@ def test_own_data(output_here):
 
 def test_tables(output_here):
     assert count("# rows: # CPU seconds", output_here("tables", "--data", "breast-cancer", "--rows", "50")) == 1
+
+
+SMALL_SIMULATION = ("topology.arguments.n=6", "data={source: digits, train_rows: 60}", "play.moves=2")
+
+
+@pytest.mark.exhaustive
+def test_simulated_time():
+    text = output("simulated_time", "speed", *SMALL_SIMULATION)
+    assert count("speed-up #; two independent runs of virtual #", text) == 1
+
+
+@pytest.mark.exhaustive
+def test_simulated_estimate():
+    assert count("# cores: estimated speed-up #", output("simulated_estimate", *SMALL_SIMULATION)) == 6

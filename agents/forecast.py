@@ -1,7 +1,7 @@
 """What is certain about a player's moves before they are computed.
 
 A simulated clock needs only the duration of a move, its receivers and the sizes of its messages. If these are known in
-advance, the clock can go on while another process trains the model.
+advance, the clock can continue while another process trains the model.
 """
 
 from collections.abc import Callable, Collection, Container, Hashable, Iterable, Mapping

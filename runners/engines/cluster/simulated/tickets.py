@@ -11,7 +11,7 @@ class Ticket:
     """The `Payload` that stands for a message in an actor.
 
     The network may deliver, duplicate, lose or replace a ticket. When it no longer refers to the ticket, the actor is
-    told to discard the message, as garbage collection would in one process.
+    instructed to discard the message, as garbage collection would in one process.
 
     Arguments:
         size: the bytes of the message, or the step whose outline will state them.

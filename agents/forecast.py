@@ -24,11 +24,13 @@ class Work(NamedTuple):
 
     Arguments:
         idle: whether the move computes nothing.
-        examples: the number of examples on which a personal network trains, or 0 if there is none.
+        examples: the number of examples on which a personal network trains in place of the generator, or 0.
+        further_examples: the number of examples on which a personal network trains after the rest of the move.
     """
 
     idle: bool = False
     examples: int = 0
+    further_examples: int = 0
 
 
 class Outline(NamedTuple):

@@ -6,8 +6,9 @@ A player has no clock, network or thread. The engine decides when it moves and d
 import operator
 from collections import Counter, deque
 from collections.abc import Collection, Hashable, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
-from typing import Any, cast, final
+from typing import TYPE_CHECKING, Any, cast, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -16,6 +17,7 @@ from ..games import BatchError, PlayerSpec, Space
 from ..games.balancing import ignores_weights
 from ..games.messages.encoding import is_lossy
 from ..games.messages.stratified import Stratified
+from ..games.personal import is_continual
 from ..games.player_spec import MAX_ROWS
 from .deferred_calls import run_batched
 from .edges import Edges, FormerNeighbour, Neighbour
@@ -34,6 +36,9 @@ from .sender import Move
 from .streams import PURPOSES, PlayerStreams, keyed_stream
 from .weighting.building import Owner, weighting_of
 from .weighting.rules import Weighting
+
+if TYPE_CHECKING:
+    from .personal.continual import ContinualTraining
 
 _new_tuple = tuple.__new__
 """Creates a named tuple from all its fields, in half the time of its constructor. It is used once per message."""
@@ -66,6 +71,7 @@ class Player:
         graph: the index of the current graph, if the graph changes during the run.
         threads: the number of threads for one model operation, unless the model sets its own; None for no limit.
         log: the messages that each move trained on. `views.take_moves` reads and clears it.
+        continual: the training of a personal network that learns in every move beside the generator, or None.
     """
 
     def __init__(
@@ -118,6 +124,7 @@ class Player:
         owner = Owner(name, spec, self.data, model, self.key, moves, self.speaker.use_sampler)
         self.weighting: Weighting | None = weighting_of(owner, weighting)
         self.metrics = {key: Plugin("player metric", cast("Any", metric)) for key, metric in spec.metrics.items()}
+        self.continual = _continual_training(self)
 
     def open(self) -> Move:
         """Trains on the private rows alone, then generates the first messages.
@@ -156,20 +163,36 @@ class Player:
     def publish(self, number: int) -> Move:
         """Performs the second half of a move: generates the player's messages, and sets its move count to `number`.
 
+        A personal network with continual training then takes its steps.
+
         Raises:
             ModelError: the model failed.
         """
         self.moves = number
         self.ready = self.ready or self._taught
-        return self.exchanger.publish(self, number)
+        move = self.exchanger.publish(self, number)
+        if self.continual is not None:
+            self.continual.learn(self)
+        return move
 
     def next_work(self) -> Work:
         """Returns what the next move will compute, from which an engine derives its simulated duration."""
-        return self.exchanger.next_work(self)
+        work = self.exchanger.next_work(self)
+        if self.continual is None or self.spec.private is not None:  # A budget does not cover the timing of training.
+            return work
+        return work._replace(further_examples=self.continual.examples)
 
     def forecast(self) -> Forecast:
         """Returns what is certain about the next moves, so that a simulated clock need not wait for them."""
-        return self.exchanger.forecast(self)
+        forecast = self.exchanger.forecast(self)
+        if self.continual is None:
+            return forecast
+        return replace(forecast, work=self.next_work())
+
+    @property
+    def trains_network(self) -> bool:
+        """Whether the player's moves train a personal network."""
+        return self.continual is not None or self.exchanger.network is not None
 
     @property
     def sends_rows(self) -> bool:
@@ -291,6 +314,8 @@ class Player:
             optional["metrics"] = {key: metric.state(self.name, self.moves) for key, metric in self.metrics.items()}
         if self.awaited:
             optional["awaited"] = list(self.awaited)
+        if self.continual is not None:
+            optional["personal"] = self.continual.state()
         return {
             **optional,
             **self.exchanger.state(self),
@@ -315,6 +340,8 @@ class Player:
             self.weighting.load(state["guard"])
         for key, metric in self.metrics.items():
             metric.load(state["metrics"][key], self.name, self.moves)
+        if self.continual is not None:
+            self.continual.load(state["personal"])
         self.exchanger.load(self, state)
         self._accept(self.former)
 
@@ -366,6 +393,15 @@ def move_together(players: Mapping[Hashable, Player], *, first: bool = False) ->
     sound.sort(key=lambda name: players[name].spec.conduct is not None)  # an attack may read its rows
     moves = run_batched({name: partial(players[name].publish, numbers[name]) for name in sound})
     return {name: moves[name] if error is None else error for name, error in learned.items()}
+
+
+def _continual_training(player: Player) -> "ContinualTraining | None":
+    """Returns the training of the player's personal network, unless it has none, or its exchange trains it already."""
+    if not is_continual(player.spec.personal) or player.exchanger.network is not None:
+        return None
+    from .personal.continual import ContinualTraining  # It imports torch.
+
+    return ContinualTraining(player)
 
 
 def _starts_ready(spec: PlayerSpec) -> bool:

@@ -10,6 +10,7 @@ from typing import Literal
 
 from .game import Game
 from .gossip import Gossip
+from .personal import is_continual
 from .player_spec import PlayerSpec
 
 
@@ -61,7 +62,8 @@ FEATURES: dict[str, Feature] = {
 PERSONAL_CURVE = Feature(
     "model.personal.curve", "model.personal.curve", lambda spec: spec.personal is not None and spec.personal.curve
 )
-"""An option of `model.personal`, which needs no declaration of its own."""
+CONTINUAL_TRAINING = Feature("model.personal.training", "continual training", lambda spec: is_continual(spec.personal))
+"""Two options of `model.personal`, which need no declaration of their own."""
 
 
 def features_of(game: Game, among: Iterable[str] = FEATURES) -> dict[str, Hashable]:

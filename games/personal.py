@@ -11,6 +11,9 @@ from .model_traits import ModelFactory
 ClassWeights: TypeAlias = Literal["auto", "equal", "unchanged"]
 OwnRows: TypeAlias = Literal["auto", "private", "generated"]
 SourceWeights: TypeAlias = Literal["auto", "learned", "unchanged"]
+Training: TypeAlias = Literal["final", "continual"]
+
+_CHOICES = {"training": Training, "source_weights": SourceWeights, "class_weights": ClassWeights, "own_rows": OwnRows}
 
 NETWORKS = ("cnn", "mlp")
 """The names of the built-in personal networks."""
@@ -18,14 +21,17 @@ NETWORKS = ("cnn", "mlp")
 SAME = "same"
 """The kind of a personal model that is a new model like the player's generator, without its privacy budget."""
 
+ONLY_NETWORKS_CONTINUE = (
+    "continual training needs a classifier network; use cnn, mlp or a torch.nn.Module, or set training=final"
+)
+
 
 @dataclass(frozen=True, eq=False)
 class Personal:
     """A player's personal model, and how it is trained.
 
-    The model is trained from scratch on the player's exact private rows and stored messages. The game does not depend
-    on it, so it needs no privacy noise. Test scores and gains refer to it, and all other metrics to the generator that
-    plays.
+    The model is trained on the player's exact private rows and stored messages. No message depends on it, so it needs
+    no privacy noise. Test scores and gains refer to it, and all other metrics to the generator that plays.
 
     Arguments:
         kind: `same` for a new model like the player's generator but without its privacy budget, `cnn` for the network
@@ -35,6 +41,8 @@ class Personal:
             `space`, `label` and `seed` are filled in, unless `options` has them.
         options: keyword arguments of the class or function. The remaining options configure training: `steps`, `batch`,
             `rate`, `weight_decay`, `label_smoothing` and `device` for a network, and `rows` for scikit-learn.
+        training: `final` trains the model from scratch after the last move. With `continual`, a network takes `steps`
+            gradient steps in every move, so it also learns from messages that newer ones have since replaced.
         source_weights: `learned` weights the private rows and each sender by cross-validation on the private rows, as
             `LearnedWeights` does. `unchanged` keeps the weights of a move. `auto` is `learned` for the kind `same`, and
             `unchanged` otherwise.
@@ -43,14 +51,14 @@ class Personal:
         own_rows: `private` trains on the private rows. `generated` replaces them by rows of the player's generator, so
             that looking real is no clue to the class. `auto` is `generated` for a classifier of images under label
             skew, and `private` otherwise.
-        curve: whether to train the model at each measurement after the first, and not only at the end.
+        curve: whether the `final` training is repeated at each measurement after the first. A `continual` network is
+            always scored at these measurements.
         label: the class variable. The default is the player's label, or its only scalar categorical variable.
         variables: the variables that the model may use. It gets those of them that occur in the private rows, or all of
             them if the player has no rows. The default is the variables of the generator.
 
     Raises:
-        GameError: `kind`, `source_weights`, `class_weights` or `own_rows` has an unknown value, or the kind `same` has
-            options.
+        GameError: a setting has an unknown value, or the kind `same` has options or continual training.
 
     >>> Personal("cnn", {"steps": 500}, own_rows="private").name
     'cnn'
@@ -65,6 +73,7 @@ class Personal:
     curve: bool = False
     label: str | None = None
     variables: tuple[str, ...] | None = None
+    training: Training = "final"
 
     def __post_init__(self) -> None:
         if isinstance(self.kind, str | Mapping) and self.kind not in (SAME, *NETWORKS):
@@ -77,7 +86,9 @@ class Personal:
                 "the personal model 'same' has options, but takes its settings and variables from the generator; leave "
                 "them out, or name the kind of the model"
             )
-        for name, kind in {"source_weights": SourceWeights, "class_weights": ClassWeights, "own_rows": OwnRows}.items():
+        if self.like_generator and self.training == "continual":
+            raise GameError(f"the personal model is 'same', but {ONLY_NETWORKS_CONTINUE}")
+        for name, kind in _CHOICES.items():
             if getattr(self, name) not in get_args(kind):
                 raise GameError(f"{name} is {getattr(self, name)!r}, expected {', '.join(get_args(kind))}")
 
@@ -98,6 +109,11 @@ class Personal:
         if isinstance(self.kind, ModelFactory):
             return self.kind.sampling[0]
         return self.kind if isinstance(self.kind, str) else plugin_name(self.kind).partition(":")[2].rpartition(".")[2]
+
+
+def is_continual(personal: object) -> bool:
+    """Returns whether a player has a personal model that learns in every move."""
+    return isinstance(personal, Personal) and personal.training == "continual"
 
 
 def standardises_arrays(personal: object) -> bool:

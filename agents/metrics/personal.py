@@ -9,7 +9,8 @@ from ...games.personal import Personal
 from ..models.classifiers import SklearnClassifier
 from ..models.protocol import GenerativeModel, HasLogDensity, State
 from ..personal.building import personal_variables
-from ..personal.training import rows_over, train_personal
+from ..personal.rows import rows_over
+from ..personal.training import train_personal
 from ..player import Player
 from .baseline import BASELINE_OFF, NO_ROWS, Baseline, BaselineResult, compare_on_own_rows, gets_baseline
 from .gains import Gains
@@ -78,7 +79,7 @@ def _reason_to_skip(player: Player, *, last: bool, has_test: bool) -> str | None
     personal = player.spec.personal
     if not isinstance(personal, Personal):
         return "no personal model"
-    trained_in_play = player.exchanger.network is not None
+    trained_in_play = player.trains_network
     has_curve = has_test and (personal.curve or trained_in_play)
     if not last and not has_curve:
         return "the personal model is trained at the end"

@@ -12,12 +12,15 @@ import numpy as np
 
 from ...games import Game, GameError, PlayerSpec, Space
 from ...games.model_traits import ModelFactory, building_on_cpu
-from ...games.personal import Personal
+from ...games.personal import ONLY_NETWORKS_CONTINUE, Personal, is_continual
 from ...games.player_spec import personal_label, row_spaces
 from ...topology import require_name
 from ..models.classifiers import Inputs, SklearnClassifier
 from ..models.exponential_family import ExponentialFamilyModel
 from ..models.protocol import HasClasses, HasCompletion, HasLogDensity, Source, State
+
+_STEPS_PER_MOVE = 200
+"""The default of the option `steps` with continual training."""
 
 
 class PersonalModel(Protocol):
@@ -90,6 +93,10 @@ def build_personal(personal: Personal, space: Space, label: str | None, seed: in
         known = [*_parameters(kind), *(p.name for p in parameters if p.kind is p.KEYWORD_ONLY)]
         for option in options:
             require_name("option", option, known)
+        if is_continual(personal):
+            if wrapper in (None, SklearnClassifier):
+                raise ValueError(f"it is {personal.name}, but {ONLY_NETWORKS_CONTINUE}")
+            options.setdefault("steps", _STEPS_PER_MOVE)
         built: PersonalModel = model if wrapper is None else wrapper(model, space, label, **options)
     if seeding is not _seeding():  # The user's function imported torch, so its initial weights were not seeded.
         return build_personal(personal, space, label, seed)
@@ -127,7 +134,7 @@ def require_personal(game: Game) -> None:
         try:
             space, label = personal_variables(spec)
             kind = (spec.model or spec.family) if personal.like_generator else personal.kind
-            if (key := (id(kind), repr(personal.options), space, label)) not in models:
+            if (key := (id(kind), repr(personal.options), personal.training, space, label)) not in models:
                 with building_on_cpu():
                     models[key] = personal_model_of(spec, 0)
             senders = [j for j, edge in game.graph.pred[player].items() if j != player and edge["alpha"] > 0]

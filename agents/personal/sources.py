@@ -1,17 +1,17 @@
 """The sources from which a personal model learns, and how much it trusts each of them."""
 
 from collections.abc import Callable, Hashable, Sequence
-from typing import Any, cast
+from typing import Any, Protocol, cast
 
 import numpy as np
 
 from ...games.learned_weights import LearnedWeights
 from ...games.personal import Personal
+from ..exchange.interface import Exchanger, Participant
 from ..exchange.rows.mixture import mixture_sources, mixture_weights
 from ..mailbox import Received
 from ..models.exponential_family import ExponentialFamilyModel
 from ..models.protocol import Source
-from ..player import Player
 from ..weighting.learned.rule import CrossValidation
 from ..weighting.rules import WeightContext, Weights
 from .building import PersonalModel
@@ -24,10 +24,16 @@ _FACTORS, _FOLDS, _FEWEST_ROWS = (1.0, 0.2, 0.0), 4, 8
 """The candidate factors of the weight of received rows, the number of folds, and the fewest rows to validate on."""
 
 
-def weighted_sources(player: Player, model: PersonalModel) -> list[Source]:
+class ModelOwner(Participant, Protocol):
+    """The members of a `Player` that its personal model may read."""
+
+    exchanger: Exchanger
+
+
+def weighted_sources(player: ModelOwner, model: PersonalModel) -> list[Source]:
     """Returns the private rows and the stored messages of a player, with weights that sum to 1.
 
-    The messages of former neighbours are included even if a move has used them, because the model starts from scratch.
+    The messages of former neighbours are included even if a move has used them, so that their classes are not lost.
 
     Learned weights depend on the exact private rows. They are used for the personal model alone and are not kept, so
     they cost no privacy budget.
@@ -39,7 +45,7 @@ def weighted_sources(player: Player, model: PersonalModel) -> list[Source]:
     return mixture_sources(player, weights.own, weights.heard, commit=False)
 
 
-def learns_weights(player: Player) -> bool:
+def learns_weights(player: ModelOwner) -> bool:
     """Returns whether the personal model of a player learns the weights of its sources."""
     personal = cast("Personal", player.spec.personal)
     return personal.source_weights == "learned" or (personal.source_weights == "auto" and personal.like_generator)
@@ -73,7 +79,7 @@ def validated_sources(
     return scaled(own, max(_FACTORS, key=lambda factor: sum(score(factor, fold) for fold in range(_FOLDS))))
 
 
-def _learned(player: Player, model: PersonalModel, weights: Weights) -> Weights:
+def _learned(player: ModelOwner, model: PersonalModel, weights: Weights) -> Weights:
     """Returns the weights that best predict a left-out private row. A player with fewer than two rows keeps its own."""
     alpha = {sender: weight for sender, (weight, _) in weights.heard.items()}
     held: dict[Hashable, Sequence[Received]] = {sender: one for sender, (_, one) in weights.heard.items()}

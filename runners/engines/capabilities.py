@@ -9,7 +9,7 @@ from typing import Literal, TypeAlias
 
 from ...games.exchange.settings import ExchangeError
 from ...games.fleet.support import AS_ARRAYS
-from ...games.game_features import FEATURES, PERSONAL_CURVE, Feature, Support, pair
+from ...games.game_features import CONTINUAL_TRAINING, FEATURES, PERSONAL_CURVE, Feature, Support, pair
 
 ClockChoice: TypeAlias = Literal["auto", "simulated", "real"]
 """The clock that is requested of `ray`. `auto` is simulated if another setting needs that, and otherwise real."""
@@ -26,6 +26,12 @@ _CONFLICTS_IN_REAL_TIME = (
         PERSONAL_CURVE,
         FEATURES["privacy"],
         "model.personal.curve under a privacy budget, where training must not delay messages",
+    ),
+    pair(
+        "private continual training",
+        CONTINUAL_TRAINING,
+        FEATURES["privacy"],
+        "model.personal.training=continual under a privacy budget, where training must not delay messages",
     ),
 )
 

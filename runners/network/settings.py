@@ -10,6 +10,7 @@ import numpy as np
 
 from ...games import Game
 from ...games.exchange.settings import SERVER
+from ...games.personal import is_continual
 from ...games.theory.schedule import Schedule
 from ...topology import GraphSequence
 from ...topology._support.units import Timed, quantity
@@ -150,8 +151,8 @@ class Network:
         in_seconds: whether the unit of time is the second. Any value with a unit sets it to True. It only changes how
             results are labelled.
         example_time: the time that a player of speed 1 needs to train a personal network on one example, or None. If
-            it is given, a move that trains such a network takes this time per example in place of the mean of
-            `compute`, and varies as `compute` does.
+            it is given, a move that trains such a network takes this time per example, and varies as `compute` does.
+            This replaces the mean of `compute` in an exchange of parameters, and adds to it with continual training.
 
     Raises:
         ValueError: a speed, bandwidth or size is not positive, or an event is unknown or has a negative time.
@@ -307,6 +308,13 @@ def edges_of(game: Game, graphs: GraphSequence | None) -> set[tuple[Hashable, Ha
     return {(a, b) for graph in dict.fromkeys(all_graphs) for a, b in graph.edges if a != b}
 
 
+def training_lengthens_moves(network: Network, game: Game) -> bool:
+    """Returns whether the continual training of a personal network adds to the compute time of some player."""
+    if network.example_time is None:
+        return False
+    return any(is_continual(spec.personal) and spec.private is None for spec in game.specs.values())
+
+
 def schedule_of(network: Network, game: Game, *, changing: bool) -> Schedule:
     """Returns the `Schedule` that theoretical predictions assume for a discrete-event simulation.
 
@@ -327,6 +335,7 @@ def schedule_of(network: Network, game: Game, *, changing: bool) -> Schedule:
         or (gossip.style, gossip.every, gossip.keeps.window, gossip.order) != ("push", 1, 1, "random")
         or any((changing, network.speed, network.links, network.churn, network.link_churn))
         or any((network.events, network.partitions, network.has_bandwidth, link.duplication, link.loss == 1))
+        or training_lengthens_moves(network, game)
         or network.routes is not None
         or network.read_at != "end"
         or network.compute.kind not in ("constant", "exponential")

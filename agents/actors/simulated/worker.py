@@ -259,7 +259,7 @@ def _copied_mean(player: Player) -> NDArray[np.float64] | None:
 
 
 def _is_light(player: Player) -> bool:
-    return player.spec.model is None and player.exchanger.network is None
+    return player.spec.model is None and not player.trains_network
 
 
 def _by_message(addressed: Iterable[tuple[Key, Message]]) -> dict[Message, list[Key]]:

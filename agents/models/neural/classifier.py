@@ -1,7 +1,7 @@
 """A classifier that trains any torch network on weighted sources."""
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, final
 
 import numpy as np
@@ -100,6 +100,11 @@ class TorchClassifier:
             )
 
     @property
+    def steps(self) -> int:
+        """The number of gradient steps in one call of `learn`."""
+        return self._steps
+
+    @property
     def examples(self) -> int:
         """The number of examples on which one call of `learn` trains, counting repetitions."""
         return self._steps * self._batch
@@ -110,25 +115,41 @@ class TorchClassifier:
         Raises:
             ValueError: no row has a label, or training diverged.
         """
+        optimizer = self.new_optimizer()
+
+        def update(step: int) -> None:
+            height = _cycle((step + 0.5) / self._steps)
+            optimizer.param_groups[0].update(lr=self._rate * height, betas=(0.95 - 0.1 * height, 0.999))
+            optimizer.step()
+            optimizer.zero_grad()
+
+        self.take_steps(sources, rng, update)
+
+    def new_optimizer(self) -> torch.optim.AdamW:
+        """Returns an optimiser of the trainable parameters, at the full learning rate."""
+        fused = self._device.type in ("cpu", "cuda")
+        return torch.optim.AdamW(self._trainable(), self._rate, weight_decay=self._weight_decay, fused=fused)
+
+    def take_steps(self, sources: Sequence[Source], rng: np.random.Generator, update: Callable[[int], None]) -> None:
+        """Computes the gradients of `steps` minibatches. `update` gets the number of each step, and applies them.
+
+        Raises:
+            ValueError: no row has a label, or training diverged.
+        """
         inputs, classes, weights = self.inputs.fit(sources)
         counts = allocate(weights.tolist(), self._steps * self._batch, rng)
         batches = rng.permutation(np.repeat(np.arange(len(classes)), counts)).reshape(self._steps, self._batch)
-        trained = self._trainable()
-        fused = self._device.type in ("cpu", "cuda")
-        optimizer = torch.optim.AdamW(trained, self._rate, weight_decay=self._weight_decay, fused=fused)
         with self._mode.training(), global_seed(int(rng.integers(2**63)), self._device), torch.enable_grad():
             for step, rows in enumerate(batches):
                 took_step(step, self._steps)
-                height = _cycle((step + 0.5) / self._steps)
-                optimizer.param_groups[0].update(lr=self._rate * height, betas=(0.95 - 0.1 * height, 0.999))
                 targets = torch.from_numpy(classes[rows]).to(self._device)
                 loss = functional.cross_entropy(
                     self._logits(inputs[rows]), targets, label_smoothing=self._label_smoothing
                 )
                 loss.backward()  # type: ignore[no-untyped-call]
-                optimizer.step()
-                optimizer.zero_grad()
-        if not all(parameter.isfinite().all() for parameter in trained):
+                update(step)
+            is_finite = all(one.isfinite().all() for one in self.network.parameters() if one.requires_grad)
+        if not is_finite:
             raise ValueError(f"training diverged at the learning rate {self._rate:g}; lower the option `rate`")
 
     def descend(
@@ -206,7 +227,9 @@ class TorchClassifier:
     def get_parameters(self) -> dict[str, NDArray[Any]]:
         """Returns the trainable parameters, the buffers that training changes, and the scaling unless it is fixed."""
         with self._mode.training():
-            arrays = {name: np.array(values.cpu().numpy(), order="C") for name, values in self._shared().items()}
+            arrays = {
+                name: np.array(values.cpu().numpy(), order="C") for name, values in self.trained_tensors().items()
+            }
         if self._fixed_scaling:
             return arrays
         return arrays | {f"<inputs>.{name}": x.astype(np.float32) for name, x in self.inputs.state().items()}
@@ -216,7 +239,7 @@ class TorchClassifier:
         if not self._fixed_scaling:
             self.inputs.load({name: parameters[f"<inputs>.{name}"] for name in self.inputs.state()})
         with self._mode.training():  # In evaluation mode, a layer may have merged its adapters into frozen weights.
-            for name, values in self._shared().items():
+            for name, values in self.trained_tensors().items():
                 values.copy_(torch.as_tensor(parameters[name]))
 
     def class_probabilities(self, batch: Batch) -> Array:
@@ -243,16 +266,16 @@ class TorchClassifier:
             self.inputs.load(state["inputs"])
         self.network.load_state_dict({name: torch.tensor(values) for name, values in state["network"].items()})
 
-    def _trainable(self) -> list[nn.Parameter]:
-        with self._mode.training():
-            return [parameter for parameter in self.network.parameters() if parameter.requires_grad]
-
-    def _shared(self) -> dict[str, Tensor]:
+    def trained_tensors(self) -> dict[str, Tensor]:
         """Returns each floating-point tensor that training changes once. They share their memory with the network."""
         tensors: dict[str, Tensor] = {name: one for name, one in self.network.named_parameters() if one.requires_grad}
         varying = self.network.state_dict().keys() - self._behaviour.constants
         tensors |= {name: one for name, one in self.network.named_buffers() if name in varying}
         return {name: one.detach() for name, one in tensors.items() if one.is_floating_point()}
+
+    def _trainable(self) -> list[nn.Parameter]:
+        with self._mode.training():
+            return [parameter for parameter in self.network.parameters() if parameter.requires_grad]
 
     def _logits(self, inputs: NDArray[np.float32]) -> Tensor:
         if len(inputs) == 1 and self._behaviour.needs_two_rows:

@@ -97,7 +97,7 @@ class Cluster(BuiltInEngine):
         schedule = schedule_of(_POISSON, game, changing=False)
         return replace(schedule, known=schedule.known and self._deployment.rate is not None)
 
-    def stand_in(self, game: Game) -> StandIn:
+    def stand_in(self, game: Game) -> StandIn | None:
         """Returns an in-process engine that imitates the timing of this engine.
 
         For real time, it uses Poisson clocks in asynchronous play, and moves of constant length in synchronous play.

@@ -10,7 +10,7 @@ from ....games import FleetGame, Game
 from ....games.theory.schedule import Schedule
 from ....topology import GraphSequence
 from ....topology._support.units import Timed, quantity
-from ...network.settings import Link, Network, schedule_of
+from ...network.settings import Link, Network, schedule_of, training_lengthens_moves
 from ..arguments import rounds_game, rounds_usage, virtual_usage
 from ..base import BaseEngine, BuiltInEngine, StandIn, Traits
 from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage, at_observations_and_pauses, before_rounds
@@ -172,9 +172,14 @@ class Virtual(BuiltInEngine):
             return Schedule("rounds", known=False)
         return schedule_of(Network(link=Link(loss=losses.pop())), game, changing=changing)
 
-    def stand_in(self, game: Game) -> StandIn:
-        """Returns a `Virtual` engine with the same network, graphs, mode and deadline."""
+    def stand_in(self, game: Game) -> StandIn | None:
+        """Returns a `Virtual` engine with the same network, graphs, mode and deadline.
+
+        The result is None if the timing depends on personal networks, which the players of a substitute lack.
+        """
         network = self.network or Network()
+        if training_lengthens_moves(network, game):
+            return None
         if self.mode != "asynchronous":  # `read_at` has no effect, and the substitute must not warn about it again.
             network = replace(network, read_at="end")
         engine = Virtual(network, self.graphs, mode=self.mode, deadline=self.deadline)

@@ -295,6 +295,8 @@ def _work_of(executor: Executor, network: Network, name: Hashable) -> float:
     work = executor.next_work(name)
     if work.idle:
         return 0.0
-    if network.example_time is None or not work.examples:
+    if network.example_time is None:
         return 1.0
-    return work.examples * network.example_time / network.compute.average
+    if work.examples:
+        return work.examples * network.example_time / network.compute.average
+    return 1.0 + work.further_examples * network.example_time / network.compute.average

@@ -13,7 +13,7 @@ from ....agents.metrics.gains import Gains, class_variable, compare
 from ....agents.metrics.scores import most_densities, thinned
 from ....agents.models.protocol import GenerativeModel, HasLogDensity, State, lift_budget
 from ....agents.personal.building import personal_model_of, personal_variables
-from ....agents.personal.training import rows_over
+from ....agents.personal.rows import rows_over
 from ....games import Batch, Game, PlayerSpec
 from ....games.model_traits import building_on_cpu
 

@@ -70,6 +70,11 @@ EXAMPLES = {
         "model.personal={kind: same, curve: true}",
         "play.measurements=3",
     ],
+    "private continual training": [
+        "privacy={epsilon: 1, clip: 3}",
+        "model={family: class-conditional-gaussian, smoothing: 1}",
+        "model.personal={kind: mlp, sample: 1, training: continual, options: {steps: 2}}",
+    ],
     "play.metrics": ["play.metrics={size: 'builtins:id'}"],
     "play.mode": ["play.mode=synchronous"],
     "play.mode=neighbours": ["play.mode=neighbours"],
@@ -114,7 +119,7 @@ EXAMPLES = {
 }
 """For each feature, the settings of an experiment that uses it."""
 
-NEED_THE_GAME = {"rounding", "private curve", "many measured", "no parameters"}
+NEED_THE_GAME = {"rounding", "private curve", "private continual training", "many measured", "no parameters"}
 
 SETUPS = [
     *([f"play.runner={runner}", f"play.mode={mode}"] for runner, modes in ENGINE_SUPPORT.items() for mode in modes),

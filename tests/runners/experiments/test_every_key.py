@@ -153,6 +153,7 @@ PROBES = {
     "model.personal.source_weights": ("learned", *PERSONAL),
     "model.personal.class_weights": ("equal", *PERSONAL),
     "model.personal.own_rows": ("generated", *PERSONAL),
+    "model.personal.training": ("continual", *PERSONAL, "model.personal={kind: mlp, options: {steps: 3}}"),
     "model.personal.curve": ("true", *PERSONAL, "play.measurements=4"),
     "model.dimension": ("2",),
     "model.classes": ("2", "model={family: class-conditional-gaussian, smoothing: 1}"),

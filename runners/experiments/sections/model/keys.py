@@ -4,7 +4,7 @@ from typing import Any, Literal
 
 from pydantic import model_validator
 
-from .....games.personal import ClassWeights, OwnRows, SourceWeights
+from .....games.personal import ClassWeights, OwnRows, SourceWeights, Training
 from .....games.step_size import StepSize
 from ..data.keys import NO_DATA_SET, NOT_WITH_FAMILY
 from ..section import Conflict, Key, NoEffect, Section, key, means_nothing
@@ -45,6 +45,13 @@ class PersonalSection(Section):
         NoEffect(lambda s, e: s.kind is None, "model.personal has no kind", "set model.personal.kind"),
         label="players with a personal model",
         ge=1,
+    )
+    training: Training = key(
+        "final",
+        "Whether the model has one `final` training after the last move, or a network has "
+        "[`continual` training](personal-models.md#learning-during-play) of `steps` steps in every move.",
+        _NEEDS_PERSONAL,
+        label="training of the personal model",
     )
     source_weights: SourceWeights = key(
         "auto",

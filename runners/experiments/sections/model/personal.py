@@ -75,6 +75,7 @@ def personal_of(
     return Personal(
         kind,
         options,
+        training=section.training,
         source_weights=section.source_weights,
         class_weights=section.class_weights,
         own_rows=section.own_rows,

@@ -1,0 +1,103 @@
+"""Trains a classifier network without knowing when its training ends."""
+
+from collections.abc import Sequence
+from typing import Any, final
+
+import numpy as np
+import torch
+from numpy.typing import NDArray
+from torch import Tensor
+
+from ..models.neural.classifier import TorchClassifier
+from ..models.protocol import Source, State
+
+_WARM_UP = 100
+"""The number of first steps over which the learning rate rises."""
+
+_POWER = 6
+"""The steps up to s have the weight (s / t) ** _POWER in the average after t steps."""
+
+_INTERVAL = 10
+"""The number of steps between two updates of the average. Consecutive weights hardly differ."""
+
+
+@final
+class AveragedNetwork:
+    """Trains a network at a constant learning rate, and keeps a running average of its weights.
+
+    The average removes the noise of minibatches and of single messages, as a falling learning rate would. Its window
+    is a fixed fraction of all steps so far (polynomial-decay averaging), so it is a good classifier at any time.
+
+    Attributes:
+        learner: the classifier that takes the gradient steps.
+        steps: the number of steps so far.
+    """
+
+    def __init__(self, learner: TorchClassifier) -> None:
+        self.learner = learner
+        self.steps = 0
+        self._optimizer = learner.new_optimizer()
+        self._average: dict[str, Tensor] = {}
+        self._averaged_steps = 0
+
+    def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
+        """Continues the training on these rows; see `TorchClassifier.take_steps`."""
+        self.learner.take_steps(sources, rng, self._update)
+
+    def copy_to(self, classifier: TorchClassifier) -> None:
+        """Gives the averaged weights to a new classifier of the same kind."""
+        classifier.load(self.learner.state())
+        classifier.set_parameters(classifier.get_parameters() | _arrays(self._average))
+        classifier.inputs.load(self.learner.inputs.state())  # As a parameter, the scaling has only single precision.
+
+    def state(self) -> State:
+        """Returns the network, its average and the state of the optimiser."""
+        return {
+            "learner": self.learner.state(),
+            "average": _arrays(self._average),
+            "optimizer": [_arrays(self._optimizer.state.get(one, {})) for one in self._parameters],
+            "steps": self.steps,
+        }
+
+    def load(self, state: State) -> None:
+        """Restores a result of `state()`."""
+        self.learner.load(state["learner"])
+        self.steps = self._averaged_steps = int(state["steps"])
+        device = self._parameters[0].device
+        self._average = {name: torch.tensor(values, device=device) for name, values in state["average"].items()}
+        for parameter, saved in zip(self._parameters, state["optimizer"], strict=True):
+            self._optimizer.state[parameter] = {name: _beside(parameter, values) for name, values in saved.items()}
+
+    @property
+    def _parameters(self) -> list[Tensor]:
+        return list(self._optimizer.param_groups[0]["params"])
+
+    def _update(self, step: int) -> None:
+        self.steps += 1
+        self._optimizer.param_groups[0]["lr"] = self._optimizer.defaults["lr"] * min(self.steps / _WARM_UP, 1.0)
+        self._optimizer.step()
+        self._optimizer.zero_grad()
+        steps_left = self.learner.steps - 1 - step
+        if steps_left % _INTERVAL == 0:
+            self._update_average()
+
+    def _update_average(self) -> None:
+        share = 1 - (self._averaged_steps / self.steps) ** _POWER
+        self._averaged_steps = self.steps
+        for name, values in self.learner.trained_tensors().items():
+            if name in self._average:
+                self._average[name].lerp_(values, share)
+            else:
+                self._average[name] = values.clone(memory_format=torch.contiguous_format)
+
+
+def _arrays(tensors: dict[str, Tensor]) -> dict[str, NDArray[Any]]:
+    return {name: np.array(values.cpu().numpy(), order="C") for name, values in tensors.items()}
+
+
+def _beside(parameter: Tensor, values: NDArray[Any]) -> Tensor:
+    """Returns a tensor with the device and the memory layout of a parameter, which the fused optimiser relies on."""
+    tensor = torch.tensor(values, device=parameter.device)
+    if not parameter.ndim or tensor.shape != parameter.shape:
+        return tensor
+    return torch.empty_like(parameter).copy_(tensor)

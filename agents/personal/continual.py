@@ -1,0 +1,105 @@
+"""A personal network that learns in every move of its player."""
+
+from contextlib import AbstractContextManager, nullcontext
+from typing import Any, cast, final
+
+import numpy as np
+
+from ..deferred_calls import flush
+from ..models.neural.classifier import TorchClassifier
+from ..models.protocol import Source, State, WaitingFor, limited_threads
+from ..models.sampling import own_sources
+from ..streams import PURPOSES, keyed_stream
+from .averaged_network import AveragedNetwork
+from .building import personal_model_of
+from .rows import own_and_received, prepared
+from .sources import ModelOwner
+
+
+@final
+class ContinualTraining:
+    """Trains a player's personal network for a few steps after each move, on the rows that the player then holds.
+
+    It stores no rows, and only reads the player. A failure ends the training, but not the game, whose messages would
+    otherwise depend on the exact private rows.
+
+    Attributes:
+        examples: the number of examples that one move trains on.
+    """
+
+    def __init__(self, player: ModelOwner) -> None:
+        self._spec = player.spec
+        self._key = *player.key, PURPOSES.index("personal")
+        self._network = AveragedNetwork(self._untrained())
+        self._failure: str | None = None
+        self.examples = self._network.learner.examples
+
+    def learn(self, player: ModelOwner) -> None:
+        """Takes the steps of the move that the player has just made, if it holds any labelled rows.
+
+        Raises:
+            ModelError: a deferred call of a generator failed.
+        """
+        flush(player.model)  # It is unconditional, because the batching of generators affects their rounding.
+        if self._failure is not None:
+            return
+        rng = keyed_stream(*self._key, player.moves)
+        try:
+            with _threads_of(player), WaitingFor(lambda: [player.name], self._network.learner):
+                if sources := self._sources(player, rng):
+                    self._network.learn(sources, rng)
+        except Exception as error:
+            self._failure = f"its training stopped in move {player.moves} ({type(error).__name__}: {error})"
+
+    def classifier(self) -> TorchClassifier:
+        """Returns a copy of the current classifier.
+
+        Raises:
+            ValueError: its training failed, or has not begun.
+        """
+        if self._failure is not None:
+            raise ValueError(self._failure)
+        if not self._network.steps:
+            raise ValueError("it has no labelled rows to learn from")
+        return self._classifier_of(self._network)
+
+    def trained_alone(self, player: ModelOwner) -> TorchClassifier:
+        """Returns the classifier that the player would have after as many moves without any message."""
+        network = AveragedNetwork(self._untrained())
+        sources = prepared(player, network.learner, own_sources(player.data, 1.0))
+        with _threads_of(player), WaitingFor(lambda: [player.name], network.learner, fits=1):
+            for move in range(player.moves + 1):
+                network.learn(sources, keyed_stream(*self._key, move))
+        return self._classifier_of(network)
+
+    def state(self) -> State:
+        """Returns everything that further training depends on."""
+        return {**self._network.state(), "failure": self._failure}
+
+    def load(self, state: State) -> None:
+        """Restores a result of `state()`."""
+        self._network.load(state)
+        self._failure = state["failure"]
+
+    def _sources(self, player: ModelOwner, rng: np.random.Generator) -> list[Source]:
+        learner = self._network.learner
+        labelled = learner.inputs.labelled(own_and_received(player, learner, rng))
+        if not labelled:
+            return []
+        return prepared(player, learner, labelled)
+
+    def _untrained(self) -> TorchClassifier:
+        """Returns a network with the initial weights that a final training would start from."""
+        seed = int(keyed_stream(*self._key).integers(2**31))
+        return cast("TorchClassifier", personal_model_of(self._spec, seed))
+
+    def _classifier_of(self, network: AveragedNetwork) -> TorchClassifier:
+        classifier = self._untrained()
+        network.copy_to(classifier)
+        return classifier
+
+
+def _threads_of(player: ModelOwner) -> AbstractContextManager[Any]:
+    if player.threads is None:
+        return nullcontext()
+    return limited_threads(player.threads)

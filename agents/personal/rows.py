@@ -1,0 +1,111 @@
+"""The training rows of a personal model, as the settings `own_rows` and `class_weights` choose them."""
+
+from collections.abc import Sequence
+from typing import cast
+
+import numpy as np
+
+from ...games import Batch, Space
+from ...games.personal import Personal
+from ...games.player_spec import class_histogram
+from ..deferred_calls import flush
+from ..models.protocol import Array, Source
+from .building import PersonalModel, inputs_of, personal_variables
+from .sources import ModelOwner, weighted_sources
+
+_SKEW = 0.2
+"""Label skew begins at this total variation distance between the class shares of private and received rows."""
+
+
+def own_and_received(player: ModelOwner, model: PersonalModel, rng: np.random.Generator) -> list[Source]:
+    """Returns the received rows, and the private rows or generated ones in their place; see `Personal.own_rows`."""
+    own_rows = cast("Personal", player.spec.personal).own_rows
+    _, label = personal_variables(player.spec)
+    sources = weighted_sources(player, model)
+    if own_rows == "auto" and _classifies_images(model) and _is_skewed(sources, str(label)):
+        own_rows = "generated"
+    if own_rows == "generated" and player.ready:
+        return _with_generated_rows(sources, player, label, rng)
+    return sources
+
+
+def prepared(player: ModelOwner, model: PersonalModel, sources: Sequence[Source]) -> list[Source]:
+    """Restricts the sources to the model's variables, applies the class weights, and scales the total weight to 1."""
+    class_weights = cast("Personal", player.spec.personal).class_weights
+    _, label = personal_variables(player.spec)
+    sources = [source._replace(batch=rows) for source in sources if (rows := rows_over(model.space, source.batch))]
+    if class_weights == "equal" or (class_weights == "auto" and _classifies_images(model)):
+        sources = _with_equal_classes(sources, str(label))
+    total = sum(source.weight for source in sources)
+    if not total:
+        raise ValueError("it has no rows to learn from")
+    return [source._replace(weight=source.weight / total) for source in sources]
+
+
+def rows_over(space: Space, batch: Batch) -> Batch | None:
+    """Returns the rows with only the variables of `space`, or None if they have none of these."""
+    shared = tuple(v for v in space if v.name in batch.space)
+    if not shared:
+        return None
+    if all(v == batch.space[v.name] for v in shared):
+        return batch.restrict(Space(shared))
+    return Space(shared).batch({v.name: batch[v.name] for v in shared})  # the generator may have other bounds
+
+
+def _classifies_images(model: PersonalModel) -> bool:
+    inputs = inputs_of(model)
+    return inputs is not None and len(inputs.shape) == 3
+
+
+def _is_skewed(sources: Sequence[Source], label: str) -> bool:
+    """Returns whether the private rows have clearly different class shares than the received rows."""
+    own, received = (_class_masses([s for s in sources if s.own == own], label) for own in (True, False))
+    if not own.any() or not received.any():
+        return False
+    return bool(np.abs(own / own.sum() - received / received.sum()).sum() / 2 > _SKEW)
+
+
+def _class_masses(sources: Sequence[Source], label: str) -> Array:
+    """Returns the total weight of each class, `[k]`, or a scalar 0 if no source has the label."""
+    return np.asarray(sum(s.weight * class_histogram(s.batch, label) for s in sources if label in s.batch.space))
+
+
+def _with_generated_rows(
+    sources: Sequence[Source], player: ModelOwner, label: str | None, rng: np.random.Generator
+) -> list[Source]:
+    """Replaces each private source by generated rows with the same weight, and at least as many as a message has.
+
+    If the generator can generate rows of given classes, the new rows have the labels of the private rows. They stay
+    marked as `own`, because models apply their smoothing to that source.
+    """
+    generator, replaced = player.model, []
+    flush(generator)
+    of_classes = getattr(generator, "generate_classes", None) or getattr(generator, "complete", None)
+    for source in sources:
+        if source.own:
+            n = max(len(source.batch), player.spec.samples)
+            classes = source.batch[label] if label is not None and label in source.batch.space else np.empty(0, int)
+            if len(classes) and hasattr(generator, "class_shares"):  # A private release leaves small classes out.
+                classes = classes[generator.class_shares()[classes] > 0]
+            if label is not None and len(classes) and of_classes is not None:
+                labels = Space((generator.space[label],)).batch({label: np.resize(classes, n)})
+                source = source._replace(batch=of_classes(labels, rng))
+            else:
+                source = source._replace(batch=generator.generate(n, rng))
+        replaced.append(source)
+    return replaced
+
+
+def _with_equal_classes(sources: Sequence[Source], label: str) -> list[Source]:
+    """Splits the labelled sources by class, and gives each class that occurs the same share of their total weight."""
+    masses, result = _class_masses(sources, label), []
+    for source in sources:
+        if label not in source.batch.space or not source.weight:
+            result.append(source)
+            continue
+        shares = class_histogram(source.batch, label)
+        for c in np.flatnonzero(shares):
+            rows = source.batch if shares[c] == 1 else source.batch.select(np.flatnonzero(source.batch[label] == c))
+            weight = source.weight * shares[c] / masses[c] * masses.sum() / np.count_nonzero(masses)
+            result.append(source._replace(batch=rows, weight=float(weight)))
+    return result

@@ -27,9 +27,10 @@ def train_personal(player: Player, *, alone: bool = False) -> PersonalModel:
     """Returns a new personal model that is trained on the exact private rows and the stored messages.
 
     The result depends only on the seed, the private rows, the stored messages and their weights, and the generator. Its
-    random numbers come from a stream of its own, and nothing of it is kept in the player. With continual training, or if
-    the player exchanges the parameters of a network, the result is the network that it has trained during play. If it
-    exchanges those of its generator, the result is a fine-tuned copy of the generator.
+    random numbers come from a stream of its own, and nothing of it is kept in the player.
+
+    If the player has trained a network during play, continually or in an exchange of parameters, that is the result. If
+    it exchanges the parameters of its generator, the result is a fine-tuned copy of the generator.
 
     Arguments:
         player: a player with a personal model.

@@ -163,6 +163,8 @@ class Columns:
         x = np.empty((sum(map(len, chosen)), self.size), np.float32)
         start = 0
         for batch, rows in zip(batches, chosen, strict=True):
+            if not len(rows):  # A class-balanced message gives one batch for each class, so this is the usual case.
+                continue
             for block in np.array_split(rows, 1 + len(rows) * self.size // _INSPECTED):
                 x[start : start + len(block)] = self.standardised(batch, block)
                 start += len(block)

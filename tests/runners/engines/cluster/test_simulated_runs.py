@@ -91,6 +91,37 @@ def test_a_killed_run_resumes_on_another_number_of_processes(session):
     assert_same_results("there", "here")
 
 
+@pytest.mark.kills
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("runner", ["rounds", "virtual", "ray"])
+def test_a_killed_run_resumes_to_the_same_continual_classifier(session, runner):
+    experiment = {
+        "topology": {"generator": "ring", "arguments": {"n": 4}},
+        "data": {"source": "digits", "test_share": 0.2, "split": {"kind": "iid"}},
+        "model": {"personal": {"kind": "cnn", "training": "continual", "sample": 2, "options": {"steps": 5}}},
+        "play": {"runner": "rounds", "moves": 16, "samples": 100, "every": 1, "measure": 0, "baseline": False},
+    }
+    if runner != "rounds":
+        experiment["play"]["runner"] = "virtual"
+        experiment["network"] = {"latency": 0.3, "loss": 0.1, "example_time": 0.001}
+    Path("continual.yaml").write_text(json.dumps(experiment))
+    ended(start("run", "continual.yaml", "--out=here"))
+    settings = [f"--runner={runner}", "--set=play.checkpoint_seconds=0.01"]
+    if runner == "ray":
+        settings.append("--set=cluster.players_per_actor=2")
+    driver = start("run", "continual.yaml", *settings, "--out=there")
+    wait_for(lambda: saved(Path("there")) >= 2, driver)
+    driver.kill()
+    assert ended(driver)[0] == -signal.SIGKILL
+    if runner == "ray":
+        require_nobody_left(Path("there"))
+    assert not Path("there/personal").exists()
+
+    assert "no checkpoint" not in command("resume", "there").stderr
+    there, here = (CheckpointStore(Path(name), "personal").load(0) for name in ("there", "here"))
+    np.testing.assert_equal(there, here)
+
+
 @pytest.mark.exhaustive
 def test_a_finished_run_is_extended_on_fewer_processes(session):
     run = ["run", "stragglers", "--moves=6", "--set=play.every=2"]

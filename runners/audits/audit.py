@@ -160,7 +160,7 @@ def audit_batches(
             "Players shared their parameters. The attacks use only rows that can be generated from these parameters, "
             "so the parameters leak at least as much."
         )
-    units = _units(game, kept, _victims(experiment, game, notes), notes, max_distance)
+    units = _units(game, kept, victims_of(experiment, game, notes), notes, max_distance)
     untested = _untested(game, kept, units)
     if not any(unit.victim.whole for unit in units):
         shadows = 0
@@ -201,7 +201,7 @@ def membership_auc(
     and uses at most 200 held-out rows of each player. The result is None if no message was kept, or if there are too
     few rows to attack.
     """
-    victims = [victim for victim in _victims(experiment, game, []) if victim.spec.conduct is None]
+    victims = [victim for victim in victims_of(experiment, game, []) if victim.spec.conduct is None]
     units = [unit for unit in _units(game, kept, victims, [], distance) if unit.distance == distance]
     for number, unit in enumerate(units):
         others = unit.others.select(np.random.default_rng(number).permutation(len(unit.others))[:_QUICK_ROWS])
@@ -216,7 +216,7 @@ def membership_auc(
 
 
 @dataclass(frozen=True, eq=False)
-class _Victim:
+class Victim:
     """The target of an attack: a player with its training rows, its held-out rows, and its canaries and decoys.
 
     Canaries are artificial rows that were added to the training rows. Decoys are similar rows that were not added.
@@ -234,7 +234,8 @@ class _Victim:
     """
 
 
-def _victims(experiment: Experiment, game: Game, notes: list[str]) -> list[_Victim]:
+def victims_of(experiment: Experiment, game: Game, notes: list[str]) -> list[Victim]:
+    """Returns the players that have rows to attack. Limits of the attacks on them are added to `notes`."""
     victims = []
     for index, (player, spec) in enumerate((p, game.specs[p]) for p in game.players):
         members, others = exchangeable_rows(spec)
@@ -252,7 +253,7 @@ def _victims(experiment: Experiment, game: Game, notes: list[str]) -> list[_Vict
                 f"The training rows and held-out rows of player {player} have different variables, so the "
                 "likelihood-ratio attack, which needs shadow games, was not run on it."
             )
-        victims.append(_Victim(player, spec, members, others, canaries, whole))
+        victims.append(Victim(player, spec, members, others, canaries, whole))
     return victims
 
 
@@ -299,7 +300,7 @@ class _Unit:
     sets of rows are restricted to the variables that they have in common.
     """
 
-    victim: _Victim
+    victim: Victim
     distance: int
     publishers: tuple[Hashable, ...]
     published: tuple[Batch, ...]
@@ -328,20 +329,18 @@ class _Unit:
 
 
 def _units(
-    game: Game, kept: Sequence[PublishedBatch], victims: Sequence[_Victim], notes: list[str], farthest: int
+    game: Game, kept: Sequence[PublishedBatch], victims: Sequence[Victim], notes: list[str], farthest: int
 ) -> list[_Unit]:
     by_sender = _by_sender(kept)
-    heard: nx.DiGraph[Any] = nx.DiGraph()
-    heard.add_nodes_from(game.graph)
-    heard.add_edges_from((i, j) for i, j, a in game.graph.edges(data=True) if i != j and a["alpha"] > 0)
+    graph = message_graph(game)
     units = []
     for victim in victims:
-        steps = nx.single_source_shortest_path_length(heard, victim.player, cutoff=farthest - 1)
+        steps = nx.single_source_shortest_path_length(graph, victim.player, cutoff=farthest - 1)
         parts, m = (*victim.members, *victim.others), _count(victim.members)
         for distance in range(1, farthest + 1):
             publishers = tuple(p for p in game.players if steps.get(p) == distance - 1 and by_sender.get(p))
             batches = [b for p in publishers for b in by_sender[p]]
-            space = _common_space([space_of(parts), *(b.space for b in batches)]) if batches else None
+            space = common_space([space_of(parts), *(b.space for b in batches)]) if batches else None
             if space is None:
                 continue
             rows = MaskedRows.of(parts, space)
@@ -357,6 +356,14 @@ def _units(
     return units
 
 
+def message_graph(game: Game) -> "nx.DiGraph[Any]":
+    """Returns the graph with an edge from each player to every other player that learns from its messages."""
+    graph: nx.DiGraph[Any] = nx.DiGraph()
+    graph.add_nodes_from(game.graph)
+    graph.add_edges_from((i, j) for i, j, a in game.graph.edges(data=True) if i != j and a["alpha"] > 0)
+    return graph
+
+
 def _by_sender(published: Sequence[PublishedBatch]) -> dict[Hashable, list[Batch]]:
     """Groups the published batches by sender."""
     batches: dict[Hashable, list[Batch]] = {}
@@ -365,7 +372,7 @@ def _by_sender(published: Sequence[PublishedBatch]) -> dict[Hashable, list[Batch
     return batches
 
 
-def _common_space(spaces: Sequence[Space]) -> Space | None:
+def common_space(spaces: Sequence[Space]) -> Space | None:
     """Returns the variables that all spaces share, in the order of the first space, or None if they share none."""
     common: Space | None = spaces[0]
     for space in spaces[1:]:
@@ -373,7 +380,7 @@ def _common_space(spaces: Sequence[Space]) -> Space | None:
     return common
 
 
-def _thinned(batch: Batch, most: int = _MOST_ROWS) -> Batch:
+def thinned_rows(batch: Batch, most: int = _MOST_ROWS) -> Batch:
     """Returns at most `most` evenly spaced rows of a batch."""
     if len(batch) <= most:
         return batch
@@ -382,17 +389,22 @@ def _thinned(batch: Batch, most: int = _MOST_ROWS) -> Batch:
 
 def _attack(unit: _Unit, rng: np.random.Generator) -> None:
     """Runs the membership inference attacks that need no replays of the run, and stores their scores in `unit`."""
-    encoder, rows = unit.encoder, _thinned(unit.received())
+    encoder, rows = unit.encoder, thinned_rows(unit.received())
     sides = unit.imputed(rows)
     spec = unit.victim.spec
-    label = spec.family.label if isinstance(spec.family, ClassConditional) else spec.label
-    label = label if label in encoder.space else None
+    label = label_in(encoder.space, spec)
     unit.scores["nearest"] = nearest(encoder, *sides, rows)
-    unit.scores["mahalanobis"] = mahalanobis(encoder, *sides, _thinned(unit.received(), _MOST_VARIED), label)
+    unit.scores["mahalanobis"] = mahalanobis(encoder, *sides, thinned_rows(unit.received(), _MOST_VARIED), label)
     unit.scores["density-ratio"] = density_ratio(encoder, *sides, rows, rng)
     unit.scores["least-squares"] = least_squares(encoder, *sides, unit.received(), label)
-    if uses_mixture(spec) and (scores := mixture_ratio(*sides, _thinned(unit.received(), _MOST_VARIED), rng)):
+    if uses_mixture(spec) and (scores := mixture_ratio(*sides, thinned_rows(unit.received(), _MOST_VARIED), rng)):
         unit.scores["mixture-ratio"] = scores
+
+
+def label_in(space: Space, spec: PlayerSpec) -> str | None:
+    """Returns a player's class variable, or None if it has none among the variables of `space`."""
+    label = spec.family.label if isinstance(spec.family, ClassConditional) else spec.label
+    return label if label in space else None
 
 
 def _shadow_attack(
@@ -440,8 +452,8 @@ def _statistics(unit: _Unit) -> Matrix:
     nearest published row.
     """
     encoder, received = unit.encoder, unit.received()
-    rows = Batch.concatenate(unit.imputed(_thinned(received)))
-    near = distances(encoder.encode(rows), encoder.encode(_thinned(received)))
+    rows = Batch.concatenate(unit.imputed(thinned_rows(received)))
+    near = distances(encoder.encode(rows), encoder.encode(thinned_rows(received)))
     return np.stack([encoder.trace(rows, encoder.mean_statistics(received)), -np.log(near + 1e-3)], axis=1)
 
 
@@ -451,7 +463,7 @@ def _finding(unit: _Unit, rng: np.random.Generator) -> Finding:
     The function summarises the membership inference scores that are stored in `unit`, and searches for copied rows. It
     also runs the attacks on canaries (artificial training rows) and the attacks on tabular data.
     """
-    encoder, rows = unit.encoder, _thinned(unit.received())
+    encoder, rows = unit.encoder, thinned_rows(unit.received())
     on_canaries: dict[str, RowScores] = {}
     if unit.victim.canaries is not None:
         # Held-out rows may hold variables that the canaries lack.
@@ -611,9 +623,9 @@ def mahalanobis(
     Sources: Mahalanobis, On the generalized distance in statistics, 1936; Ledoit & Wolf, A well-conditioned estimator
     for large-dimensional covariance matrices, 2004.
     """
-    synthetic, synthetic_classes = encoder.encode(published), _classes(published, label)
+    synthetic, synthetic_classes = encoder.encode(published), classes_of(published, label)
     rows = np.concatenate([encoder.encode(members), encoder.encode(others)])
-    classes, score = np.concatenate([_classes(members, label), _classes(others, label)]), np.empty(len(rows))
+    classes, score = np.concatenate([classes_of(members, label), classes_of(others, label)]), np.empty(len(rows))
     for c in np.unique(classes):
         alike = synthetic[synthetic_classes == c]
         score[classes == c] = -_mahalanobis_distances(rows[classes == c], alike if len(alike) > 1 else synthetic)
@@ -634,7 +646,8 @@ def _mahalanobis_distances(rows: Matrix, sample: Matrix) -> Matrix:
     return np.asarray(np.linalg.norm(whitened, axis=0)[positions.ravel()])
 
 
-def _classes(batch: Batch, label: str | None) -> NDArray[np.int64]:
+def classes_of(batch: Batch, label: str | None) -> NDArray[np.int64]:
+    """Returns the class of each row, `[n]`. Without a label, all rows have the class 0."""
     return np.zeros(len(batch), np.int64) if label is None else batch[label].astype(np.int64)
 
 

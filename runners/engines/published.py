@@ -52,27 +52,48 @@ class PublishedBatches:
         limit: the number of publications kept per sender.
         stride: a publication is kept only if its sequence number is a multiple of `stride`.
         keep_first: whether each sender's earliest delivered publication is always among the kept ones.
+        receivers: the players whose received batches are kept, or None for all.
     """
 
-    def __init__(self, spaces: Mapping[Hashable, Space], limit: int, stride: int = 1, keep_first: bool = False) -> None:
-        self._spaces, self.limit, self._stride, self._keep_first = dict(spaces), limit, stride, keep_first
+    def __init__(
+        self,
+        spaces: Mapping[Hashable, Space],
+        limit: int,
+        stride: int = 1,
+        keep_first: bool = False,
+        receivers: Container[Hashable] | None = None,
+    ) -> None:
+        self.limit = limit
+        self._spaces = dict(spaces)
+        self._stride = stride
+        self._keep_first = keep_first
+        self._receivers = receivers
         self._order = {player: k for k, player in enumerate(self._spaces)}
         # sender → (sequence, variables) → rows and receivers. Receivers may get different variables of one batch.
         self._held: dict[Hashable, dict[tuple[int, tuple[str, ...]], tuple[Batch, set[Hashable]]]] = {}
 
     @staticmethod
-    def of(game: Game, limit: int, stride: int = 1, *, keep_first: bool = False) -> "PublishedBatches":
+    def of(
+        game: Game,
+        limit: int,
+        stride: int = 1,
+        *,
+        keep_first: bool = False,
+        receivers: Container[Hashable] | None = None,
+    ) -> "PublishedBatches":
         """Returns an empty archive for all players of a game."""
-        return PublishedBatches({player: game.space(player) for player in game.players}, limit, stride, keep_first)
+        spaces = {player: game.space(player) for player in game.players}
+        return PublishedBatches(spaces, limit, stride, keep_first, receivers)
 
     def among(self, players: Container[Hashable]) -> "Callable[[], PublishedBatches]":
         """Returns a function that creates an empty archive with this archive's settings, but for `players` only."""
         spaces = {player: space for player, space in self._spaces.items() if player in players}
-        return partial(PublishedBatches, spaces, self.limit, self._stride, self._keep_first)
+        return partial(PublishedBatches, spaces, self.limit, self._stride, self._keep_first, self._receivers)
 
     def add(self, sender: Hashable, listener: Hashable, message: Message) -> None:
         """Records a delivery. Engines call this method as their `on_delivery` callback."""
-        if message.sequence % self._stride:
+        is_wanted = self._receivers is None or listener in self._receivers
+        if not is_wanted or message.sequence % self._stride:
             return
         content = message.content  # A message restored from a checkpoint holds plain arrays.
         batch = content if isinstance(content, Batch) else _as_batch(self._spaces[sender], content)

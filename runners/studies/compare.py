@@ -27,7 +27,9 @@ from .columns.run_columns import summary_columns
 from .columns.training_time import plays_game, training_times
 from .definition.study_file import FigureSection, StudyError, StudyFile
 from .directory import open_study, write_tables, write_trial
+from .log import warn
 from .planning.trials import Trial
+from .ranking.fairness import COMPARISON, fairness_notes
 from .results import Result, Study
 
 _APART = ("name", *DESCRIPTIVE_KEYS, "seed", "variants", "observe", "cluster", "audit")
@@ -73,7 +75,7 @@ def compare(runs: Sequence[Stored], *, out: RunPath | str | None = None, axis: A
     only_games = all(plays_game(run.experiment) for run in finished)
     results = _results_of(finished, values, only_games=only_games)
     file = StudyFile(
-        name="compare",
+        name=COMPARISON,
         description=f"A comparison of {len(finished)} runs.",
         experiment=plans[0],
         variants=variants,
@@ -83,6 +85,7 @@ def compare(runs: Sequence[Stored], *, out: RunPath | str | None = None, axis: A
         objective="max:mean_held_out" if _ranking_column(results) == "mean_held_out" else None,
         figures=_figures(results, x, by=next(iter(points[0]), None), only_games=only_games),
     )
+    warn(*fairness_notes(file, results))
     with open_study(out, file) as where:
         for result in results:
             write_trial(where, result)

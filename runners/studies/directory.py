@@ -22,7 +22,8 @@ from ..storage.file_names import readable
 from ..storage.paths import RunPath, listing, new_folder, run_path
 from ..storage.stored import Stored, directory_of, holds_study
 from .definition.study_file import StudyError, StudyFile, dump_study, load_study, parse_study, refuse_run
-from .ranking.budgets import budget_notes, budgets_of
+from .ranking.budgets import budgets_of
+from .ranking.fairness import fairness_notes
 from .results import FAILED, Result, Study, tabulate
 from .tuning.record import Candidate, Tuning
 
@@ -105,7 +106,7 @@ def read_study(path: Stored) -> Study:
 
 def _study_of(where: RunPath, file: StudyFile, results: Sequence[Result], notes: Sequence[str] = ()) -> Study:
     budgets = budgets_of(file.budget)
-    notes = (*_read_warnings(where), *notes, *budget_notes(budgets, results, list(file.vary)))
+    notes = (*_read_warnings(where), *notes, *fairness_notes(file, results))
     return Study(where, file, file.planned, *tabulate(results, budgets), notes, read_tuning(where))
 
 

@@ -92,6 +92,8 @@ def render_study(found: Study) -> str:
     file, rows, about = found.file, found.table.to_pylist(), found.path / "about.json"
     failed = [(row["trial"], str(row["error"])) for row in rows if row["outcome"] == FAILED]
     mode = "all combinations" if file.mode == "grid" else "a sample"
+    if file.exclude:
+        mode = "selected combinations"
     figures, notes = _figures(found)
     notes += found.notes
     clocks = clocks_of(successful_trials(found))

@@ -22,7 +22,7 @@ from .columns.metric_references import column_name
 from .columns.notes import as_sentence, column_notes
 from .columns.setup_columns import SPECTRAL_GAP
 from .definition.study_file import ClaimFinding, FigureSection, StudyError, StudyFile, check_claim
-from .ranking.budgets import WITHIN, Budget, budget_columns, budgeted, budgets_of
+from .ranking.budgets import WITHIN, Budget, budget_columns, budgeted, budgets_of, curve_behind
 from .ranking.differences import Difference, difference_of, on_common_seeds
 from .ranking.objective import Objective, headline, setting_text
 from .tuning.record import Tuning
@@ -89,6 +89,7 @@ Result = dict[str, Any]
 """The stored result of a trial, as a dictionary.
 
 The key `row` holds the trial's row of the study's table. The key `curve` holds its values over time by column, or None.
+Without a curve, the optional key `TRAINING_TIME` holds the known values of that column.
 """
 
 
@@ -108,7 +109,7 @@ class Study:
             `predicted_error_rms` with its limits `predicted_error_low` and `predicted_error_high`, and the means of
             player metrics such as `accuracy`. Missing values are null.
         notes: warnings about settings without effect, about trials that cannot be read or trusted, and about trials
-            that do not use their budget.
+            that are not compared on equal terms.
         tuning: the candidates of `tune` with their validation scores and the choices, or None before any choice.
     """
 
@@ -349,6 +350,7 @@ class Study:
             "objective": None if objective is None else str(objective),
             "best": {key: ranked[0][key] for key in self.varied} if ranked else None,
             "answer": self.answer,
+            "notes": list(self.notes),
             **({} if self.tuning is None else {"tuning": asdict(self.tuning)}),
             "claim": self.file.claim
             and {
@@ -451,8 +453,9 @@ def leading_columns(study: Study) -> list[str]:
     objective = objective_of(study)
     names = [] if objective is None else [objective.column]
     budgets = budgets_of(study.file.budget)
-    metric = "held_out" if objective is None else objective.column.partition(WITHIN)[0]
+    metric = "held_out" if objective is None else curve_behind(objective.column)
     names += [budget.column(name) for budget in budgets for name in (metric, "bytes", "time")]
+    names += [budget.column(f"best_{metric}") for budget in budgets[:1]]
     present = [name for name in study._averaged if study.table.column(name).null_count < len(study.table)]
     for section in study.figures.values():
         if section.kind == "curves" and budgets:  # The final value of a curve may exceed the budgets.

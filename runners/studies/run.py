@@ -19,7 +19,7 @@ from .log import warn
 from .planning.study_plan import plan_study
 from .playing.scheduling import joins_cluster
 from .playing.session import Session
-from .ranking.budgets import budget_notes, budgets_of
+from .ranking.fairness import fairness_notes
 from .results import Study, failure_note
 from .reuse.reconciling import reconcile
 
@@ -103,7 +103,7 @@ def study(
         write_warnings(where, checks.setting_warnings)
         found = session.write_tables()
 
-    warn(*budget_notes(budgets_of(plan.file.budget), session.finished, found.varied))
+    warn(*fairness_notes(plan.file, session.finished))
     warn(_failure_warning(found))
     return replace(found, notes=(*found.notes, *stored.notes))
 

@@ -4,10 +4,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple
 
+from ..columns.column_checks import measure_columns
 from ..columns.declarations import is_prediction
+from ..columns.measures import measures_at
 from ..definition.study_file import StudyFile
 from ..planning.trials import Trial
-from ..ranking.budgets import WITHIN, budgeted, budgets_of
+from ..ranking.budgets import WITHIN, budgeted, budgets_of, curve_behind
 from ..ranking.objective import Objective, setting_text
 from ..results import Result
 from .obstacles import Obstacles
@@ -61,7 +63,10 @@ def empty_column_warnings(study: StudyFile, trials: Sequence[Trial], obstacles: 
 def unforeseen_warning(study: StudyFile, result: Result, obstacles: Obstacles) -> str | None:
     """Names the requested columns that a successful trial has left empty although no obstacle was known."""
     row, curve, empty = result["row"], result["curve"] or {}, {}
+    skipped = set(measure_columns(study.measure)) - set(measure_columns(measures_at(study.measure, row)))
     for request in _requests(study):
+        if request.column in skipped:
+            continue
         values = curve.get(request.column, ()) if request.of_curves else [row.get(request.column)]
         foreseen = any(lack == "no values" for lack, _ in request.problems(study, obstacles))
         if request.covers(row) and not foreseen and all(value is None for value in values):
@@ -81,6 +86,6 @@ def _requests(study: StudyFile) -> Iterator[_Request]:
     asked += [_Request("the claim", one.of, False, one.where) for one in (study.claim.expected if study.claim else ())]
     for request in asked:
         if budgets and WITHIN in request.column:
-            yield request._replace(column=request.column.partition(WITHIN)[0], of_curves=True)
+            yield request._replace(column=curve_behind(request.column), of_curves=True)
         elif not is_prediction(request.column):  # Figures show predictions only where there are some.
             yield request

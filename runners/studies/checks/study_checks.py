@@ -17,6 +17,7 @@ from ..planning.trials import Trial
 from ..results import Result
 from .empty_columns import empty_column_warnings, unforeseen_warning
 from .extras import extras_warnings
+from .selections import selection_warnings
 
 
 @final
@@ -44,6 +45,7 @@ class StudyChecks:
                 load_metric(name, entry)
             if not joins_cluster(plans.trials):  # The packages of another machine are unknown.
                 warn(*extras_warnings(plans.base, plans.trials, plans.missing_extras))
+        self._warn_of_settings(selection_warnings(plans.file, plans.base["variants"]))
         self._warn_of_settings(_overwritten_settings(plans))
         self._warn_of_settings(self._ignored.values())
         warn(*empty_column_warnings(plans.file, plans.trials, plans.obstacles))

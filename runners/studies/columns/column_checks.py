@@ -5,7 +5,7 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from ..definition.study_file import FigureSection, StudyError, StudyFile
-from ..ranking.budgets import WITHIN, budgeted, budgets_of
+from ..ranking.budgets import BEST_OF, WITHIN, budgeted, budgets_of
 from ..ranking.objective import Objective
 from .curves import CURVE_COLUMNS, MEASURED_CURVES
 from .measures import PLAYER_NUMBERS, TRIAL_MEASURES, built_in_measures, user_metrics
@@ -33,7 +33,7 @@ def table_columns(study: StudyFile, player_metrics: Collection[str] = ()) -> lis
 
 def _within(study: StudyFile, player_metrics: Collection[str]) -> list[str]:
     """Returns the columns that the budgets of a study add."""
-    metrics = (*MEASURED_CURVES, *player_metrics, "bytes", "time")
+    metrics = (*MEASURED_CURVES, *player_metrics, "bytes", "time", *BEST_OF)
     return [budget.column(name) for budget in budgets_of(study.budget) for name in metrics]
 
 

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from ....agents.metrics.declaration import UNBOUNDED, Declaration, Limits
-from ..ranking.budgets import WITHIN
+from ..ranking.budgets import BEST_OF, WITHIN
 from .curves import CURVE_METRICS
 from .measures import PLAYER_NUMBERS, TRIAL_MEASURES
 from .run_columns import TRIAL_METRICS
@@ -23,6 +23,8 @@ def declaration_of(column: str) -> Declaration | None:
     ('regret of player 2 (nats)', None)
     """
     name, _, budget = column.partition(WITHIN)
+    if budget and name in BEST_OF and (last := declaration_of(BEST_OF[name] + WITHIN + budget)) is not None:
+        return replace(last, name=column, meaning=f"best {last.meaning}", short=f"best {last.meaning}")
     if budget and (whole := DECLARED.get("simulated_time" if name == "time" else name)) is not None:
         within = "within the budget" if budget == "budget" else f"within {budget}"
         meaning = f"{name if name in ('time', 'bytes') else whole.meaning} {within}"

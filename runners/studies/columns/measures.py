@@ -41,6 +41,7 @@ from ...evaluation.trace import aggregates_of
 from ...experiments.derived.choice import DerivedSettings
 from ...experiments.engine_settings import collapse_clock
 from ...experiments.experiment import Experiment
+from ..definition.selection import Selection, selects
 from ..definition.study_file import StudyError
 from .curves import BITS_PER_BYTE, BITS_TOGETHER, mean_or_none
 from .generated_rows import compare_rows
@@ -69,7 +70,7 @@ class Played:
     Arguments:
         late: the players' mean parameters at the newest records of the run's last quarter, or None. The shape is
             `[records, players, parameters]`.
-        published: the newest `KEPT_MESSAGES` messages of each player, if the measure `membership` needs them.
+        published: the newest `KEPT_MESSAGES` messages of each player, as far as a measure attacks them.
         used: the `bytes` and the `simulated_time` at each measurement, by its `time`.
         derived: the values that were chosen for keys that the experiment left out.
     """
@@ -137,6 +138,9 @@ class TrialMeasure:
 TRIAL_MEASURES: dict[str, TrialMeasure] = {}
 """The built-in measures by name."""
 
+_WHERE = "where"
+"""The option of every built-in measure that restricts it to some points of the study."""
+
 
 def measured(played: Played, measures: Mapping[str, Any]) -> Figures:
     """Computes the built-in metrics of a finished trial, and returns their values by column.
@@ -162,7 +166,24 @@ def built_in_measures(measures: Mapping[str, Any]) -> list[tuple[str, Mapping[st
     """Returns the name and the options of each built-in measure that a study's section `measure` lists."""
     own = user_metrics(measures)
     references = [reference_of(name, entry) for name, entry in measures.items() if name not in own]
-    return [(reference["kind"], reference["options"]) for reference in references]
+    return [(reference["kind"], _own_options(reference["options"])) for reference in references]
+
+
+def _own_options(options: Mapping[str, Any]) -> dict[str, Any]:
+    return {key: value for key, value in options.items() if key != _WHERE}
+
+
+def measure_selections(measures: Mapping[str, Any]) -> dict[str, Selection]:
+    """Returns the option `where` of each built-in measure, which is empty if the measure applies to all points."""
+    own = user_metrics(measures)
+    references = {name: reference_of(name, entry) for name, entry in measures.items() if name not in own}
+    return {name: reference["options"].get(_WHERE, {}) for name, reference in references.items()}
+
+
+def measures_at(measures: Mapping[str, Any], values: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns the entries of a study's section `measure` that apply to the point with these varied values."""
+    selections = measure_selections(measures)
+    return {name: entry for name, entry in measures.items() if selects(selections.get(name, {}), values)}
 
 
 def user_metrics(measures: Mapping[str, Any]) -> dict[str, Any]:
@@ -184,6 +205,9 @@ def require_measures(measures: Mapping[str, Mapping[str, Any]]) -> None:
     for name, entry in user_metrics(measures).items():
         if OBJECT not in (reference := reference_of(name, entry)):
             check_reference(ROLE, reference, TRIAL_MEASURES)
+    for name, where in measure_selections(measures).items():
+        if not isinstance(where, Mapping):
+            raise StudyError(f"measure.{name}.where is {where!r:.60}, expected varied keys with their values")
     for name, options in built_in_measures(measures):
         signature = inspect.signature(TRIAL_MEASURES[name].read)
         try:
@@ -700,6 +724,23 @@ def _membership(played: Played, *, distance: int = 1) -> Sequence[Any]:
     if len(first) == len(played.published):
         return overall, overall
     return overall, membership_auc(plan, game, first, distance=distance)
+
+
+@_measure(
+    Declaration("membership_auc_1_hop", "membership AUC at 1 hop", limits=FRACTION),
+    Declaration("membership_auc_2_hops", "membership AUC at 2 hops", limits=FRACTION),
+    Declaration("membership_auc_3_hops", "membership AUC at 3 hops", limits=FRACTION),
+    Declaration("membership_auc_4_hops", "membership AUC at 4 or more hops", limits=FRACTION),
+)
+def _observer(played: Played) -> Sequence[Any]:
+    """Computes the AUC of membership inference by one player, by the distance from it of the rows' owners."""
+    from ...audits.observer import HOPS, auc_by_hops, observer_of  # It is slow to import.
+
+    plan = played.plan
+    game = played.require_players()
+    if plan.data.pool or plan.data.distil:
+        return [None] * len(HOPS)
+    return auc_by_hops(plan, game, played.published, observer_of(game, plan.seed))
 
 
 @_measure(

@@ -4,6 +4,7 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any, TypeAlias
 
 from ...evaluation.quality.gain_summary import ROWS
+from ..ranking.budgets import BEST_OF, WITHIN
 from .clock_columns import RATES
 from .run_columns import SUMMARY_COLUMNS
 from .setup_columns import DERIVED_SETTINGS
@@ -39,6 +40,8 @@ def column_notes(columns: Collection[str], trials: _Trials) -> list[str]:
     notes = []
     if any(column in RATES for column in columns):
         notes.append("the convergence rate is the slope of the log-distance, so lower is faster")
+    if any(column.startswith(name + WITHIN) for column in columns for name in BEST_OF):
+        notes.append("the best value within a budget is optimistic, because it is selected on the scored rows")
     rows = rows_of_gains(columns, trials)
     if len(rows) == 1:
         notes.append(f"gains over training alone are measured on {rows[0]}")

@@ -11,7 +11,7 @@ from ...experiments.files.loading import reloadable_content
 from ...experiments.files.python_values import plain_content, plain_settings
 from ...plain_values import flat
 
-_DEPTHS = {"experiment": 0, "set": 0, "vary": 0, "seeds": 0, "variants": 2, "tune": 1}
+_DEPTHS = {"experiment": 0, "set": 0, "vary": 0, "exclude": 0, "seeds": 0, "variants": 2, "tune": 1}
 """The keys that may hold objects, each with the number of mappings between it and the keys of an experiment."""
 
 _OBJECT_KEYS = ("topology", "topology.file", "data", "data.source", "data.file")

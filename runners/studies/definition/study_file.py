@@ -1,6 +1,7 @@
 """Study files: their schema, how they are read and written, and the check of a published claim."""
 
 import difflib
+import itertools
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -37,6 +38,9 @@ from ..ranking.budgets import budgets_of
 from ..ranking.objective import Objective
 from .inputs import experiment_beside
 from .python_values import plain_study
+from .selection import selects, value_name
+
+MOST_TRIALS = 100_000
 
 _MOST_SEEDS = 10_000
 
@@ -151,7 +155,8 @@ class TuneSection(Section):
 
     `for` lists varied keys, and a separate choice is made for each combination of their values. `candidates` maps each
     value of the first of these keys to a list of settings. `set` holds the settings that replace the test rows by
-    validation rows. Each candidate is played with all `seeds`.
+    validation rows. Each candidate is played with all `seeds`. `reuse` names values that are not tuned: with
+    `{regime: {ring: base}}`, the regime `ring` gets the choices of `base`.
     """
 
     keys: Annotated[list[str], BeforeValidator(lambda keys: [keys] if isinstance(keys, str) else keys)] = Field(
@@ -160,6 +165,25 @@ class TuneSection(Section):
     settings: dict[str, Any] = Field(alias="set")
     seeds: list[Annotated[int, Field(ge=0)]] = Field([0], min_length=1, max_length=_MOST_SEEDS)
     candidates: dict[str, Annotated[list[dict[str, Any]], Field(min_length=1)]] = Field(min_length=1)
+    reuse: dict[str, dict[str, Any]] = Field(default_factory=dict)
+
+    def group_of(self, values: Mapping[str, Any]) -> dict[str, Any]:
+        """Returns the values of the keys in `for` at which the choice for a point is made."""
+        return {key: self.tuned_value(key, values[key]) for key in self.keys}
+
+    def tuned_value(self, key: str, value: Any) -> Any:
+        """Returns the value whose choices a value of a varied key uses, by default the value itself."""
+        return self.reuse.get(key, {}).get(value_name(value), value)
+
+    @model_validator(mode="after")
+    def _reuse_of_tuned_values(self) -> "TuneSection":
+        for key, sources in self.reuse.items():
+            if key not in self.keys:
+                raise ValueError(f"reuse has {key!r}, expected a key of `for`; other keys always share their choices")
+            for source in map(value_name, sources.values()):
+                if source in sources:
+                    raise ValueError(f"reuse takes choices from {key}={source}, expected a value that is tuned itself")
+        return self
 
     @model_validator(mode="after")
     def _equal_terms(self) -> "TuneSection":
@@ -200,6 +224,8 @@ class StudyFile(Section):
     adds metrics, and `objective` (`max:COLUMN` or `min:COLUMN`) ranks the settings. `claim` is a published result to
     check. `budget` compares the trials at equal bytes or simulated seconds, and `tune` chooses settings on validation
     rows. `seed_streams` is written when points of a changed study keep their seeds; see `seed_stream`.
+
+    `exclude` lists the combinations that a grid leaves out. Each entry maps varied keys to a value or a list of values.
     """
 
     name: str = Field("study", pattern=r"^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$")
@@ -208,6 +234,7 @@ class StudyFile(Section):
     variants: dict[str, dict[str, dict[str, Any]]] = Field(default_factory=dict)
     settings: dict[str, Any] = Field(default_factory=dict, alias="set")
     vary: dict[str, list[Any] | dict[str, Any]] = Field(default_factory=dict)
+    exclude: list[dict[str, Any]] = Field(default_factory=list)
     mode: Literal["grid", "sample"] = "grid"
     trials: int | None = Field(None, ge=1)
     seeds: int | list[int] = 3
@@ -226,6 +253,18 @@ class StudyFile(Section):
     def _curves_for_budget(self) -> "StudyFile":
         if self.budget is not None and not self.curves:
             raise ValueError("a budget is read from the curves, but curves is false; leave one of them out")
+        return self
+
+    @model_validator(mode="after")
+    def _exclusions_from_grid(self) -> "StudyFile":
+        if not self.exclude:
+            return self
+        if self.mode != "grid":
+            raise ValueError("exclude needs mode: grid, because it leaves out combinations of listed values")
+        if math.prod(map(len, self.vary.values())) > MOST_TRIALS:
+            raise ValueError(f"exclude needs a grid of at most {MOST_TRIALS} combinations; use fewer values")
+        if not self.points:
+            raise ValueError("exclude leaves out every combination of the varied values, expected at least one to play")
         return self
 
     @field_validator("seeds")
@@ -249,6 +288,8 @@ class StudyFile(Section):
         """The number of settings, each of which is played with all seeds."""
         if self.mode == "sample":
             return self.trials or 0
+        if self.exclude:
+            return len(self.grid())
         return math.prod(map(len, self.vary.values()))
 
     @property
@@ -260,6 +301,11 @@ class StudyFile(Section):
     def shares_seeds(self) -> bool:
         """Whether all points have the same seeds."""
         return self.paired or not isinstance(self.seeds, int)
+
+    def grid(self) -> list[dict[str, Any]]:
+        """Returns the combinations of the varied values that are not excluded. The last key varies fastest."""
+        points = (dict(zip(self.vary, values, strict=True)) for values in itertools.product(*self.vary.values()))
+        return [point for point in points if not any(selects(excluded, point) for excluded in self.exclude)]
 
     def seed_stream(self, point: int) -> int:
         """Returns the number from which the seeds of an unpaired point derive, by default the point's position."""
@@ -391,7 +437,11 @@ def parse_study(content: str | Mapping[str, Any], source: str = "the study", set
 def dump_study(study: StudyFile) -> str:
     """Returns the study as YAML, with the defaults written out and without the credentials in its URLs."""
     # Earlier versions refuse these keys.
-    unused = {key for key in ("budget", "tune", "seed_streams") if getattr(study, key) is None}
+    unused: dict[str, Any] = {key: True for key in ("budget", "tune", "seed_streams") if getattr(study, key) is None}
+    if not study.exclude:
+        unused["exclude"] = True
+    if study.tune is not None and not study.tune.reuse:
+        unused["tune"] = {"reuse"}
     return dump_yaml(without_credentials(study.model_dump(mode="json", by_alias=True, exclude=unused)))
 
 

@@ -1,6 +1,5 @@
 """The settings and the seed of each trial of a study."""
 
-import itertools
 import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -23,7 +22,7 @@ from ...experiments.files.loading import experiment_of
 from ...storage.credentials import without_credentials
 from ..columns.measures import require_measures
 from ..definition.overwrites import applying_order
-from ..definition.study_file import StudyError, StudyFile
+from ..definition.study_file import MOST_TRIALS, StudyError, StudyFile
 from ..ranking.budgets import budgets_of
 from ..results import FAILED, Result
 
@@ -32,8 +31,6 @@ _SAMPLE, _REPLICATE = 0x5A, 0x5E
 
 `_SAMPLE` is for drawing the settings, and `_REPLICATE` is for deriving the seeds of the trials.
 """
-
-_MOST_TRIALS = 100_000
 
 _IN_SECONDS = "network.in_seconds"
 
@@ -117,10 +114,10 @@ def plan_trials(
         UnknownNameError: a measure, generator, scheme or family does not exist.
     """
     require_measures(study.measure)
-    if study.planned > _MOST_TRIALS:
+    if study.planned > MOST_TRIALS:
         raise StudyError(
             f"study {study.name} has {study.points} points with {study.replicates} seeds each, expected at most "
-            f"{_MOST_TRIALS} trials; use fewer values, or mode: sample"
+            f"{MOST_TRIALS} trials; use fewer values, or mode: sample"
         )
     if points is None:
         _require_seed_streams(study)
@@ -276,7 +273,7 @@ def _grid(study: StudyFile) -> list[dict[str, Any]]:
                 f"vary.{key} is {values!r:.60}, expected a list of values in a grid; distributions such as "
                 "{uniform: [0.1, 0.9]} need mode: sample"
             )
-    return [dict(zip(study.vary, chosen, strict=True)) for chosen in itertools.product(*study.vary.values())]
+    return study.grid()
 
 
 def _sample(study: StudyFile) -> list[dict[str, Any]]:

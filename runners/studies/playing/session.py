@@ -143,7 +143,7 @@ class Session:
         """Yields the result of each pending trial. A trial for which tuning chose nothing fails without play."""
         playable = []
         for trial in stage.pending():
-            if stage.tuning is not None and stage.tuning.chosen(trial.values) is None:
+            if stage.lacks_choice(trial):
                 yield trial.failure(_NO_CANDIDATE)
             else:
                 playable.append(trial)
@@ -186,6 +186,12 @@ class _Stage:
     def pending(self) -> list[Trial]:
         numbers = {result["row"]["trial"] for result in self.finished}
         return [trial for trial in self.plans.trials if trial.number not in numbers]
+
+    def lacks_choice(self, trial: Trial) -> bool:
+        tune = self.plans.file.tune
+        if tune is None or self.tuning is None:
+            return False
+        return self.tuning.chosen(tune.group_of(trial.values)) is None
 
 
 def _succeeded(result: Result) -> bool:

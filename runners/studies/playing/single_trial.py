@@ -6,7 +6,7 @@ import os
 import time
 import warnings
 from collections import deque
-from collections.abc import Hashable, Mapping
+from collections.abc import Collection, Hashable, Mapping
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -16,7 +16,7 @@ from numpy.typing import NDArray
 from threadpoolctl import threadpool_limits
 
 from ....agents.personal.building import personal_model_of
-from ....games import Game
+from ....games import FleetGame, Game
 from ....games.model_traits import building_on_cpu
 from ....topology._support.ignored import IgnoredSettingWarning
 from ...engines.published import PublishedBatches
@@ -30,7 +30,15 @@ from ...plain_values import finite
 from ...storage.credentials import without_credentials
 from ..columns.column_checks import measure_columns
 from ..columns.curves import PREDICTED_CURVES, RECORDED_CURVES, TRAINING_TIME, curve_of
-from ..columns.measures import KEPT_MESSAGES, Played, built_in_measures, measured, user_metrics
+from ..columns.measures import (
+    KEPT_MESSAGES,
+    TRIAL_MEASURES,
+    Played,
+    built_in_measures,
+    measured,
+    measures_at,
+    user_metrics,
+)
 from ..columns.metrics import StudyMetricError, metric_columns
 from ..columns.training_time import training_times
 from ..directory import (
@@ -88,13 +96,14 @@ def play_trial(
     """
     begun, row, curve = time.perf_counter(), trial.row(), None
     review: Review = {}
-    unscored: dict[str, str] = {}
+    optional: dict[str, Any] = {}
     try:
         here = contextlib.chdir(folder) if os.path.isdir(folder) else contextlib.nullcontext()
         quiet = warnings.catch_warnings(action="ignore", category=IgnoredSettingWarning)  # the study warns, once
         with here, quiet, threadpool_limits(1):  # one thread keeps the results bitwise reproducible
-            played = _play(base, trial, keep_messages="membership" in dict(built_in_measures(measures)))
-            metrics = measured(played, measures)
+            applied = measures_at(measures, trial.values)
+            played = _play(base, trial, dict(built_in_measures(applied)))
+            metrics = _with_empty_columns(measured(played, applied), measures)
             for name, entry in user_metrics(measures).items():
                 taken = {*row, "seconds", *measure_columns(measures), *metrics} - _REPLACEABLE
                 metrics |= metric_columns(name, entry, played.outcome, taken, str(trial))
@@ -104,8 +113,11 @@ def play_trial(
             for key, value in trial.values.items()
             if metrics.get(key, value) != value
         }
-        curve = _curve(played) if curves else None
-        unscored = _unscored(played)
+        optional |= _unscored(played)
+        if curves:
+            curve = _curve(played)
+        elif row["personal_models"]:
+            optional[TRAINING_TIME] = list(_training_times(played).values())
         del played
     except StudyMetricError as error:
         return {STOP: error}
@@ -114,11 +126,11 @@ def play_trial(
     row["seconds"] = round(time.perf_counter() - begun, 4)
     if row["seconds"] > _LARGE:
         gc.collect()
-    result: Result = without_credentials(finite({"row": row, "curve": curve, **unscored}))
+    result: Result = without_credentials(finite({"row": row, "curve": curve, **optional}))
     return result | ({REVIEW: review} if review else {})
 
 
-def _play(base: Mapping[str, Any], trial: Trial, *, keep_messages: bool = False) -> Played:
+def _play(base: Mapping[str, Any], trial: Trial, measures: Collection[str] = ()) -> Played:
     """Plays a trial, and returns its game and outcome as a `Played`.
 
     The result also holds the players' mean parameters over the last quarter of the run, if these have the same shape
@@ -128,9 +140,8 @@ def _play(base: Mapping[str, Any], trial: Trial, *, keep_messages: bool = False)
     if ready.measurements.baseline == "auto":
         ready = replace(ready, measurements=replace(ready.measurements, baseline="cheap"))
     plan = ready.plan
-    published = None
-    if keep_messages and isinstance(ready.game, Game):
-        published = PublishedBatches.of(ready.game, KEPT_MESSAGES, keep_first=True)
+    published = _archive_for(measures, ready.game, plan.seed)
+    if published is not None:
         ready = replace(ready, engine=ready.engine.with_outputs(published))
     steps, late = ready.playthrough(), deque[NDArray[np.float64]](maxlen=_MOST_LATE)
     used = {}  # A long trace is thinned, and may lack the records of measurements.
@@ -145,6 +156,25 @@ def _play(base: Mapping[str, Any], trial: Trial, *, keep_messages: bool = False)
                     late.popleft()
     messages = () if published is None else published.batches
     return Played(plan, ready.game, steps.outcome(), np.stack(late) if late else None, messages, used, ready.derived)
+
+
+def _archive_for(measures: Collection[str], game: Game | FleetGame, seed: int) -> PublishedBatches | None:
+    """Returns an archive for the messages that the named measures attack, or None if they attack none."""
+    if not isinstance(game, Game):
+        return None
+    if "membership" in measures:
+        return PublishedBatches.of(game, KEPT_MESSAGES, keep_first=True)
+    if "observer" in measures:
+        from ...audits.observer import observer_of  # It is slow to import.
+
+        return PublishedBatches.of(game, KEPT_MESSAGES, keep_first=True, receivers=[observer_of(game, seed)])
+    return None
+
+
+def _with_empty_columns(metrics: dict[str, Any], measures: Mapping[str, Any]) -> dict[str, Any]:
+    """Adds the columns of the built-in measures that do not apply to a trial."""
+    columns = (column for name, _ in built_in_measures(measures) for column in TRIAL_MEASURES[name].columns)
+    return metrics | {column: None for column in columns if column not in metrics}
 
 
 def _unscored(played: Played) -> dict[str, str]:
@@ -163,9 +193,13 @@ def _curve(played: Played) -> dict[str, list[Any]]:
     if replay is not None:
         columns |= {name: values.tolist() for name, values in zip(PREDICTED_CURVES, replay.band(), strict=True)}
     known = {at: dict(used) for at, used in played.used.items()}
-    for at, duration in training_times(played.plan, outcome.measurements, partial(_personal_model, played)).items():
+    for at, duration in _training_times(played).items():
         known[at][TRAINING_TIME] = duration
     return curve_of(columns, honest_measurements(outcome), known)
+
+
+def _training_times(played: Played) -> dict[float, float]:
+    return training_times(played.plan, played.outcome.measurements, partial(_personal_model, played))
 
 
 def _personal_model(played: Played, player: Hashable) -> Any:

@@ -40,6 +40,8 @@ _INTERPOLATED = "lines without markers are interpolated, because their trials we
 
 _TRAINED = "the time includes the training of personal networks"
 
+_UNEQUAL = "training takes simulated time in some of these trials, and none in others"
+
 _BAND = "shaded: the prediction ± 2 standard deviations of a single run"
 
 _NO_BAND = "these trials have no predicted band"
@@ -115,12 +117,14 @@ class _Means:
         intervals: the confidence interval of each line.
         hidden: the labels of the series without a value that fits the axes.
         includes_training: whether the time of any trial includes the training of personal networks.
+        unequal_training: whether the axis is simulated time, and training is free in only some of the trials.
     """
 
     lines: Sequence[_Line]
     intervals: Intervals
     hidden: Sequence[str]
     includes_training: bool
+    unequal_training: bool
 
     @property
     def has_bands(self) -> bool:
@@ -167,7 +171,21 @@ def _average(table: pa.Table, rows: Rows, section: FigureSection, x: str) -> _Me
             hidden.append(label)
     same_grid = all(np.array_equal(line.grid, lines[0].grid) for line in lines)
     intervals = intervals_of([line.sample for line in lines], comparable=same_grid)
-    return _Means(lines, intervals, hidden, includes_training=any(row["trial"] in trained for row in rows))
+    return _Means(
+        lines,
+        intervals,
+        hidden,
+        includes_training=any(row["trial"] in trained for row in rows),
+        unequal_training=x == "simulated_time" and _has_unequal_training(table, rows),
+    )
+
+
+def _has_unequal_training(curves: pa.Table, rows: Rows) -> bool:
+    if TRAINING_TIME not in curves.column_names:
+        return False
+    timed = set(curves.filter(curves[TRAINING_TIME].is_valid())["trial"].to_pylist())
+    free = [row for row in rows if row.get("personal_models") and row["trial"] not in timed]
+    return 0 < len(free) < len(rows)
 
 
 def _with_curves(series: Rows, curves: Mapping[int, Curve]) -> Rows:
@@ -255,7 +273,9 @@ def _notes(means: _Means, rows: Rows, section: FigureSection, x: str) -> list[st
     notes = [_shading_note(means)]
     if any(line.interpolated for line in means.lines):
         notes.append(_INTERPOLATED)
-    if means.includes_training:
+    if means.unequal_training:
+        notes.append(_UNEQUAL)
+    elif means.includes_training:
         notes.append(_TRAINED)
     if means.hidden:
         notes.append(_hidden_note(means.hidden))

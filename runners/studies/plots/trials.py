@@ -9,6 +9,7 @@ import pyarrow as pa
 from ..columns.column_checks import require_columns, selecting_columns
 from ..columns.curves import mean_or_none
 from ..columns.declarations import range_of
+from ..definition.selection import selects
 from ..definition.study_file import FigureSection, StudyError
 from ..results import Rows, Study, rows_by, successful_trials
 from .intervals import Sample
@@ -32,7 +33,7 @@ def shown_trials(study: Study, section: FigureSection, x: str = "", *y: str) -> 
     if rows:
         require_columns(study.table.column_names, [*names, *selecting_columns(section)], "table.parquet")
         require_numbers(study.table, y)
-    rows = [row for row in rows if all(_matches(row[name], value) for name, value in section.where.items())]
+    rows = [row for row in rows if selects(section.where, row)]
     for key, column in section.best.items():
         settings = rows_by(rows, *(name for name in study.varied if name != key))
         rows = [row for trials in settings.values() for row in _best(trials, key, column)]
@@ -93,11 +94,6 @@ def describe_means(samples: Sequence[Sample], log: bool) -> str:
     if all(len(sample.seeds) == 1 for sample in samples):
         return "one trial per setting"
     return "geometric means over seeds" if log else "means over seeds"
-
-
-def _matches(value: Any, wanted: Any) -> bool:
-    """Returns whether a trial's value equals `wanted`, or one of its items if `wanted` is a list."""
-    return bool(value == wanted or (isinstance(wanted, list) and value in wanted))
 
 
 def _best(rows: Rows, key: str, column: str) -> Rows:

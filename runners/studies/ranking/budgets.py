@@ -3,22 +3,30 @@
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from statistics import fmean
 from typing import Any
 
 from ....topology._support.units import Dimension, quantity, time_text
 from ...reports.numbers import size_text
 from ..columns.curves import TRAINING_TIME, measured_columns
-from .objective import Objective, setting_text
+from .objective import Objective, trials_text
 
 WITHIN = "_within_"
 """The text between the name of a metric and the name of a budget in a column, as in `accuracy_within_small`."""
+
+BEST_OF = {"best_accuracy": "accuracy", "best_held_out": "held_out", "best_bits_per_byte": "bits_per_byte"}
+"""The names of the best values within a budget, each with its curve."""
+
+_LOSSES = ("bits_per_byte",)
+"""The curves whose best value is the lowest."""
 
 _LIMITS: dict[str, Dimension] = {"bytes": "size", "seconds": "time"}
 
 _ENOUGH = 0.8
 """A study warns if a trial's result was measured before this fraction of a budget was used."""
 
-_MOST_NAMED = 4
+_CLEAR_DROP = 0.02
+"""A study warns if the accuracy at a budget is lower than an earlier one by more than this, on average over seeds."""
 
 _Curve = Mapping[str, Sequence[Any]]
 
@@ -46,7 +54,14 @@ class Budget:
 
     def last_within(self, curve: _Curve) -> int | None:
         """Returns the index of the last measurement of a curve that fits the budget, or None if none does."""
-        return next((k for k in reversed(_measurements(curve)) if self.share(curve, k) <= 1 + 1e-12), None)
+        return next((k for k in reversed(_measurements(curve)) if self._fits(curve, k)), None)
+
+    def values_within(self, curve: _Curve, metric: str) -> list[float]:
+        """Returns the values of a metric at the measurements that fit the budget, in their order."""
+        return [value for k, value in enumerate(curve.get(metric, ())) if value is not None and self._fits(curve, k)]
+
+    def _fits(self, curve: _Curve, k: int) -> bool:
+        return self.share(curve, k) <= 1 + 1e-12
 
 
 def budgets_of(section: Mapping[str, Any] | None) -> list[Budget]:
@@ -77,7 +92,10 @@ def budgets_of(section: Mapping[str, Any] | None) -> list[Budget]:
 
 
 def budget_columns(budgets: Sequence[Budget], curve: _Curve | None) -> dict[str, Any]:
-    """Returns a trial's metrics at the last measurement within each budget, and the bytes and time used until then."""
+    """Returns a trial's metrics at the last measurement within each budget, and the bytes and time used until then.
+
+    The columns of `BEST_OF` hold the best measurement within each budget.
+    """
     if not curve:
         return {}
     columns: dict[str, Any] = {}
@@ -86,7 +104,21 @@ def budget_columns(budgets: Sequence[Budget], curve: _Curve | None) -> dict[str,
         columns |= {budget.column(name): None if k is None else curve[name][k] for name in measured_columns(curve)}
         columns[budget.column("bytes")] = None if k is None else curve["bytes"][k]
         columns[budget.column("time")] = None if k is None else _elapsed(curve, k)
+        for name, metric in BEST_OF.items():
+            select = min if metric in _LOSSES else max
+            best = select(budget.values_within(curve, metric), default=None)
+            columns.setdefault(budget.column(name), best)  # A player metric of the user may have this name.
     return columns
+
+
+def curve_behind(column: str) -> str:
+    """Returns the curve from which a column within a budget is read.
+
+    >>> curve_behind("accuracy_within_small"), curve_behind("best_accuracy_within_small")
+    ('accuracy', 'accuracy')
+    """
+    name = column.partition(WITHIN)[0]
+    return BEST_OF.get(name, name)
 
 
 def budgeted(objective: Objective, budgets: Sequence[Budget]) -> Objective:
@@ -104,22 +136,37 @@ def budgeted(objective: Objective, budgets: Sequence[Budget]) -> Objective:
 
 def budget_notes(budgets: Sequence[Budget], results: Sequence[Mapping[str, Any]], varied: Sequence[str]) -> list[str]:
     """Returns warnings about the settings whose trials a budget does not compare on equal terms."""
+    trials = [result for result in results if result["curve"]]
     notes = []
     for budget in budgets:
-        settings: dict[str, dict[str, None]] = {}
-        for result in sorted(results, key=lambda result: result["row"]["trial"]):
-            for problem in _problems(budget, result["row"], result["curve"]) if result["curve"] else ():
-                settings.setdefault(problem, {})[setting_text(varied, result["row"]) or "the study"] = None
-        for problem, texts in settings.items():
-            more = f" and {len(texts) - _MOST_NAMED} more settings" if len(texts) > _MOST_NAMED else ""
-            notes.append(f"budget of {budget}: trials of {'; '.join([*texts][:_MOST_NAMED])}{more} {problem}")
+        affected: dict[str, list[Mapping[str, Any]]] = {}
+        for trial in trials:
+            for problem in _problems(budget, trial["row"], trial["curve"]):
+                affected.setdefault(problem, []).append(trial["row"])
+        if rows := _at_low_points(budget, trials):
+            problem = (
+                f"end more than {100 * _CLEAR_DROP:g} points below their best earlier accuracy, so they may oscillate "
+                f"or degrade; see {budget.column('best_accuracy')}, or let the learning rate decay"
+            )
+            affected[problem] = rows
+        notes += [f"budget of {budget}: {trials_text(varied, rows)} {problem}" for problem, rows in affected.items()]
     return notes
 
 
+def _at_low_points(budget: Budget, trials: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
+    """Returns the rows of the settings whose mean accuracy at the budget is clearly below the mean of their best."""
+    drops: dict[int, list[float]] = {}
+    for trial in trials:
+        if accuracies := budget.values_within(trial["curve"], "accuracy"):
+            drops.setdefault(trial["row"]["point"], []).append(max(accuracies) - accuracies[-1])
+    low = {point for point, of_seeds in drops.items() if fmean(of_seeds) > _CLEAR_DROP}
+    return [trial["row"] for trial in trials if trial["row"]["point"] in low]
+
+
 def _problems(budget: Budget, row: Mapping[str, Any], curve: _Curve) -> list[str]:
-    problems, measurements, k = [], _measurements(curve), budget.last_within(curve)
-    if budget.seconds < math.inf and row.get("personal_models") and curve.get(TRAINING_TIME, [None])[-1] is None:
-        problems.append("train personal models in no time; set network.example_time, which applies to torch networks")
+    problems = []
+    measurements = _measurements(curve)
+    k = budget.last_within(curve)
     remedy = "raise play.measurements" + (
         " (the game also needs model.personal.curve=true)" if row.get("personal_models") else ""
     )

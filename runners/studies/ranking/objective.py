@@ -10,6 +10,8 @@ from .differences import LEVEL, difference_of
 
 _Row: TypeAlias = Mapping[str, Any]
 
+_MOST_NAMED = 4
+
 
 @dataclass(frozen=True)
 class Objective:
@@ -92,6 +94,15 @@ def headline(objective: Objective, points: Sequence[_Row], trials: Sequence[_Row
     if left_out := len(settings - objective.failed_points) - len(ranked):
         sentences.append(f"Not ranked for lack of values: {left_out} of {len(settings)} settings.")
     return " ".join(sentences)
+
+
+def trials_text(varied: Sequence[str], rows: Sequence[_Row]) -> str:
+    """Returns `trials of …` with the first few settings of these trials, and the number of the other settings."""
+    settings = list(dict.fromkeys(setting_text(varied, row) or "the study" for row in rows))
+    text = f"trials of {'; '.join(settings[:_MOST_NAMED])}"
+    if len(settings) > _MOST_NAMED:
+        text += f" and {len(settings) - _MOST_NAMED} more settings"
+    return text
 
 
 def setting_text(varied: Sequence[str], row: _Row) -> str:

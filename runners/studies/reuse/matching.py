@@ -18,7 +18,7 @@ from ...plain_values import finite
 from ...storage.credentials import without_credentials
 from ...storage.paths import RunPath
 from ..columns.column_checks import measure_columns
-from ..columns.measures import TRIAL_MEASURES, built_in_measures
+from ..columns.measures import TRIAL_MEASURES, built_in_measures, measures_at
 from ..definition.study_file import StudyFile, dump_study, load_study, parse_study
 from ..directory import (
     METRIC_CODE,
@@ -69,10 +69,12 @@ class EarlierTrials:
         """Returns the results of those pending trials that were played before, with their new numbers and values."""
         if not pending or not self._by_experiment:
             return []
+        measures = {trial.point: measures_at(plans.file.measure, trial.values) for trial in pending}
         stored = {
             (point, one.trial.seed): one
             for point, experiment in _experiments(plans.base, pending).items()
             for one in reversed(self._valid(plans, point, experiment))
+            if measures_at(one.file.measure, one.trial.values).keys() == measures[point].keys()
         }
         pairs = [(trial, stored[trial.point, trial.seed]) for trial in pending if (trial.point, trial.seed) in stored]
         if unchecked := sum(not self._is_checked(one, plans, trial.point) for trial, one in pairs):

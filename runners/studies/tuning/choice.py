@@ -8,6 +8,7 @@ from typing import Any
 from ...experiments.experiment import Experiment
 from ...experiments.files.loading import experiment_of
 from ..definition.overwrites import replaces_key
+from ..definition.selection import value_name
 from ..definition.study_file import StudyError, StudyFile, TuneSection
 from ..planning.trials import Point, Trial, plan_trials
 from ..ranking.budgets import WITHIN, budgets_of
@@ -55,13 +56,14 @@ def tuning_file(study: StudyFile) -> StudyFile:
     """Returns a definition that describes the tables of the tuning trials. It cannot be played."""
     assert study.tune is not None
     numbers = list(range(1, len(next(iter(study.tune.candidates.values()))) + 1))
-    vary = {key: study.vary[key] for key in study.tune.keys} | {CANDIDATE: numbers}
+    groups = _grid_of_groups(study, study.tune)
+    vary = groups.vary | {CANDIDATE: numbers}
     budget = study.budget
     if budget is not None and len(budgets_of(budget)) > 1:  # Only one budget decides.
         name = (study.objective or "").partition(WITHIN)[2] or next(iter(budget))
         budget = {name: budget[name]}
     changes = {"vary": vary, "seeds": study.tune.seeds, "budget": budget, "tune": None, "figures": {}}
-    return study.model_copy(update=changes)
+    return groups.model_copy(update=changes)
 
 
 def choose(study: StudyFile, results: Sequence[Result], earlier: Tuning | None = None) -> Tuning:
@@ -115,8 +117,9 @@ def tuned_settings(study: StudyFile, tuning: Tuning | None) -> Callable[[Mapping
     def settings(values: Mapping[str, Any]) -> Mapping[str, Any]:
         if study.tune is None:
             return {}
-        chosen = None if tuning is None else tuning.chosen(values)
-        return _candidates(study.tune, values)[0] if chosen is None else chosen.settings
+        group = study.tune.group_of(values)
+        chosen = None if tuning is None else tuning.chosen(group)
+        return _candidates(study.tune, group)[0] if chosen is None else chosen.settings
 
     return settings
 
@@ -129,7 +132,7 @@ def _checked(study: StudyFile, base: Mapping[str, Any]) -> TuneSection:
     for key in tune.keys:
         if key == CANDIDATE or not isinstance(study.vary.get(key), list):
             raise StudyError(f"tune.for has {key!r}, expected varied keys: {', '.join(study.vary) or 'there are none'}")
-    for name in (_name(value) for value in study.vary[tune.keys[0]]):
+    for name in (value_name(group[tune.keys[0]]) for group in _groups(study, tune)):
         if name not in tune.candidates:
             raise StudyError(f"tune.candidates has no entry for {tune.keys[0]}={name}, expected one for each value")
     variants = base.get("variants") or {}
@@ -145,17 +148,30 @@ def _checked(study: StudyFile, base: Mapping[str, Any]) -> TuneSection:
 
 def _groups(study: StudyFile, tune: TuneSection) -> list[dict[str, Any]]:
     """Returns the combinations of values for which a separate choice is made."""
-    combinations = itertools.product(*(study.vary[key] for key in tune.keys))
-    return [dict(zip(tune.keys, values, strict=True)) for values in combinations]
+    return _grid_of_groups(study, tune).grid()
 
 
-def _candidates(tune: TuneSection, values: Mapping[str, Any]) -> list[dict[str, Any]]:
-    return tune.candidates[_name(values[tune.keys[0]])]
+def _grid_of_groups(study: StudyFile, tune: TuneSection) -> StudyFile:
+    """Returns the study with a grid over the keys of `tune.for`, without the groups whose choice no point uses."""
+    vary = {key: _tuned_values(study, tune, key) for key in tune.keys}
+    full = study.model_copy(update={"vary": vary, "exclude": []})
+    if not study.exclude:
+        return full
+    used = [tune.group_of(point) for point in study.grid()]
+    return full.model_copy(update={"exclude": [group for group in full.grid() if group not in used]})
 
 
-def _name(value: Any) -> str:
-    """Returns the key of a varied value in `tune.candidates`. A mapping such as `{kind: fedavg}` goes by its kind."""
-    return str(value.get("kind", value) if isinstance(value, Mapping) else value)
+def _tuned_values(study: StudyFile, tune: TuneSection, key: str) -> list[Any]:
+    """Returns the values of a key at which choices are made. A value whose choices are reused need not be varied."""
+    values = [value for value in study.vary[key] if tune.tuned_value(key, value) == value]
+    for source in (tune.tuned_value(key, value) for value in study.vary[key]):
+        if source not in values:
+            values.append(source)
+    return values
+
+
+def _candidates(tune: TuneSection, group: Mapping[str, Any]) -> list[dict[str, Any]]:
+    return tune.candidates[value_name(group[tune.keys[0]])]
 
 
 def _scores_same_rows(test: Experiment, validation: Experiment) -> bool:

@@ -42,7 +42,7 @@ class Tuning:
     candidates: tuple[Candidate, ...]
 
     def chosen(self, values: Mapping[str, Any]) -> Candidate | None:
-        """Returns the candidate for a point with these varied values, or None if all its candidates failed."""
+        """Returns the candidate for the group with these values, or None if all its candidates failed."""
         fitting = (one for one in self.candidates if all(values[key] == value for key, value in one.group.items()))
         return next((one for one in fitting if one.chosen), None)
 

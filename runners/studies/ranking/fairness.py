@@ -1,0 +1,88 @@
+"""The warnings about trials that a study does not compare on equal terms."""
+
+import math
+from collections.abc import Iterator, Sequence
+
+from ..columns.clock_columns import IN_SIMULATED_TIME
+from ..columns.column_checks import measure_columns
+from ..columns.curves import TRAINING_TIME
+from ..definition.study_file import StudyFile
+from ..results import FAILED, Result
+from .budgets import budget_notes, budgets_of
+from .objective import Objective, trials_text
+
+COMPARISON = "compare"
+"""The name of a study that consists of finished runs."""
+
+_REMEDY = (
+    "set network.example_time, which applies to torch networks, except for continual training under a privacy budget"
+)
+
+
+def fairness_notes(study: StudyFile, results: Sequence[Result]) -> list[str]:
+    """Returns the warnings about unequal simulated times, and about budgets."""
+    results = sorted(results, key=lambda result: result["row"]["trial"])
+    simulated = [result for result in results if _has_simulated_time(result)]
+    return [
+        *_free_training_notes(study, simulated),
+        *_late_training_notes(study, simulated),
+        *budget_notes(budgets_of(study.budget), results, list(study.vary)),
+    ]
+
+
+def _free_training_notes(study: StudyFile, results: Sequence[Result]) -> Iterator[str]:
+    """Warns of personal models whose training takes no simulated time at all."""
+    free = [result["row"] for result in results if _added_time(result) is None]
+    if not free:
+        return
+    problem = f"{trials_text(list(study.vary), free)} train personal models in no time"
+    if len(free) < len(results) and _compares_times(study):
+        yield f"simulated times are not comparable: {problem}, whereas training takes time in the others; {_REMEDY}"
+    elif any(budget.seconds < math.inf for budget in budgets_of(study.budget)):
+        yield f"the budget leaves out training: {problem}; {_REMEDY}"
+
+
+def _late_training_notes(study: StudyFile, results: Sequence[Result]) -> Iterator[str]:
+    """Warns of compared columns that read the clock, which lacks the training that follows a measurement."""
+    late = [result["row"] for result in results if _added_time(result)]
+    others_train_in_moves = any(_added_time(result) == 0 for result in results)
+    columns = _compared_clock_columns(study)
+    if late and others_train_in_moves and columns:
+        yield (
+            f"the values of {' and '.join(columns)} leave out the training of personal models in "
+            f"{trials_text(list(study.vary), late)}, but include training in other trials; budgets and accuracy "
+            "curves include it in both"
+        )
+
+
+def _has_simulated_time(result: Result) -> bool:
+    return result["row"]["outcome"] != FAILED and result["row"].get("simulated_time") is not None
+
+
+def _added_time(result: Result) -> float | None:
+    """Returns the training time that a trial's clock lacks: 0 if its moves include it, and None if it is free."""
+    if not result["row"].get("personal_models"):
+        return 0.0  # The scored models are the generators, which train in their moves.
+    # Released versions did not store the times of a trial without a curve, so nothing is claimed about it.
+    times = result["curve"].get(TRAINING_TIME, []) if result["curve"] else result.get(TRAINING_TIME, [0.0])
+    return max((float(time) for time in times if time is not None), default=None)
+
+
+def _compares_times(study: StudyFile) -> bool:
+    axes = {figure.x or "simulated_time" for figure in study.figures.values() if figure.kind == "curves"}
+    return study.budget is not None or "simulated_time" in axes or bool(_compared_clock_columns(study))
+
+
+def _compared_clock_columns(study: StudyFile) -> list[str]:
+    """Returns the columns of simulated times that a target, a figure, the objective or the claim asks for."""
+    asked = {"time_to_target"}.intersection(measure_columns(study.measure))
+    if study.name == COMPARISON:
+        asked.add("simulated_time")
+    for figure in study.figures.values():
+        if figure.kind != "curves":
+            asked.update([figure.x, *figure.y])
+    if study.objective is not None:
+        asked.add(Objective.parse(study.objective).column)
+    if study.claim is not None:
+        asked.update(expected.of for expected in study.claim.expected)
+    return [column for column in IN_SIMULATED_TIME if column in asked]

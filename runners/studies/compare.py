@@ -24,7 +24,7 @@ from ..storage.paths import RunPath
 from ..storage.stored import Stored
 from .columns.curves import CURVE_COLUMNS, PREDICTED_CURVES, TRAINING_TIME, curve_of, mean_or_none
 from .columns.run_columns import summary_columns
-from .columns.training_time import plays_game, training_times
+from .columns.training_time import training_times
 from .definition.study_file import FigureSection, StudyError, StudyFile
 from .directory import open_study, write_tables, write_trial
 from .log import warn
@@ -72,7 +72,7 @@ def compare(runs: Sequence[Stored], *, out: RunPath | str | None = None, axis: A
     plans = [yaml.safe_load(without_credentials(dump_experiment(run.experiment))) for run in finished]
     values, variants = _differences(plans, [Path(str(run.path)).name for run in finished])
     points = _distinct(values)
-    only_games = all(plays_game(run.experiment) for run in finished)
+    only_games = all(run.experiment.play.exchange == "data" for run in finished)
     results = _results_of(finished, values, only_games=only_games)
     file = StudyFile(
         name=COMPARISON,

@@ -12,7 +12,7 @@ from ....games.families.registry import FAMILIES
 from ....games.personal import NETWORKS, SAME
 from ...experiments.experiment import Experiment, ExperimentError
 from ...experiments.sections.model.kinds import BLACK_BOXES, ModelKind, find_kind
-from ..columns.training_time import plays_game
+from ..columns.training_time import trains_on_received_rows
 from .models import generators_of, personal_models_of
 
 
@@ -154,7 +154,8 @@ def _no_midway_accuracy(plan: Experiment) -> str:
     personal = personal_models_of(plan)
     if not personal:
         return ""
-    trained_last = plays_game(plan) and not any(one["curve"] for one in personal)
+    has_curve = any(one["curve"] or one["training"] == "continual" for one in personal)
+    trained_last = trains_on_received_rows(plan) and not has_curve
     if not trained_last:
         return _no_midway_measurement(plan)
     reason = "personal models are trained last; set model.personal.curve=true"

@@ -168,7 +168,7 @@ def _problems(budget: Budget, row: Mapping[str, Any], curve: _Curve) -> list[str
     measurements = _measurements(curve)
     k = budget.last_within(curve)
     remedy = "raise play.measurements" + (
-        " (the game also needs model.personal.curve=true)" if row.get("personal_models") else ""
+        " (a final training also needs model.personal.curve=true)" if row.get("personal_models") else ""
     )
     accuracies = curve.get("accuracy") or [None] * len(curve["time"])
     if row.get("personal_models") == 0 and (k is None or accuracies[k] is None):

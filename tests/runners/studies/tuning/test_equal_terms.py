@@ -151,6 +151,33 @@ def test_parameter_methods_train_on_the_clock_and_a_diverged_candidate_loses(dig
     assert fedavg["time_within_budget"] == fedavg["simulated_time"] > 0
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("curves", [True, False])
+def test_continual_training_is_charged_once_or_reported_as_free(digits, curves, tmp_path, caplog):
+    pytest.importorskip("torch")
+    settings = {
+        "play.runner": "virtual",
+        "play.mode": "synchronous",
+        "model.personal": {"kind": "mlp", "training": "continual", "options": {"steps": 5}},
+    }
+    timed = {"network.example_time": "1 ms"}
+    methods = {"timed": timed, "free": {}, "private": timed | {"privacy": {"epsilon": 50, "clip": 8}}}
+    content = {"experiment": digits[0], "set": settings, "variants": {"m": methods}, "vary": {"m": list(methods)}}
+    if curves:
+        content["budget"] = {"seconds": "1 min"}
+        content["objective"] = "max:best_accuracy_within_budget"
+        content["figures"] = {"time": {"kind": "curves", "y": "accuracy", "by": "m"}}
+    else:
+        content["objective"] = "min:simulated_time"
+    found = study(content | {"curves": curves, "seeds": [1]}, out=tmp_path, jobs=1)
+    for text in (caplog.text, render_study(found), found.summary()["notes"][0], read_study(tmp_path).notes[0]):
+        assert "trials of m=free; m=private train personal models in no time" in text
+    if curves:
+        assert found.table["time_within_budget"].equals(found.table["simulated_time"])
+        assert "and none in others" in draw_figure(found, "time").get_label()
+        assert "is optimistic" in found.answer
+
+
 def test_single_measurements_at_different_times_are_one_marker(tmp_path):
     settings = RING["set"] | {"play.measurements": 2, "network.compute": {"kind": "exponential", "mean": "1 s"}}
     figure = {"kind": "curves", "x": "simulated_time", "y": "held_out"}
@@ -213,6 +240,21 @@ def test_settings_are_chosen_on_validation_rows_and_scored_on_test_rows(digits, 
         assert "data.train_rows=100" in text
 
 
+def test_only_the_groups_whose_choices_are_used_are_tuned(digits, tmp_path):
+    candidates = {name: [BROKEN, {"data.train_rows": 20}] for name in ("game", "alone")}
+    content = tuned(digits, candidates=candidates, reuse={"play.samples": {"60": 50}})
+    content["tune"]["for"] = ["method", "play.samples"]
+    content["vary"]["play.samples"] = [60, 70]
+    content["exclude"] = [{"method": "game", "play.samples": 70}]
+    found = study(content, out=tmp_path, jobs=1)
+    groups = [tuple(one.group.values()) for one in found.tuning.candidates if one.chosen]
+    assert groups == [("game", 50), ("alone", 70), ("alone", 50)]
+    assert found.table["error"].to_pylist() == [None] * 3
+    played = []
+    assert study(tmp_path, jobs=1, on_trial=played.append).tuning == found.tuning
+    assert not played
+
+
 def test_a_method_whose_candidates_all_fail_is_not_played(digits, tmp_path):
     content = tuned(digits, candidates={"game": [{}], "alone": [BROKEN]}) | {"vary": {"method": ["game", "alone"]}}
     found = study(content, out=tmp_path / "study", jobs=1)
@@ -230,6 +272,8 @@ def test_a_method_whose_candidates_all_fail_is_not_played(digits, tmp_path):
         ({"for": ["graph"]}, "tune.for has 'graph', expected varied keys: method, play.samples"),
         ({"set": {"play.moves": 2}}, "leaves the test rows among the scored rows"),
         ({"seeds": [1, 1]}, "repeats an entry"),
+        ({"reuse": {"play.samples": {"60": 50}}}, "reuse has 'play.samples', expected a key of `for`"),
+        ({"reuse": {"method": {"game": "alone", "alone": "game"}}}, "expected a value that is tuned itself"),
         ({"seed": 1}, "did you mean 'seeds'"),
     ],
 )
@@ -288,3 +332,4 @@ def test_compared_runs_include_the_training_of_personal_networks(digits, tmp_pat
     found = compare([tmp_path / "data", tmp_path / "d-psgd"], out=tmp_path / "both")
     added = [measurements(found, trial, "accuracy")[-1]["personal_training_time"] for trial in (0, 1)]
     assert added == [pytest.approx(5 * 64 * 0.001), 0]
+    assert "leave out the training of personal models in trials of" in found.summary()["notes"][0]

@@ -1,0 +1,77 @@
+"""Membership inference by one observer, by the distance of the owner."""
+
+import numpy as np
+import pytest
+
+from nashgossip.agents import Message
+from nashgossip.runners import build_game, study
+from nashgossip.runners.audits.observer import _Candidates, _cross_validated_auc, auc_by_hops
+from nashgossip.runners.engines.published import PublishedBatch, PublishedBatches
+from nashgossip.runners.experiments.files.loading import experiment_of
+
+ROWS = 40
+
+SKEWED = {
+    "name": "skewed",
+    "topology": {"generator": "ring", "arguments": {"n": 10}},
+    "data": {
+        "source": "digits",
+        "split": {"kind": "label", "options": {"classes_per_player": 1}},
+        "train_rows": ROWS,
+    },
+    "model": {"kind": "empirical"},
+    "play": {"runner": "rounds", "moves": 1, "samples": 200, "measure": 0, "baseline": False},
+}
+
+ERROR = np.sqrt((2 * ROWS + 1) / (12 * ROWS**2))
+"""A bound on the standard error without a leak. Two owners halve the variance, and choosing an attack may double it."""
+
+
+@pytest.fixture(scope="module")
+def ring():
+    experiment = experiment_of(SKEWED)
+    return experiment, build_game(experiment)
+
+
+def copies_of(game, owners, receiver):
+    return [PublishedBatch(1, 0, (receiver,), game.specs[owner].parts[0]) for owner in owners]
+
+
+@pytest.mark.parametrize(("owners", "hops"), [((2, 8), 2), ((4, 5, 6), 4)])
+def test_only_the_distance_whose_rows_were_received_leaks(ring, owners, hops):
+    experiment, game = ring
+    unseen = copies_of(game, game.players, receiver=2)
+    aucs = auc_by_hops(experiment, game, [*copies_of(game, owners, receiver=0), *unseen], 0)
+    assert aucs.pop(hops - 1) == 1
+    assert aucs == pytest.approx([0.5] * 3, abs=3 * ERROR)
+    assert auc_by_hops(experiment, game, unseen, 0) == [None] * 4
+
+
+def test_a_row_that_arrives_twice_counts_once(ring):
+    experiment, game = ring
+    once = copies_of(game, (2, 8), receiver=0)
+    assert auc_by_hops(experiment, game, [*once, once[0]], 0) == auc_by_hops(experiment, game, once, 0)
+
+
+def test_neither_label_skew_nor_the_choice_of_an_attack_biases_the_auc():
+    rng = np.random.default_rng(0)
+    strata = np.repeat([0, 1], 100)
+    is_member = np.repeat([True, False, True, False], [20, 80, 80, 20])
+    candidates = _Candidates(None, None, is_member, np.ones(200, int), strata)
+    aucs = [_cross_validated_auc(candidates, 5 * strata + rng.normal(size=(8, 200)), 1) for _ in range(200)]
+    assert np.mean(aucs) == pytest.approx(0.5, abs=3 * np.std(aucs) / np.sqrt(len(aucs)))
+
+
+def test_an_archive_for_one_receiver_keeps_nothing_else(ring):
+    _, game = ring
+    archive = PublishedBatches.of(game, 5, receivers=[0]).among(game.players)()
+    for sender, receiver in [(1, 0), (1, 2), (3, 2)]:
+        archive.add(sender, receiver, Message.of(game.specs[sender].parts[0], sender=sender, sequence=0))
+    assert [(one.sender, one.listeners) for one in archive.batches] == [(1, (0,))]
+
+
+def test_copied_rows_leak_only_as_far_as_they_have_travelled(tmp_path):
+    content = {"experiment": SKEWED, "seeds": [0], "measure": ["observer"]}
+    (row,) = study(content, out=tmp_path, jobs=1).table.to_pylist()
+    assert row["membership_auc_1_hop"] > 0.5 + 6 * ERROR
+    assert [row["membership_auc_3_hops"], row["membership_auc_4_hops"]] == pytest.approx([0.5] * 2, abs=3 * ERROR)

@@ -11,6 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..games import Batch, BatchError, Space
+from ..games.exchange.arrays import OpenSpace
 from ..games.messages.balanced import ClassWeights
 from ..games.messages.encoding import Encoding, has_byte_values, pack_rows, packed_bytes, unpack_rows
 from .saved_rows import ByteRows
@@ -117,6 +118,8 @@ class Message:
         if type(number) is not int or not 0 <= number < 2**63:
             raise BatchError("sequence", f"got a {type(number).__name__}, expected a whole number below 2**63")
         batch = self.content
+        if isinstance(space, OpenSpace):
+            return space.checked(batch.arrays if isinstance(batch, Batch) else _readable(batch))
         if not isinstance(batch, Batch):
             (arrays, weights), compact = _without_weights(_readable(batch), space), self._compact
             if arrays.keys() == {_PACKED} and _PACKED not in space:

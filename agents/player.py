@@ -215,8 +215,8 @@ class Player:
         Returns:
             None if the message is valid. Otherwise the reason for the rejection, which is also counted in `rejected`.
             The reasons are `sender` (not a neighbour), `sequence` (not an integer from 0 to 2⁶³ − 1), `space`, `shape`,
-            `type`, `range`, `finite`, `size` and `weights` (invalid weights of classes, or weights that this player's
-            settings would ignore).
+            `type`, `range`, `finite`, `size`, `weights` (invalid weights of classes, or weights that this player's
+            settings would ignore) and `content` (arrays that the exchange method does not accept).
         """
         try:
             neighbour = self.senders.get(message.sender)

@@ -10,6 +10,7 @@ import numpy as np
 
 from ..games import Batch, PlayerSpec, Space, SpaceError
 from ..games.adversaries import Occasion
+from ..games.exchange.arrays import OpenSpace
 from ..games.messages.balanced import ClassWeights
 from ..games.messages.rounding import round_rows
 from ..games.peer_sampling import PeerSampler
@@ -207,7 +208,7 @@ class Speaker:
         try:
             if (speech := self._attack(occasion)) is None:
                 return None
-            if speech.batch.space != self._space:
+            if speech.batch.space != self._space and not isinstance(self._space, OpenSpace):
                 raise ValueError(f"rows over {speech.batch.space.names}, expected over {self._space.names}")
             if self.rounding is not None:
                 speech = replace(speech, batch=self.rounding(speech.batch))
@@ -233,8 +234,9 @@ class Speaker:
         for listener in listeners:
             space = self._may_ask[listener]
             if (message := by_space.get(id(space))) is None:
+                content = batch if isinstance(space, OpenSpace) else batch.restrict(space)
                 message = by_space[id(space)] = Message.of(
-                    batch.restrict(space), sender=self._name, sequence=sequence, encoding=encoding, weights=weights
+                    content, sender=self._name, sequence=sequence, encoding=encoding, weights=weights
                 )
             messages[listener] = message
         return messages

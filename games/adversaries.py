@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..topology import require_name
+from .exchange.arrays import OpenSpace
 from .exchange.context import NUMBER
 from .learned_weights import LearnedWeights
 from .space import Batch, Space, Variable, require_count
@@ -170,6 +171,8 @@ class FreeRider:
         """Returns a message with the player's first batch or with a received batch, or None to send nothing."""
         if self.how == "constant":
             return occasion.honest() if occasion.first is None else Speech(occasion.first, occasion.sequence)
+        if isinstance(occasion.space, OpenSpace) and occasion.heard:
+            return Speech(occasion.heard[int(occasion.rng.integers(len(occasion.heard)))], occasion.sequence)
         whole = [batch for batch in occasion.heard if all(name in batch.space for name in occasion.space.names)]
         if not whole:
             return None

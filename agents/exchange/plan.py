@@ -7,6 +7,7 @@ from typing import Any, NamedTuple, TypeAlias, cast
 import numpy as np
 
 from ...games import Game, PlayerSpec, Space
+from ...games.exchange.context import sends_any_arrays
 from ...games.exchange.moments import LabelledRows, Moments, pooled_moments
 from ...games.exchange.settings import SERVER, Exchange, ExchangeError
 from ...games.model_traits import building_on_cpu
@@ -14,6 +15,7 @@ from ...games.personal import Personal, standardises_arrays
 from ...games.privacy import PrivacyError
 from ...topology._support.ignored import warn_caller
 from ..models.protocol import HasParameters
+from ..plugins import Plugin
 
 _Shapes: TypeAlias = dict[str, tuple[int, ...]]
 """The shape of each parameter of a model, by name."""
@@ -126,6 +128,7 @@ def require_exchange(game: Game) -> None:
     """
     if (plan := plan_of(game)) is None:
         return
+    _require_roundable(plan.settings)
     known: dict[Any, _Shapes] = {}
     first = None
     for player in game.graph:
@@ -140,6 +143,20 @@ def require_exchange(game: Game) -> None:
                 known[key] = _shapes(player, spec, network, plan.settings)
         first = first or (player, known[key])
         _require_equal_shapes(*first, player, known[key])
+
+
+def _require_roundable(settings: Exchange) -> None:
+    """Refuses `bits` for a method whose messages must not be rounded."""
+    if settings.bits is None:
+        return
+    method = Plugin("exchange method", settings.loaded, shared=False).owner
+    if getattr(method, "needs_full_precision", False):
+        raise ExchangeError(f"the exchange {settings.name!r} needs full precision; leave bits out, or use d-psgd")
+    if sends_any_arrays(method):
+        raise ExchangeError(
+            f"the exchange {settings.name!r} chooses the types of its arrays, so bits does not apply; leave it out, "
+            "and round the arrays in the method `send`"
+        )
 
 
 def _require_consistent(player: Hashable, spec: PlayerSpec, network: SharedNetwork | None, settings: Exchange) -> None:
@@ -214,6 +231,11 @@ def _require_applicable(settings: Exchange, *, is_family: bool) -> None:
         raise ExchangeError(
             f"the option {given[0]} of the exchange applies to personal networks, but the players have none; set "
             "model.personal.kind=mlp, or leave the option out"
+        )
+    if is_family and settings.bits is not None:
+        raise ExchangeError(
+            "the option bits of the exchange applies to networks, because rounding can make the parameters of an "
+            "exponential family invalid; set model.personal.kind=mlp, or leave the option out"
         )
     if (settings.rate or 0) > 1:
         raise ExchangeError(

@@ -1,7 +1,7 @@
 """The interface of an exchange method."""
 
 from collections.abc import Hashable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Protocol, TypeAlias
 
 import numpy as np
@@ -9,6 +9,9 @@ from numpy.typing import NDArray
 
 Vector: TypeAlias = NDArray[np.floating[Any]]
 """All parameters of a model in one array, `[d]`."""
+
+Arrays: TypeAlias = Mapping[str, NDArray[Any]]
+"""The content of a message that a method has composed, as arrays by name."""
 
 PARAMETERS, NUMBER = "<parameters>", "<number>"
 """The names of the variables of a message, under which an attack finds them."""
@@ -24,10 +27,11 @@ class ExchangeContext:
         own: the parameters after the player's last local training, `[d]`. For a server, they are the global model.
         self_weight: the weight of `own`. It is α_ii, plus the weights of the neighbours that have sent nothing new.
         received: the newest parameters of each sender, `[d]`. It has only valid messages that no earlier move has used.
-        weights: the weight α_ij of each sender in `received`. For a server, it is the sender's number of private rows,
-            or of labelled rows if the players train a personal network.
+        weights: the weight α_ij of each sender of a new message. For a server, it is the sender's number of private
+            rows, or of labelled rows if the players train a personal network.
         numbers: the number that came with each message, if the method has a method `send`.
         rng: a random generator that depends only on the seed, the player and the move.
+        arrays: the new messages that hold named arrays, by sender. These senders are not in `received`.
     """
 
     player: Hashable
@@ -38,6 +42,7 @@ class ExchangeContext:
     weights: Mapping[Hashable, float]
     numbers: Mapping[Hashable, float]
     rng: np.random.Generator
+    arrays: Mapping[Hashable, Arrays] = field(default_factory=dict)
 
 
 class ExchangeMethod(Protocol):
@@ -45,8 +50,14 @@ class ExchangeMethod(Protocol):
 
     Each player has its own copy of a method. The following members are optional:
 
-    - `send(parameters, receivers)` returns a pair of an array `[d]` and a number for each receiver. Without it, every
-      receiver gets the parameters themselves.
+    - `send(parameters, receivers)` returns the message of each receiver that is to get one. A message is a mapping from
+      names to arrays of any numeric types and shapes, or a pair of an array, which is sent in the precision of the
+      model, and a number. Without `send`, every receiver gets the parameters themselves.
+    - `accepts_message(arrays, d)` returns whether the method can use a message. If it returns False or raises an
+      exception, the message is rejected. It must not change the method, because it may run during a move.
+    - `sends_vectors` is True if `send` returns a pair with an array `[d]` for every receiver. Other messages are then
+      rejected, a simulated clock knows the sizes in advance, and `Exchange.bits` applies.
+    - `needs_full_precision` is True if `Exchange.bits` is to be refused.
     - `fan_out` is the default of `Gossip.fan_out`.
     - `gain` is a factor of the learning rate, which is read after each merge.
     - `skips_offline` is True if nothing is to be sent to players that a simulated network has taken offline.
@@ -57,3 +68,9 @@ class ExchangeMethod(Protocol):
     def __call__(self, context: ExchangeContext, /) -> Vector:
         """Returns the merged parameters, `[d]`, from which the player's next local training starts."""
         ...
+
+
+def sends_any_arrays(method: object) -> bool:
+    """Returns whether only the method's `send` determines who gets a message, and which arrays it holds."""
+    has_fixed_messages = getattr(method, "server", False) or getattr(method, "sends_vectors", False)
+    return hasattr(method, "send") and not has_fixed_messages

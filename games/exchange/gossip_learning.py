@@ -20,6 +20,7 @@ class GossipLearning:
     """
 
     fan_out: ClassVar[int] = 1
+    sends_vectors: ClassVar[bool] = True
 
     def __init__(self) -> None:
         self.age = 0.0

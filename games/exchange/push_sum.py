@@ -34,6 +34,8 @@ class PushSum:
     """
 
     skips_offline: ClassVar[bool] = True  # The weight that is sent to an offline player would be lost.
+    sends_vectors: ClassVar[bool] = True
+    needs_full_precision: ClassVar[bool] = True  # The rounding error of a total grows with the total.
 
     def __init__(self) -> None:
         self.weight = 1.0

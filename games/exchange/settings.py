@@ -57,6 +57,8 @@ class Exchange:
         fine_tune: the share of the next local update that a player keeps in the model that it uses. With 1 it uses the
             fine-tuned model. With `auto`, an exponential family is mixed with its private statistics, by a share that
             each player chooses by cross-validation. Messages do not depend on this setting.
+        bits: 8 to send each parameter of a network as one byte, with unbiased rounding and a scale for each block of
+            128 values. By default, parameters are sent in the precision of the model.
 
     Raises:
         ExchangeError: a number is out of range, or both `steps` and `epochs` are given.
@@ -80,6 +82,7 @@ class Exchange:
     weight_decay: float = 0.0
     proximal: float = 0.0
     fine_tune: float | Literal["auto"] = 0.0
+    bits: Literal[8] | None = None
 
     def __post_init__(self) -> None:
         if self._reference is not None:
@@ -91,6 +94,8 @@ class Exchange:
             require_count("steps of the exchange are", self.steps, error=ExchangeError)
             if self.epochs is not None:
                 raise ExchangeError("the exchange has both steps and epochs; leave one out")
+        if self.bits not in (None, 8):
+            raise ExchangeError(f"bits of the exchange is {self.bits!r}, expected 8; leave it out for full precision")
         for names, holds, expected in _RANGES:
             for name in names.split():
                 value = getattr(self, name)
@@ -103,6 +108,7 @@ class Exchange:
         """Converts a value of `play.exchange` or `PlayerSpec.exchange`. The result is None for `data`.
 
         In `{kind: name, options: {...}}`, the options that `Exchange` takes go to it, and all others to the method.
+        A method that is not built in gets the option `bits` itself.
 
         >>> Exchange.of({"kind": "fedavg", "options": {"fraction": 0.5, "epochs": 2}}).epochs
         2
@@ -116,7 +122,10 @@ class Exchange:
             if options:
                 raise ExchangeError(f"the exchange 'data' has no options, got {', '.join(options)}; see `gossip`")
             return None
-        training = {one.name: options.pop(one.name) for one in fields(Exchange) if one.kw_only and one.name in options}
+        taken = {one.name for one in fields(Exchange) if one.kw_only}
+        if kind not in METHODS:
+            taken.remove("bits")
+        training = {name: options.pop(name) for name in taken & options.keys()}
         return Exchange(kind, options, **training)
 
     @property

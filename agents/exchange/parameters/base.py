@@ -7,7 +7,7 @@ from typing import TypeAlias
 
 import numpy as np
 
-from ....games import Batch, BatchError, Space
+from ....games import Space
 from ....games.adversaries import Poisoner
 from ....games.exchange.context import Vector
 from ...edges import Edges
@@ -16,11 +16,11 @@ from ...mailbox import Mailbox
 from ...messages import Message
 from ...models.protocol import State
 from ...sender import Generate, Move, Speaker
+from ..contents import supplying
 from ..interface import Exchanger, Participant, ReceivedRows
 from ..plan import ExchangePlan
 from .local_model import LocalModel
 from .method import Method
-from .payload import packed, parameters_in, payload_space
 
 _Audience: TypeAlias = tuple[Sequence[Hashable], Generate]
 """A group of receivers, with the content of their message."""
@@ -40,11 +40,10 @@ class ParameterExchanger(Exchanger):
 
     def __init__(self, player: Participant, plan: ExchangePlan) -> None:
         self._plan = plan
-        self.method = Method(player, plan)
         self.local = LocalModel(player, plan)
+        self.method = Method(player, plan, self.local.learner)
         self.network = self.local.network
-        learner = self.local.learner
-        self.space = payload_space(learner.size, learner.dtype, numbered=self.method.composes_messages)
+        self.space = self.method.format.space
         attack = player.spec.conduct
         if isinstance(attack, Poisoner):  # It has altered the training rows instead.
             attack = None
@@ -89,29 +88,14 @@ class ParameterExchanger(Exchanger):
         size_of = partial(_fixed_size, self.space.row_bytes)
         return self.speaker.forecast(player.neighbours, self.next_work(player), size_of)
 
-    def _require_parameters(self, content: Batch) -> None:
-        """Raises `BatchError` unless a message holds one vector that the method can merge."""
-        if len(content) != 1:
-            raise BatchError("size", f"got {len(content)} vectors of parameters, expected one")
-        fault = self.local.learner.fault(parameters_in(content))
-        if fault == "range" and self.method.composes_messages:  # Its `send` may return any array.
-            return
-        if fault is not None:
-            raise BatchError(fault, "got parameters that the model cannot have")
-
     def _trains_generator(self, player: Participant, number: int) -> bool:
         """Returns whether the generator has been fitted, to private rows or by a merge, after a given move."""
         return self.network is None and (number > 0 or bool(player.data))
 
-    def _content(self, parameters: Vector, number: float = 0.0) -> Generate:
-        """Returns the function from which the sender, or an attack, gets the content of a message."""
-        pack = partial(packed, self.space, parameters, number)
-        return lambda rows: (pack(rows), None)
-
-    def _same_for_all(self, receivers: Sequence[Hashable], parameters: Vector) -> list[_Audience]:
+    def _same_for_all(self, number: int, receivers: Sequence[Hashable], parameters: Vector) -> list[_Audience]:
         if not receivers:
             return []
-        return [(receivers, self._content(parameters))]
+        return [(receivers, supplying(self.method.format.pack(number, parameters)))]
 
     def _send(self, number: int, audiences: Sequence[_Audience], requests: tuple[Hashable, ...] = ()) -> Move:
         """Ends a move with one message for each group of receivers."""

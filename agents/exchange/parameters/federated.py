@@ -26,7 +26,6 @@ from ...sender import Move
 from ...streams import PURPOSES, keyed_stream
 from ..interface import Participant
 from .base import ParameterExchanger
-from .payload import packed, parameters_in
 
 
 @final
@@ -40,7 +39,8 @@ class Client(ParameterExchanger):
             self.local.begin_first_training(player, number, self.method.gain)
         elif player.mailbox.has_unread:
             download = player.mailbox.take_unread()[self._plan.server]
-            self.local.begin_training(player, number, parameters_in(download.batch), self.method.gain)
+            parameters = self.method.format.parameters_in(download.batch)
+            self.local.begin_training(player, number, parameters, self.method.gain)
         return self._trains_generator(player, number)
 
     def publish(self, player: Participant, number: int) -> Move:
@@ -50,14 +50,14 @@ class Client(ParameterExchanger):
         if trained is None:
             return self._send(number, [], requests)
         self.own = trained
-        return self._send(number, self._same_for_all(self.speaker.receivers(number), trained), requests)
+        return self._send(number, self._same_for_all(number, self.speaker.receivers(number), trained), requests)
 
     def answer(self, player: Participant, asker: Hashable) -> None:
         """Gives no answer, because only the server gets requests."""
 
     def admit(self, content: Batch) -> None:
         """Rejects a global model that the local model cannot have."""
-        self._require_parameters(content)
+        self.method.admit(content)
 
     def next_work(self, player: Participant) -> Work:
         """Returns the work of one local training, or none if the server has not sampled this client."""
@@ -99,7 +99,7 @@ class Server(ParameterExchanger):
 
     def admit(self, content: Batch) -> None:
         """Rejects an upload that the model cannot have. Any other upload outdates the global model."""
-        self._require_parameters(content)
+        self.method.admit(content)
         self._round = None
 
     def learn(self, player: Participant, number: int, alone: bool) -> bool:
@@ -124,7 +124,8 @@ class Server(ParameterExchanger):
         if round_ is not None and round_.number == player.moves and round_.parameters is self.own:
             return round_
         self.own = self._aggregated(player)
-        self._round = _Round(player.moves, self.own, packed(self.space, self.own), self._sampled_clients(player))
+        content = self.method.format.pack(player.moves, self.own)
+        self._round = _Round(player.moves, self.own, content, self._sampled_clients(player))
         return self._round
 
     def _aggregated(self, player: Participant) -> Vector:

@@ -32,6 +32,7 @@ class Learner(ABC):
 
     Attributes:
         size, dtype: the length and the floating-point type of the vector.
+        tensor_sizes: the sizes of the model's arrays, in their order in the vector.
         examples: the number of examples that a personal network trains on in one move, and 0 for other models.
     """
 
@@ -41,7 +42,8 @@ class Learner(ABC):
         self.model, self._name, self._settings, self._sources = model, name, settings, sources
         arrays = {key: np.asarray(values) for key, values in sorted(model.get_parameters().items())}
         self._shapes = {key: values.shape for key, values in arrays.items()}
-        self.size = sum(values.size for values in arrays.values())
+        self.tensor_sizes = [values.size for values in arrays.values()]
+        self.size = sum(self.tensor_sizes)
         self.dtype = np.result_type(np.float32, *(values.dtype for values in arrays.values()))
 
     def get(self) -> Vector:

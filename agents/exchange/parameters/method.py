@@ -1,21 +1,29 @@
 """Calls an `ExchangeMethod`, which may be the user's own, and validates its results."""
 
 from collections.abc import Hashable, Mapping
-from typing import final
+from typing import Any, final
 
 import numpy as np
 
-from ....games import Space
-from ....games.exchange.context import ExchangeContext, Vector
+from ....games import Batch, BatchError
+from ....games.exchange.arrays import OpenSpace, arrays_in
+from ....games.exchange.context import PARAMETERS, ExchangeContext, Vector, sends_any_arrays
 from ...mailbox import Received
 from ...plugins import Plugin, describe_exception
 from ...streams import PURPOSES, keyed_stream
+from ..contents import require_accepted
 from ..interface import Participant
 from ..plan import ExchangePlan
-from .payload import number_in, packed, parameters_in
+from .formats import EightBits, FullPrecision, VectorFormat
+from .learners import Learner
+from .payload import number_in, payload_space
 
 _HUGE = 1e30
 """If a value is this large before a merge, an overflow is not the method's fault."""
+
+_MOST_VECTORS = 64
+_SPARE_BYTES = 2**20
+"""A message of named arrays may be as large as `_MOST_VECTORS` vectors of parameters, plus this many bytes."""
 
 
 @final
@@ -25,12 +33,17 @@ class Method:
     Attributes:
         plugin: the wrapper that holds the copy and saves its state.
         composes_messages: whether the method's `send` decides what each receiver gets.
+        sends_any_arrays: whether it may also skip receivers, and choose the names, types and shapes of its arrays.
+        format: the form in which vectors are sent.
     """
 
-    def __init__(self, player: Participant, plan: ExchangePlan) -> None:
+    def __init__(self, player: Participant, plan: ExchangePlan, learner: Learner) -> None:
+        self._learner = learner
         self._name = player.name
         self.plugin = Plugin("exchange method", plan.settings.loaded)
         self.composes_messages = plan.server is None and hasattr(self.plugin.owner, "send")
+        self.sends_any_arrays = self.composes_messages and sends_any_arrays(self.plugin.owner)
+        self.format = self._chosen_format(player, plan)
 
     @property
     def gain(self) -> float:
@@ -56,15 +69,17 @@ class Method:
             PluginError: the method failed, or returned something else than such a vector.
         """
         own.flags.writeable = False
+        vectors = {sender: message.batch for sender, message in new.items() if self._has_vector(message.batch)}
         context = ExchangeContext(
             player=self._name,
             move=number,
             own=own,
             self_weight=self_weight,
-            received={sender: parameters_in(message.batch) for sender, message in new.items()},
+            received={sender: self.format.parameters_in(content) for sender, content in vectors.items()},
             weights={sender: player.senders[sender].alpha for sender in new},
-            numbers={sender: number_in(message.batch) for sender, message in new.items() if self.composes_messages},
+            numbers={sender: number_in(content) for sender, content in vectors.items() if self.composes_messages},
             rng=keyed_stream(*player.key, PURPOSES.index("weights"), number),
+            arrays={sender: arrays_in(message.batch) for sender, message in new.items() if sender not in vectors},
         )
         with np.errstate(over="ignore", invalid="ignore"):  # An attacker's values may overflow.
             result = np.asarray(self.plugin.call(self._name, number, context))
@@ -76,23 +91,67 @@ class Method:
             raise self.plugin.error(self._name, number, "it returned NaN or an infinity, expected finite parameters")
         return merged
 
-    def compose(
-        self, number: int, trained: Vector, receivers: tuple[Hashable, ...], space: Space
-    ) -> Mapping[Hashable, tuple[Vector, float]]:
-        """Returns the array and the number that the method sends to each receiver.
+    def compose(self, number: int, trained: Vector, receivers: tuple[Hashable, ...]) -> dict[Hashable, Batch]:
+        """Returns the content that the method sends to each receiver, without the receivers that it skips.
 
         Raises:
-            PluginError: the method failed, or a content does not fit `space`.
+            PluginError: the method failed, or composed a message that receivers would reject.
         """
+        contents = {}
         try:
-            contents: Mapping[Hashable, tuple[Vector, float]] = self.plugin.owner.send(trained, receivers)
+            messages = self.plugin.owner.send(trained, receivers)
             for one in receivers:
-                packed(space, *contents[one])
+                try:
+                    message = messages[one]
+                except KeyError:
+                    if self.sends_any_arrays:
+                        continue
+                    raise
+                contents[one] = self._content_of(number, message)
         except Exception as error:
             cause = f"its method send failed: {describe_exception(error)}"
             raise self.plugin.error(self._name, number, cause) from error
         return contents
 
+    def admit(self, content: Batch) -> None:
+        """Raises `BatchError` unless the method can merge a message."""
+        if len(content) != 1:
+            raise BatchError("size", f"got {len(content)} vectors of parameters, expected one")
+        if self._has_vector(content):
+            self._require_valid(self.format.parameters_in(content))
+        if hasattr(self.plugin.owner, "accepts_message"):
+            require_accepted(self.plugin.owner.accepts_message, content, self._learner.size)
+
+    def _require_valid(self, vector: Vector) -> None:
+        if self.composes_messages and np.isfinite(vector).all():  # The vector need not be a model's parameters.
+            return
+        fault = self._learner.fault(vector)
+        if fault is not None:
+            raise BatchError(fault, "got parameters that the model cannot have")
+
+    def _has_vector(self, content: Batch) -> bool:
+        return not self.sends_any_arrays or PARAMETERS in content.space
+
+    def _content_of(self, number: int, message: Any) -> Batch:
+        space = self.format.space
+        if not isinstance(message, Mapping):
+            return self.format.pack(number, *message)
+        if not isinstance(space, OpenSpace):
+            raise ValueError("it returned named arrays, expected a vector and a number; remove `sends_vectors`")
+        return space.pack(message)
+
+    def _chosen_format(self, player: Participant, plan: ExchangePlan) -> VectorFormat:
+        learner = self._learner
+        if plan.settings.bits is not None:
+            return EightBits(learner, player.key, numbered=self.composes_messages)
+        space = payload_space(learner.size, learner.dtype, numbered=self.composes_messages)
+        if self.sends_any_arrays:
+            space = OpenSpace(space.variables, _MOST_VECTORS * space.row_bytes + _SPARE_BYTES)
+        return FullPrecision(space)
+
 
 def _has_moderate_values(context: ExchangeContext) -> bool:
-    return all(np.abs(values).max() < _HUGE for values in (context.own, *context.received.values()))
+    inputs = [context.own, *context.received.values()]
+    for arrays in context.arrays.values():
+        inputs += [values for values in arrays.values() if values.dtype.kind == "f"]
+    return all(float(np.abs(values).max(initial=0)) < _HUGE for values in inputs)

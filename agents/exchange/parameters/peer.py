@@ -11,6 +11,7 @@ from ....games import Batch
 from ....games.exchange.context import Vector
 from ...forecast import Forecast, Work
 from ...sender import Move
+from ..contents import supplying
 from ..interface import Participant
 from .base import ParameterExchanger
 
@@ -39,23 +40,25 @@ class Peer(ParameterExchanger):
         if self.method.skips_offline:
             receivers = tuple(one for one in receivers if one not in player.offline)
         if not self.method.composes_messages:
-            return self._send(number, self._same_for_all(receivers, trained))
-        contents = self.method.compose(number, trained, receivers, self.space)
-        return self._send(number, [((one,), self._content(*contents[one])) for one in receivers])
+            return self._send(number, self._same_for_all(number, receivers, trained))
+        contents = self.method.compose(number, trained, receivers)
+        return self._send(number, [((one,), supplying(content)) for one, content in contents.items()])
 
     def answer(self, player: Participant, asker: Hashable) -> None:
         """Gives no answer, because peers only push."""
 
     def admit(self, content: Batch) -> None:
-        """Rejects parameters that the method cannot merge."""
-        self._require_parameters(content)
+        """Rejects a message that the method cannot merge."""
+        self.method.admit(content)
 
     def next_work(self, player: Participant) -> Work:
         """Returns the work of one local training."""
         return Work(examples=self.local.learner.examples)
 
     def forecast(self, player: Participant) -> Forecast:
-        """Returns the receivers and sizes of all later messages."""
+        """Returns the receivers and sizes of all later messages, unless the method chooses them."""
+        if self.method.sends_any_arrays:
+            return Forecast(self.next_work(player))
         return replace(self._sending_forecast(player), skips_offline=self.method.skips_offline)
 
     def _merged(self, player: Participant, number: int, own: Vector) -> Vector:

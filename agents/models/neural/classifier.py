@@ -17,6 +17,7 @@ from ....topology._support.ignored import warn_caller
 from ..classifiers import Inputs
 from ..protocol import Array, Source, State, took_step
 from ..sampling import allocate
+from .adapting.local_sgd import LocalSGD
 from .adapting.outputs import logits_in
 from .adapting.rehearsal import changed_buffers, copied_buffers, rehearse
 from .adapting.switching import ModeSwitch
@@ -179,25 +180,16 @@ class TorchClassifier:
             if len(rows)
         ]
         inputs, classes, _ = self.inputs.examples(parts)
-        trained = self._trainable()
-        anchors = [(parameter, parameter.detach().clone()) for parameter in trained if proximal]
-        fused = self._device.type in ("cpu", "cuda")
-        optimizer = torch.optim.SGD(trained, rate, momentum, weight_decay=weight_decay, fused=fused)
-        if momentum:  # The fused optimiser fails if a parameter gets its first gradient in a later step.
-            for parameter in trained:
-                optimizer.state[parameter]["momentum_buffer"] = torch.zeros_like(parameter)
+        optimizer = LocalSGD(
+            self._trainable(), rate=rate, momentum=momentum, weight_decay=weight_decay, proximal=proximal
+        )
         constants = self.constants()
         with self._mode.training(), global_seed(int(rng.integers(2**63)), self._device), torch.enable_grad():
             for step, rows in enumerate(np.split(positions, np.cumsum([len(batch) for batch in batches])[:-1])):
                 took_step(step, len(batches))
                 targets = torch.from_numpy(classes[rows]).to(self._device)
                 functional.cross_entropy(self._logits(inputs[rows]), targets).backward()  # type: ignore[no-untyped-call]
-                for parameter, anchor in anchors:
-                    if parameter.grad is None:
-                        parameter.grad = torch.zeros_like(parameter)
-                    parameter.grad.add_(parameter.detach() - anchor, alpha=proximal)
                 optimizer.step()
-                optimizer.zero_grad()
         if changed := changed_buffers(self.network, constants):
             warn_caller(
                 f"training changed the buffer {min(changed)}, which is not exchanged because it stayed constant in "

@@ -6,6 +6,7 @@ import math
 import zlib
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from functools import lru_cache
 from importlib.metadata import version
 from pathlib import Path
 from typing import Any, Literal, get_args
@@ -108,8 +109,13 @@ def load_mnist_format(
     and R. Vollgraf, Fashion-MNIST: a novel image dataset for benchmarking machine learning algorithms, 2017.
     """
     check_binarize(binarize)
-    images, labels = read_mnist_format(name, root=root, part=part, base_url=base_url)
-    levels = _reduced(images, crop, size)
+    paths = _idx_files(name, root, part, base_url)
+    if isinstance(size, int) and isinstance(crop, int):
+        checksums = tuple(map(_checksum, paths))
+        levels, labels = (array.copy() for array in _downsampled(paths, checksums, part, crop, size))
+    else:
+        images, labels = _read_idx_files(paths, part)
+        levels = _reduced(images, crop, size)
     if binarize is None:
         return byte_dataset(name, levels, labels)
     return image_dataset(name, shades(levels, 255, binarize), labels)
@@ -119,13 +125,40 @@ def read_mnist_format(
     name: str, *, root: str | Path | None = None, part: _MnistPart = "all", base_url: str | None = None
 ) -> tuple[NDArray[np.uint8], NDArray[np.uint8]]:
     """Returns the images as bytes, `[n, rows, columns]`, and the labels 0 to 9, `[n]`; see `load_mnist_format`."""
+    return _read_idx_files(_idx_files(name, root, part, base_url), part)
+
+
+@lru_cache(maxsize=4, typed=True)
+def _downsampled(
+    paths: tuple[Path, ...], checksums: tuple[int, ...], part: _MnistPart, crop: int, size: int
+) -> tuple[NDArray[np.uint8], NDArray[np.uint8]]:
+    """Returns small images and their labels, which each trial of a study would otherwise compute for a second.
+
+    The `checksums` of the files are only a part of the cache's key, so that a changed file is read again.
+    """
+    images, labels = _read_idx_files(paths, part)
+    return _reduced(images, crop, size), labels
+
+
+def _checksum(path: Path) -> int:
+    try:
+        return zlib.crc32(path.read_bytes())
+    except OSError as error:
+        raise unreadable(path, error) from error
+
+
+def _idx_files(name: str, root: str | Path | None, part: _MnistPart, base_url: str | None) -> tuple[Path, ...]:
+    """Finds or downloads the files of a part. Each file of images is followed by its file of labels."""
     require_name("data set in MNIST's format,", name, PUBLISHED)
     require_name("part", part, get_args(_MnistPart))
     stems = {"test": _TEST, "all": _TRAIN + _TEST}.get(part, _TRAIN)
     published = PUBLISHED[name]
     checksums = {f"{stem}.gz": f"md5:{published.md5[stem]}" for stem in stems}
     url = published.url if base_url is None else base_url
-    paths = locate(name, checksums, url, root=root, folders=[_SYSTEM / name], remedy=published.remedy)
+    return tuple(locate(name, checksums, url, root=root, folders=[_SYSTEM / name], remedy=published.remedy))
+
+
+def _read_idx_files(paths: Sequence[Path], part: _MnistPart) -> tuple[NDArray[np.uint8], NDArray[np.uint8]]:
     pairs = [_read_pair(paths[k], paths[k + 1]) for k in range(0, len(paths), 2)]
     if len({images.shape[1:] for images, _ in pairs}) > 1:
         sizes = [f"{images.shape[1:]} in {path}" for (images, _), path in zip(pairs, paths[::2], strict=True)]

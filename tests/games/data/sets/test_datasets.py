@@ -623,3 +623,10 @@ def test_fit_and_validation_divide_the_training_rows(places: Path) -> None:
     root = write(places / "own", tiny())
     train, fit, validation = (load_mnist_format("mnist", root=root, part=p) for p in ("train", "fit", "validation"))
     assert (fit.batch, validation.batch) == (train.batch.select(slice(5)), train.batch.select(slice(5, 6)))
+
+
+def test_downsampled_images_are_read_again_when_their_file_changes(places: Path) -> None:
+    def load(seed: int) -> Any:
+        return load_mnist_format("mnist", root=write(places / "own", tiny(seed), packed=False), size=2).batch
+
+    assert load(0) == load(0) != load(1)

@@ -258,6 +258,10 @@ class Mailbox:
         with self._lock:
             return any(held and held[0].sequence > self._read_up_to[j] for j, held in self._received.items())
 
+    def unread(self) -> dict[Hashable, Received]:
+        """Returns what `take_unread` would return, and changes nothing."""
+        return {j: held[0] for j, held in self.read().items() if held[0].sequence > self._read_up_to[j]}
+
     def take_unread(self) -> dict[Hashable, Received]:
         """Returns each sender's newest message if no move has used it, and marks these messages as used."""
         before = dict(self._read_up_to)

@@ -574,7 +574,7 @@ def class_shares_among(parts: Sequence[Batch], label: str) -> Array:
 
 
 def _labelled_rows(spec: PlayerSpec) -> LabelledRows | None:
-    if spec.exchange is None or spec.private is not None:
+    if spec.exchange is None or spec.exchange.forwards or spec.private is not None:
         return None
     label = personal_label(spec)
     held = {variable.name: variable for part in spec.parts for variable in part.space}

@@ -57,8 +57,8 @@ class Host:
         self._blueprints = [{blueprint.name: blueprint for blueprint in row} for row in blueprints_by_graph]
         self._placements = Placements(blueprints_by_graph.__getitem__, absent)
         self._absent, self._positions = absent, positions
-        self._of_rows = all(blueprint.plan is None for blueprint in blueprints_by_graph[graph_index])
         self._names = {position: name for name, position in positions.items()}
+        self._reader: Player | None = None  # Any player can read the messages for the archive.
         self.graph_index = graph_index
         self.players: dict[Hashable, Player] = {
             blueprint.name: self._place(blueprint.build(), graph_index)
@@ -150,8 +150,13 @@ class Host:
             with self._counting:  # local and remote deliveries are counted in two threads
                 self.sent[envelope.sender] += 1
                 self.bytes[envelope.sender] += size
-            if self._of_rows:
-                self.record(envelope.sender, envelope.listener, envelope.message)
+            self.record_delivery(envelope.listener, envelope.message)
+
+    def record_delivery(self, listener: Hashable, message: Message) -> None:
+        """Adds the rows that a delivered message discloses to the archive, if there is one."""
+        reader = self._reader
+        if reader is not None and (rows := reader.exchanger.disclosed(reader, message)) is not None:
+            self.record(message.sender, listener, rows)
 
     def record(self, sender: Hashable, listener: Hashable, message: Message) -> None:
         """Adds rows that a player has disclosed to the archive, if there is one."""
@@ -191,6 +196,8 @@ class Host:
         """Gives a player its neighbours and receivers in the graph with the given index, and returns the player."""
         self._placements.at(graph_index)[player.name].apply(player, graph_index)
         player.audited = self._archive is not None
+        if player.audited:
+            self._reader = player
         return player
 
     # --- checkpoints ----------------------------------------------------------------------------------------------

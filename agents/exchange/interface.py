@@ -17,7 +17,7 @@ from ..messages import Message
 from ..models.protocol import GenerativeModel, Source, State
 from ..sender import Move, Speaker
 from ..streams import PlayerStreams
-from ..weighting.rules import Weighting
+from ..weighting.rules import Weighting, Weights
 
 ReceivedRows: TypeAlias = Mapping[Hashable, Sequence[Received]]
 """The messages of each sender that hold rows to train on, newest first."""
@@ -30,13 +30,15 @@ class Exchanger(ABC):
     of a large game to the garbage collector.
 
     Attributes:
-        sends_rows: whether messages hold synthetic rows. If not, an audit examines `Move.revealed` instead.
+        sends_rows: whether messages are batches of synthetic rows, as in the game.
+        forwards: whether the method collects the rows or generators of other players; see `collected_rows`.
         serves: whether this is a server, which is not measured as a player.
         speaker: the sender of the messages.
         network: the personal model that is trained during play, or None.
     """
 
     sends_rows: ClassVar[bool]
+    forwards: ClassVar[bool] = False
     serves: ClassVar[bool] = False
     speaker: Speaker
     network: Any = None
@@ -68,6 +70,17 @@ class Exchanger(ABC):
     @abstractmethod
     def received_rows(self, player: "Participant", mailbox: Mailbox, commit: bool) -> ReceivedRows:
         """Returns the received rows from which a model may learn. Without `commit`, the call changes nothing."""
+
+    def collected_rows(self, player: "Participant") -> Weights | None:
+        """Returns the weighted rows of a personal model, or None if they are in the mailbox. It changes nothing."""
+        return None
+
+    def disclosed(self, player: "Participant", message: Message) -> Message | None:
+        """Returns the rows that an audit archives for a delivery, in addition to those of `Move.revealed`.
+
+        `player` need not be the sender or the receiver, because all players of a game read messages alike.
+        """
+        return message if self.sends_rows else None
 
     @abstractmethod
     def next_work(self, player: "Participant") -> Work:

@@ -16,6 +16,7 @@ from ...games.privacy import PrivacyError
 from ...topology._support.ignored import warn_caller
 from ..models.protocol import HasParameters
 from ..plugins import Plugin
+from .forwarding.requirements import require_forwarding
 
 _Shapes: TypeAlias = dict[str, tuple[int, ...]]
 """The shape of each parameter of a model, by name."""
@@ -77,6 +78,8 @@ class ExchangePlan:
         settings = next(iter(specs.values())).exchange
         if settings is None:
             return None
+        if settings.forwards:
+            return ExchangePlan(settings, None)
         network = next(filter(None, map(SharedNetwork.of, specs.values())), None)
         attacked = any(spec.conduct is not None for spec in specs.values())
         if not settings.has_server:
@@ -127,6 +130,9 @@ def require_exchange(game: Game) -> None:
         PrivacyError: a player with a privacy budget would send parameters that were trained without noise.
     """
     if (plan := plan_of(game)) is None:
+        return
+    if plan.settings.forwards:
+        require_forwarding(game, plan.settings)
         return
     _require_roundable(plan.settings)
     known: dict[Any, _Shapes] = {}

@@ -19,7 +19,7 @@ def review_personal_settings(game: Game) -> dict[str, str | None]:
     for spec in game.specs.values():
         if spec.personal is not None:
             remedies |= _remedies(spec.personal)
-    if game.exchange is None:
+    if game.exchange is None or game.exchange.forwards:
         return dict.fromkeys(remedies)
     return {
         key: f"{key} has no effect on the model that the exchange {game.exchange.name!r} trains; {remedy}"

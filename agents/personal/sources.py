@@ -32,8 +32,10 @@ def weighted_sources(player: Player, model: PersonalModel) -> list[Source]:
     Learned weights depend on the exact private rows. They are used for the personal model alone and are not kept, so
     they cost no privacy budget.
     """
-    received = player.exchanger.received_rows(player, player.mailbox.with_retained(), commit=False)
-    weights = Weights(*mixture_weights(player, received, commit=False))
+    weights = player.exchanger.collected_rows(player)
+    if weights is None:
+        received = player.exchanger.received_rows(player, player.mailbox.with_retained(), commit=False)
+        weights = Weights(*mixture_weights(player, received, commit=False))
     if learns_weights(player) and weights.heard:
         weights = _learned(player, model, weights)
     return mixture_sources(player, weights.own, weights.heard, commit=False)

@@ -49,7 +49,7 @@ def train_personal(player: Player, *, alone: bool = False) -> PersonalModel:
     new_model = partial(_new_model, player, int(rng.integers(2**31)))
     model = new_model()
     with nullcontext() if player.threads is None else limited_threads(player.threads):
-        if not exchanger.sends_rows and not alone:
+        if not (exchanger.sends_rows or exchanger.forwards or alone):
             return _fine_tuned(player, model, rng)
         sources = own_sources(player.data, 1.0) if alone else _own_and_received(player, model, rng)
         _fit(player, model, _prepared(player, model, sources), new_model, rng)

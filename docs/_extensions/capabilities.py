@@ -26,8 +26,9 @@ names the settings that make the run work.
 schedule refuses it in Python too. |
 
 By default, `ray` [chooses simulated time](cluster.md#which-clock-and-how-many-machines) for the features in the table \
-that need it. The last four columns give the best result that any engine has with that exchange or graph. \
-`gossip-learning` and `push-sum` have the column of `d-psgd`, and `fedavg` needs synchronous play. \
+that need it. The last five columns give the best result that any engine has with that exchange or graph. \
+`gossip-learning` and `push-sum` have the column of `d-psgd`, `flooding` has that of `relay`, \
+and `fedavg` needs synchronous play. \
 The exchange `data` supports every feature, and graphs of arrays need `fleet`. Only they support `model.start=common`. \
 Conditions \
 on the data and the models are checked when the game is built: `fleet` needs one exponential family for all players, \
@@ -40,7 +41,7 @@ _BEST_FIRST = ["yes", "warns", "no*", "no"]
 def page() -> str:
     """Returns the text of the page."""
     engines = _engines()
-    others = {f"exchange `{name}`": {"exchange": name} for name in ("d-psgd", "parameters", "fedavg")}
+    others = {f"exchange `{name}`": {"exchange": name} for name in ("d-psgd", "parameters", "fedavg", "relay")}
     others["graph of arrays"] = {"graph": "arrays"}
     setups = [setup for modes in engines.values() for setup in modes]
     rows = [["feature", *engines, *others]]

@@ -1,1 +1,1 @@
-"""The methods by which players exchange parameters instead of synthetic rows. They are the baselines of the game."""
+"""The baselines of the game, in which players merge parameters, or forward rows or generators."""

@@ -5,14 +5,18 @@ from typing import Any
 
 from .dpsgd import DPSGD
 from .fedavg import FedAvg
+from .flooding import Flooding
 from .gossip_learning import GossipLearning
 from .push_sum import PushSum
+from .relay import Relay
 
 METHODS: Mapping[str, Callable[..., Any]] = {
     "d-psgd": DPSGD,
     "fedavg": FedAvg,
+    "flooding": Flooding,
     "gossip-learning": GossipLearning,
     "parameters": DPSGD,
     "push-sum": PushSum,
+    "relay": Relay,
 }
 """The built-in methods by name. `parameters` is D-PSGD with a constant step; see `Exchange.is_plain`."""

@@ -40,9 +40,12 @@ class Exchange:
     Metrics refer to the merged parameters. If the players have a personal network, they train it by SGD, from common
     initial weights. Otherwise they train their generative models, by one call of `learn`.
 
+    The methods `relay` and `flooding` merge nothing, and take only `options`. Each player fits its generator once. They
+    forward its rows or the generator itself, and personal models learn from these as they do in the game.
+
     Arguments:
-        method: `d-psgd`, `gossip-learning`, `push-sum`, `fedavg`, `parameters`, or your own function, object or class,
-            which gets an `ExchangeContext`.
+        method: `d-psgd`, `gossip-learning`, `push-sum`, `fedavg`, `parameters`, `relay`, `flooding`, or your own
+            function, object or class, which gets an `ExchangeContext`.
         options: keyword arguments of the method, such as `fraction` or `aggregation`.
         rate: the learning rate of a personal network, by default 0.03. For other models it is the share of the way
             towards the result of `learn` that a move goes, by default 1. With 0 there is no local training.
@@ -89,6 +92,8 @@ class Exchange:
             check_reference(_ROLE, self._reference, METHODS)
         else:
             load_plugin(_ROLE, self.method, options=self.options)
+        if self.forwards:
+            self._refuse_training()
         require_count("batch of the exchange is", self.batch, error=ExchangeError)
         if self.steps is not None:
             require_count("steps of the exchange are", self.steps, error=ExchangeError)
@@ -144,6 +149,11 @@ class Exchange:
         return bool(getattr(self.loaded, "server", False))
 
     @property
+    def forwards(self) -> str | None:
+        """What the method forwards, `rows` or `generators`, or None if it merges parameters."""
+        return getattr(METHODS.get(self.name), "forwards", None)
+
+    @property
     def is_plain(self) -> bool:
         """Whether the method is `parameters` or `fedavg`, which adapt none of the players' other settings.
 
@@ -151,6 +161,20 @@ class Exchange:
         """
         return self.name in ("parameters", "fedavg")
 
+    def _refuse_training(self) -> None:
+        for one in fields(self):
+            if one.kw_only and getattr(self, one.name) != one.default:
+                raise ExchangeError(
+                    f"the option {one.name} applies to an exchange of parameters, but {self.name!r} forwards "
+                    f"{self.forwards}; leave it out, and see model.personal.options and gossip.encoding"
+                )
+
     @property
     def _reference(self) -> Mapping[str, Any] | None:
         return {"kind": self.method, "options": dict(self.options)} if isinstance(self.method, str) else None
+
+
+def merges_parameters(given: Any) -> bool:
+    """Returns whether a value of `play.exchange` merges parameters. If not, personal models learn from rows."""
+    exchange = Exchange.of(given)
+    return exchange is not None and not exchange.forwards

@@ -155,7 +155,12 @@ def audit_batches(
     if max_distance < 1:
         raise ValueError(f"max_distance is {max_distance}, expected at least 1, which audits direct receivers")
     notes = list(privacy_caveats(game))
-    if experiment.play.exchange != "data":
+    if game.exchange is not None and game.exchange.forwards:
+        notes.append(
+            f"Players forwarded the {game.exchange.forwards} of other players. The attacks use only rows from the "
+            "archived messages, which mix several owners, so a receiver can learn at least as much."
+        )
+    elif experiment.play.exchange != "data":
         notes.append(
             "Players shared their parameters. The attacks use only rows that can be generated from these parameters, "
             "so the parameters leak at least as much."

@@ -241,6 +241,7 @@ def runner_uses(runner: str, key: str) -> bool:
 _OF_RUNS = RUN_FEATURES.keys() - FEATURES.keys() - {"no parameters"}
 _PEER_SAMPLING = {"gossip.fan_out", "gossip.order"}
 _OF_ROWS = {name for name in FEATURES if name.startswith("gossip.")} | {"rounding"}
+_FORWARDING = _PEER_SAMPLING | {"gossip.encoding", "rounding", "gossip.balanced", "no parameters"}
 _CHANGING = {name for name in RUN_FEATURES if name.startswith("changes.")}
 
 
@@ -260,6 +261,7 @@ EXCHANGE_SUPPORT: dict[str, Support] = {
     **{name: _of_parameters(name, _PEER_SAMPLING) for name in ("d-psgd", "gossip-learning", "push-sum")},
     "parameters": _of_parameters("parameters"),
     "fedavg": _with_server("fedavg"),
+    **{name: _of_parameters(name, _FORWARDING) for name in ("relay", "flooding")},
 }
 """The support of each exchange method. The exchange of rows is the game itself, so it supports every feature."""
 

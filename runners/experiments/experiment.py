@@ -133,7 +133,7 @@ class Experiment(Section):
             return value
         from .sections.data.media_tables import lists_only_media  # Other experiments load without the table readers.
 
-        if _exchange_of(value) != "data":
+        if _exchange_of(value) not in ("data", "relay"):
             return {**value, "model": {**model, "kind": "naive-bayes"}}
         has_tree_options = bool(model.get("options"))
         if not has_tree_options and lists_only_media(without_versions(value)["data"]):

@@ -104,7 +104,7 @@ def model_factories(
     factories = []
     find = kind_finder(experiment)
     exchange = Exchange.of(experiment.play.exchange)
-    common = exchange is not None and not exchange.is_plain
+    common = exchange is not None and not exchange.is_plain and not exchange.forwards
     bounds_of = public_bounds if DataRule.BOUNDS_IN_FILE_UNITS in experiment.data.rules else unconverted_bounds
     for k, dataset in datasets.items():
         own = overrides.get(players[k], {})

@@ -55,7 +55,9 @@ def _played(outcome: Outcome) -> list[str]:
         return sentences
     specs = game.specs.values()
     sentences.append(f"The players' models: {', '.join(sorted(set(map(_model_name, specs))))}.")
-    if any(spec.exchange is not None for spec in specs):
+    if game.exchange is not None and game.exchange.forwards:
+        sentences.append(f"The players fit their generators once, and forward {game.exchange.forwards}.")
+    elif game.exchange is not None:
         sentences.append("The players exchange parameters instead of rows.")
     if personal := {spec.personal.name for spec in specs if isinstance(spec.personal, Personal)}:
         sentences.append(f"Test metrics and gains describe the personal models: {', '.join(sorted(personal))}.")

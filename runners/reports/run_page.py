@@ -130,6 +130,8 @@ def _played(view: Run) -> list[str]:
     if (exchange := Exchange.of(plan.play.exchange)) is not None:
         route = "with a server, and not along the graph" if exchange.name == "fedavg" else "instead of rows"
         learns = f"The players exchange parameters {route} ({exchange.name})."
+        if exchange.forwards:
+            learns = f"Each player fits its model, {model}, once, and forwards {exchange.forwards} ({exchange.name})."
     end = float(view.times[-1]) if view.ended and len(view.times) else None
     length = length_text(plan.play, view.clock, end)
     return [
@@ -138,7 +140,7 @@ def _played(view: Run) -> list[str]:
         f"Played on the runner {plan.play.runner} with seed {plan.seed}, for {length}.",
         *(
             [_PERSONAL]
-            if exchange is None
+            if (exchange is None or exchange.forwards)
             and (plan.model.personal.kind or any(own.get("personal") for own in plan.model.players.values()))
             else []
         ),

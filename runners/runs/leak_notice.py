@@ -3,6 +3,7 @@
 from collections.abc import Hashable
 
 from ...games import Game
+from ...games.exchange.settings import merges_parameters
 from ..experiments.experiment import Experiment
 
 FEWEST_ROWS_PER_VALUE = 2
@@ -13,7 +14,7 @@ def leak_notes(experiment: Experiment, game: Game) -> list[str]:
     """Returns a list with one line if senders without a privacy budget have few private rows for the size of a row."""
     data = experiment.data
     has_private_rows = data.source != "synthetic" and not (data.pool or data.distil)
-    if not has_private_rows or game.exchange is not None:
+    if not has_private_rows or merges_parameters(game.exchange):
         return []
     exposed = [player for player in game.players if _is_exposed(game, player)]
     if not exposed:

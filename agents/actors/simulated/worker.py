@@ -188,8 +188,7 @@ class Worker:
         if isinstance(step, ReceiveStep):
             assert message is not None  # The queue holds the step back until then.
             player.receive(message, step.in_transit)
-            if player.audited and player.sends_rows:
-                self._host.record(message.sender, player.name, message)
+            self._host.record_delivery(player.name, message)
         elif isinstance(step, MoveStep):
             return self._move(order, step, player)
         elif isinstance(step, AnswerStep):

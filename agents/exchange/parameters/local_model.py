@@ -7,7 +7,6 @@ from typing import Any, final
 import numpy as np
 
 from ....games import Batch, PlayerSpec
-from ....games.adversaries import Occasion, Poisoner
 from ....games.exchange.context import Vector
 from ....topology._support.ignored import warn_caller
 from ...deferred_calls import call_model
@@ -16,6 +15,7 @@ from ...models.sampling import own_sources
 from ...streams import PURPOSES, keyed_stream
 from ..interface import Participant
 from ..plan import ExchangePlan, SharedNetwork
+from ..poisoning import training_rows
 from .fine_tuning import mixed_with_own_rows
 from .learners import Learner, ModelLearner, NetworkLearner
 
@@ -38,7 +38,7 @@ class LocalModel:
         self._spec = player.spec
         self._streams = player.streams
         self._plan = plan
-        self._sources = own_sources(_training_rows(player), 1.0)
+        self._sources = own_sources(training_rows(player), 1.0)
         self._training: tuple[Vector, Callable[[], Vector]] | None = None
         self._exposed = False  # Whether the training may have started from an attacker's parameters.
         self.network: Any = None
@@ -134,18 +134,6 @@ class LocalModel:
             "the cause is the attack, or a learning rate that is too high",
             UserWarning,
         )
-
-
-def _training_rows(player: Participant) -> Sequence[Batch]:
-    """Returns the private rows. An attack that alters rows is applied to these, because the messages hold none."""
-    attack = player.spec.conduct
-    if not isinstance(attack, Poisoner):
-        return player.data
-    return [_poisoned(part, attack, player.streams["conduct"]) for part in player.data]
-
-
-def _poisoned(rows: Batch, attack: Poisoner, rng: np.random.Generator) -> Batch:
-    return attack(Occasion(lambda _: rows, len(rows), rows.space, 0, 0, (), None, rng)).batch
 
 
 def _network(spec: PlayerSpec, common: SharedNetwork, seed: int) -> Any:

@@ -88,9 +88,10 @@ class LocalExecutor:
     def deliver(self, deliveries: Iterable[Delivery]) -> None:
         """Lets players receive messages."""
         for sender, receiver, message, in_transit in deliveries:
-            self.nodes[receiver].receive(message, in_transit)
-            if self.on_delivery is not None and self.nodes[sender].sends_rows:
-                self.on_delivery(sender, receiver, message)
+            player = self.nodes[receiver]
+            player.receive(message, in_transit)
+            if self.on_delivery is not None and (rows := player.exchanger.disclosed(player, message)) is not None:
+                self.on_delivery(sender, receiver, rows)
 
     def connect(self, name: Hashable, connection: Connection, graph: int) -> None:
         """Gives a player its edges in another graph."""

@@ -133,11 +133,12 @@ def _withdrawn(reference: Reference, reason: str) -> Reference:
 
 
 def _of_quality(reference: Reference, exchange: Exchange) -> Reference:
-    """Returns the reference of a run in which players exchange parameters, and so do not seek the game's equilibrium.
+    """Returns the reference of a run of a baseline, whose players do not seek the game's equilibrium.
 
     The records of `parameters` and `fedavg` keep their distance from it, which released programs read.
     """
-    reason = f"the players exchanged parameters by the method {exchange.name!r}, so their models are judged by quality"
+    action = f"forwarded {exchange.forwards}" if exchange.forwards else "exchanged parameters"
+    reason = f"the players {action} by the method {exchange.name!r}, so their models are judged by quality"
     withdrawn = replace(_withdrawn(reference, reason), kind="quality")
     game = cast("Game", reference.game)
     released = exchange.is_plain and exchange == Exchange(exchange.name) and not reference.changing

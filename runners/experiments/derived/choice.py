@@ -8,6 +8,7 @@ from typing import Any
 from ....agents import GeneratorWithClassifier
 from ....games import PlayerSpec
 from ....games.data.reading_rules import DataRule
+from ....games.exchange.settings import merges_parameters
 from ....games.model_traits import ModelFactory
 from ....games.personal import Personal
 from ....topology.formats.assembly import plain_name
@@ -122,7 +123,7 @@ def _has_one_black_box(spec: PlayerSpec) -> bool:
 
 
 def _needs_few_exchanges(experiment: Experiment) -> bool:
-    if experiment.play.exchange != "data" or experiment.play.runner not in _ENGINES:
+    if merges_parameters(experiment.play.exchange) or experiment.play.runner not in _ENGINES:
         return False
     all_tags = tags_in(experiment)
     built_for_default_length = experiment.data.distil or any(tags.privacy == "steps" for tags in all_tags)

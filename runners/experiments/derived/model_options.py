@@ -4,6 +4,7 @@ from collections.abc import Hashable, Iterable, Mapping
 from typing import Any, TypeAlias
 
 from ....games import PlayerSpec
+from ....games.exchange.settings import merges_parameters
 from ....games.model_traits import ModelFactory, members_below
 from ....games.personal import NETWORKS
 from ..experiment import Experiment, left_out
@@ -40,7 +41,7 @@ def personal_options(experiment: Experiment, generator_options: Options) -> Opti
         return {}
     if any(own.get("personal") for own in experiment.model.players.values()):
         return {}
-    if experiment.data.where != "driver" and experiment.play.exchange != "data":
+    if experiment.data.where != "driver" and merges_parameters(experiment.play.exchange):
         return {}  # The players have already summarised their rows, without the moments that an exchange needs.
     return {"standardise": True}
 

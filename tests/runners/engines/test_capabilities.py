@@ -116,10 +116,13 @@ EXAMPLES = {
 
 NEED_THE_GAME = {"rounding", "private curve", "many measured", "no parameters"}
 
+FORWARDING = ("relay", "flooding")
+
 SETUPS = [
     *([f"play.runner={runner}", f"play.mode={mode}"] for runner, modes in ENGINE_SUPPORT.items() for mode in modes),
     *(["play.runner=ray", f"play.clock={clock}"] for clock in ("simulated", "real")),
-    *([f"play.exchange={exchange}"] for exchange in EXCHANGE_SUPPORT),
+    *([f"play.exchange={exchange}"] for exchange in EXCHANGE_SUPPORT if exchange not in FORWARDING),
+    *([f"play.exchange={exchange}", "model.personal.kind=same"] for exchange in FORWARDING),
 ]
 
 

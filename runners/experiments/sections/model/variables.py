@@ -9,6 +9,7 @@ import numpy as np
 from .....games import Dataset, Space, Variable
 from .....games.data.errors import abridged
 from .....games.data.reading_rules import DataRule
+from .....games.exchange.settings import merges_parameters
 from .....games.privacy import PrivacyWarning
 from .....topology import require_name
 from .....topology._support.ignored import warn_caller
@@ -145,7 +146,7 @@ def _empty_variables(part: Part) -> set[str]:
 
 
 def _averages_generators(experiment: Experiment) -> bool:
-    return experiment.play.exchange != "data" and experiment.model.personal.kind in (None, "same")
+    return merges_parameters(experiment.play.exchange) and experiment.model.personal.kind in (None, "same")
 
 
 def _sends_listed_variables(

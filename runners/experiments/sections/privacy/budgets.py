@@ -10,6 +10,7 @@ from .....agents.models.accounting import PrivacyPlan
 from .....games import PlayerSpec, Privacy
 from .....games.data.registry import DATA_SETS
 from .....games.data.tables.schema import Schema
+from .....games.exchange.settings import merges_parameters
 from .....topology import self_weights
 from ...conditions import require_budgets
 from ...experiment import Experiment, ExperimentError
@@ -65,10 +66,11 @@ def private_learning(
     public_gaps = experiment.data.sources <= DATA_SETS.keys()  # the gaps of built-in data sets are not private
     public_gaps &= not (reads_own_census(experiment) and is_declared(experiment))
     public_gaps &= not is_blind(experiment)
+    fits_once = experiment.play.exchange != "data" and not merges_parameters(experiment.play.exchange)
     arguments = {}
     for k in learners:
         weight = float(weights[players[k]]) if experiment.play.exchange == "data" else 1.0
-        calls = [*first, (weight, experiment.play.moves)] if weight > 0 else [(1.0, 1)]
+        calls = [*first, (weight, experiment.play.moves)] if weight > 0 and not fits_once else [(1.0, 1)]
         arguments[k] = {"privacy": budgets[players[k]], "plan": PrivacyPlan(rows[k], tuple(calls), public_gaps)}
     return arguments
 

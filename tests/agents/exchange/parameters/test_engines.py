@@ -11,6 +11,7 @@ from nashgossip.runners.storage import CheckpointStore
 
 from ....trees import frozen
 from .games import METHODS, gaussians
+from .own_methods import Irregular
 
 SAMPLED = Exchange("fedavg", {"fraction": 0.5})
 ROUGH = Network(
@@ -26,7 +27,7 @@ def synchronous(game, moves, network=None, **options):
     return list(virtual(game, seed=0, moves=moves, network=network, mode="synchronous", **options))
 
 
-@pytest.mark.parametrize("exchange", [*METHODS, SAMPLED])
+@pytest.mark.parametrize("exchange", [*METHODS, SAMPLED, Irregular])
 @pytest.mark.parametrize("network", [Network(), Network(Duration("exponential", 1.0), link=Link(0.3), uplink=20.0)])
 def test_synchronous_virtual_equals_rounds(exchange, network):
     game = gaussians(exchange)
@@ -39,6 +40,7 @@ def test_synchronous_virtual_equals_rounds(exchange, network):
     ("exchange", "mode", "deadline"),
     [
         *((method, "asynchronous", None) for method in METHODS[:3]),
+        (Irregular, "asynchronous", None),
         ("d-psgd", "neighbours", 2.0),
         ("push-sum", "synchronous", 1.5),
         (SAMPLED, "synchronous", None),

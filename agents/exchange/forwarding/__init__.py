@@ -1,0 +1,1 @@
+"""The moves of the methods that forward first-generation rows or generators."""

@@ -1,0 +1,161 @@
+"""The move of a player that fits its generator once, and then forwards rows or generators."""
+
+from collections.abc import Hashable, Mapping
+from dataclasses import replace
+from functools import partial
+from typing import cast, final
+
+from ....games import Batch, BatchError, Variable
+from ....games.adversaries import Poisoner
+from ....games.exchange.arrays import OpenSpace, arrays_in
+from ....games.exchange.context import NUMBER
+from ....games.exchange.forwarding import Conventions, ForwardingContext, ForwardingMethod, identifier
+from ....games.model_traits import class_variable_of
+from ....games.player_spec import MAX_ROWS
+from ...deferred_calls import flush
+from ...edges import Edges
+from ...forecast import Forecast, Work
+from ...mailbox import Mailbox, Received
+from ...messages import Message
+from ...models.protocol import ModelError, Request, Source, State
+from ...models.sampling import own_sources
+from ...plugins import Plugin
+from ...sender import Move, Speaker
+from ...streams import PURPOSES, keyed_stream
+from ...weighting.rules import Weights
+from ..contents import require_accepted, supplying
+from ..interface import Exchanger, Participant, ReceivedRows
+from ..plan import ExchangePlan
+from ..poisoning import training_rows
+from ..rows.mixture import mixture_sources
+from ..rows.small_players import train_if_enough_rows
+from .generator import OwnGenerator
+from .parts import read_part
+
+_SPARE_BYTES = 2**26
+"""A message may be this much larger than the largest message of the game."""
+
+
+@final
+class Forwarder(Exchanger):
+    """Runs a `ForwardingMethod`, and provides what it has collected to the personal model."""
+
+    sends_rows = False
+    forwards = True
+
+    def __init__(self, player: Participant, plan: ExchangePlan) -> None:
+        spec = player.spec
+        model = player.model
+        self._plugin = Plugin("exchange method", plan.settings.loaded)
+        self._method = cast("ForwardingMethod", self._plugin.owner)
+        self._conventions = Conventions(
+            model.space, class_variable_of(model), spec.samples, spec.gossip.encoding, partial(read_part, model)
+        )
+        self._space = OpenSpace((Variable(NUMBER, "real"),), MAX_ROWS * model.space.row_bytes + _SPARE_BYTES)
+        self._has_generator = False
+        attack = None if isinstance(spec.conduct, Poisoner) else spec.conduct  # A poisoner alters its training rows.
+        sending = replace(spec, samples=1, conduct=attack, gossip=replace(spec.gossip, encoding="plain"))
+        self.speaker = Speaker(player.name, self._space, sending, player.mailbox, player.streams)
+
+    def learn(self, player: Participant, number: int, alone: bool) -> bool:
+        """Fits the generator in move 0, and stores the new messages.
+
+        A player with too few private rows fits its generator to the first rows that it collects, because measurements
+        need one. Nothing of that generator is sent.
+        """
+        if number == 0:
+            self._has_generator = _fit(player, number, own_sources(training_rows(player), 1.0))
+        context = self._context(player, number, player.mailbox.take_unread(), "memory")
+        self._plugin.call(player.name, number, context)
+        if self._has_generator or player.ready or not context.arrays:
+            return self._has_generator
+        return _fit(player, number, mixture_sources(player, 0.0, self.collected_rows(player).heard, commit=False))
+
+    def publish(self, player: Participant, number: int) -> Move:
+        """Sends the method's messages to the receivers that the gossip policy chooses."""
+        try:
+            messages = self._method.send(self._context(player, number, {}, "rounding"), self.speaker.receivers(number))
+            audiences = [((one,), supplying(self._space.pack(arrays))) for one, arrays in messages.items()]
+        except BatchError as error:  # The encoding cannot represent a generated value.
+            raise ModelError(str(player.name), number, str(error)) from error
+        return self.speaker.send(number, audiences, ())
+
+    def answer(self, player: Participant, asker: Hashable) -> None:
+        """Gives no answer, because the players only push."""
+
+    def admit(self, content: Batch) -> None:
+        """Rejects a message that the method cannot use."""
+        require_accepted(self._method.accepts_message, content, self._conventions)
+
+    def edges(self, of_graph: Edges) -> Edges:
+        """Returns the edges, all of which carry named arrays."""
+        return of_graph.carrying(self._space)
+
+    def received_rows(self, player: Participant, mailbox: Mailbox, commit: bool) -> ReceivedRows:
+        """Returns no rows, because the generator learns from none."""
+        return {}
+
+    def collected_rows(self, player: Participant) -> Weights:
+        """Returns the rows of each origin. They share the weight 1 − α_ii in proportion to their masses."""
+        collected = self._method.collected(self._context(player, player.moves, player.mailbox.unread(), "rows"))
+        own = player.self_weight
+        if not player.neighbours:  # A change of the graph has isolated the player, which keeps what it has collected.
+            own = min((edge.self_weight for edge in player.former.values()), default=own)
+        total = sum(one.mass for one in collected)
+        heard: dict[Hashable, tuple[float, list[Received]]] = {}
+        for k, (rows, mass, weights) in enumerate(collected):
+            heard["origin", k] = (1 - own) * mass / total, [Received(0, rows, player.moves, weights=weights)]
+        return Weights(own, heard)
+
+    def disclosed(self, player: Participant, message: Message) -> Message | None:
+        """Returns the rows that a valid message holds, or that its generators generate."""
+        try:
+            content = message.checked(self._space, 1)
+            self.admit(content)
+        except BatchError:
+            return None
+        rng = keyed_stream(player.key[0], identifier(message.sender), PURPOSES.index("inspect"), message.sequence)
+        rows = self._method.rows_in(arrays_in(content), self._conventions, rng)
+        return None if rows is None else Message.of(rows, sender=message.sender, sequence=message.sequence)
+
+    def next_work(self, player: Participant) -> Work:
+        """Returns the work of an ordinary move."""
+        return Work()
+
+    def forecast(self, player: Participant) -> Forecast:
+        """Leaves the messages open, because they depend on what has arrived."""
+        return Forecast(self.next_work(player))
+
+    def state(self, player: Participant) -> State:
+        """Returns the state of the method and of the sender."""
+        exchange = {"method": self._plugin.state(player.name, player.moves), "has_generator": self._has_generator}
+        return {"exchange": exchange, **self.speaker.state()}
+
+    def load(self, player: Participant, state: State) -> None:
+        """Restores the entries of `state`."""
+        self._plugin.load(state["exchange"]["method"], player.name, player.moves)
+        self._has_generator = bool(state["exchange"]["has_generator"])
+        self.speaker.load(state)
+
+    def _context(
+        self, player: Participant, number: int, new: Mapping[Hashable, Received], purpose: str
+    ) -> ForwardingContext:
+        return ForwardingContext(
+            player=player.name,
+            move=number,
+            conventions=self._conventions,
+            inbox_rows=player.spec.samples * max(len(player.senders), 1),
+            arrays={sender: arrays_in(message.batch) for sender, message in new.items()},
+            generator=OwnGenerator(player, number, self._conventions.label) if self._has_generator else None,
+            rng=keyed_stream(*player.key, PURPOSES.index(purpose), number),
+        )
+
+
+def _fit(player: Participant, number: int, sources: list[Source]) -> bool:
+    """Fits the generator, and returns whether there were enough rows."""
+    if not sources:
+        return False
+    request = Request(player.name, number, player.model, "learn", sources, player.streams["learn"], player.threads)
+    is_fitted = train_if_enough_rows(request, player.mailbox)
+    flush(player.model)
+    return is_fitted

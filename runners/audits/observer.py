@@ -31,6 +31,7 @@ from .findings import FEWEST_ROWS
 from .gaps import MaskedRows, space_of
 from .mixture_ratio import mixture_ratio
 from .row_encoder import RowEncoder
+from .single_messages import closest_message
 from .table_attacks import Matrix
 
 HOPS = (1, 2, 3, 4)
@@ -41,6 +42,9 @@ _MOST_CANDIDATES = 1_000
 
 _MOST_RECEIVED = 40_000
 """The largest number of distinct received rows that an attack uses."""
+
+_MOST_SEPARATE = 64
+"""The largest number of messages that are attacked one by one. The earliest are taken."""
 
 _OBSERVER = 1023
 _ATTACKS = 1024
@@ -66,10 +70,8 @@ def auc_by_hops(
 
     rng = np.random.default_rng(np.random.SeedSequence(experiment.seed, spawn_key=(_ATTACKS,)))
     candidates = _Candidates.of(owners, space, rng)
-    scores = []
-    for evidence in _evidence(messages):
-        scores += _attack(candidates, _distinct_rows(evidence, space), rng)
-    return [_cross_validated_auc(candidates, np.stack(scores), hops) for hops in HOPS]
+    scores = _scores(candidates, messages, rng)
+    return [_cross_validated_auc(candidates, scores, hops) for hops in HOPS]
 
 
 def observer_of(game: Game, seed: int) -> Hashable:
@@ -125,6 +127,22 @@ def _sample(parts: Sequence[Batch], most: int, rng: np.random.Generator) -> tupl
     return rows.select(rng.permutation(len(rows))[:most]).parts()
 
 
+def _scores(candidates: _Candidates, messages: Sequence[PublishedBatch], rng: np.random.Generator) -> Matrix:
+    """Returns the membership scores of all attacks, `[attacks, n]`."""
+    space = candidates.rows.batch.space
+    encoder = RowEncoder(space, candidates.rows.batch)
+    pools = [_distinct_rows(evidence, space) for evidence in _evidence(messages)]
+    rows = candidates.rows.imputed(thinned_rows(pools[0]), encoder.encode)
+    earliest = sorted(messages, key=lambda one: one.sequence)[:_MOST_SEPARATE]
+    scores = [closest_message(encoder, rows, [one.batch.restrict(space) for one in earliest], candidates.label)]
+    sides = (rows.select(slice(1)), rows.select(slice(1, None)))  # The attacks below treat both sides alike.
+    for received in pools:
+        results = [mahalanobis(encoder, *sides, received, candidates.label), mixture_ratio(*sides, received, rng)]
+        scores += [np.concatenate([one.members, one.others]) for one in results if one is not None]
+        scores += _nearest_in_class(encoder, rows, received, candidates.label)
+    return np.stack(scores)
+
+
 def _evidence(messages: Sequence[PublishedBatch]) -> list[Sequence[PublishedBatch]]:
     """Returns the sets of messages to attack: all, and the first of each sender, which later ones can dilute."""
     earliest = {one.sender: one.sequence for one in reversed(messages)}  # They are sorted by sequence number.
@@ -144,16 +162,6 @@ def _distinct_rows(messages: Sequence[PublishedBatch], space: Space) -> Batch:
     chosen = np.linspace(0, len(places) - 1, min(len(places), _MOST_RECEIVED)).astype(np.int64)
     numbers, positions = np.array(list(places.values()))[chosen].T
     return Batch.concatenate([batches[number].select(positions[numbers == number]) for number in np.unique(numbers)])
-
-
-def _attack(candidates: _Candidates, received: Batch, rng: np.random.Generator) -> list[Matrix]:
-    """Returns the membership scores of each attack, `[n]`."""
-    encoder = RowEncoder(received.space, candidates.rows.batch)
-    rows = candidates.rows.imputed(thinned_rows(received), encoder.encode)
-    sides = (rows.select(slice(1)), rows.select(slice(1, None)))  # These attacks treat both sides alike.
-    results = [mahalanobis(encoder, *sides, received, candidates.label), mixture_ratio(*sides, received, rng)]
-    scores = [np.concatenate([one.members, one.others]) for one in results if one is not None]
-    return [*scores, *_nearest_in_class(encoder, rows, received, candidates.label)]
 
 
 def _nearest_in_class(encoder: RowEncoder, rows: Batch, received: Batch, label: str | None) -> list[Matrix]:

@@ -90,14 +90,19 @@ class PublishedBatches:
         spaces = {player: space for player, space in self._spaces.items() if player in players}
         return partial(PublishedBatches, spaces, self.limit, self._stride, self._keep_first, self._receivers)
 
+    def covers(self, receiver: Hashable) -> bool:
+        """Returns whether the archive keeps what a player receives."""
+        return self._receivers is None or receiver in self._receivers
+
     def add(self, sender: Hashable, listener: Hashable, message: Message) -> None:
         """Records a delivery. Engines call this method as their `on_delivery` callback."""
-        is_wanted = self._receivers is None or listener in self._receivers
-        if not is_wanted or message.sequence % self._stride:
+        if not self.covers(listener) or message.sequence % self._stride:
             return
         content = message.content  # A message restored from a checkpoint holds plain arrays.
         batch = content if isinstance(content, Batch) else _as_batch(self._spaces[sender], content)
         self.merge([PublishedBatch(sender, message.sequence, (listener,), batch)])
+
+    __call__ = add
 
     def merge(self, batches: Iterable[PublishedBatch]) -> None:
         """Adds batches from another archive of the same run. Adding a batch twice has no further effect."""

@@ -77,7 +77,7 @@ class Rounds(BuiltInEngine):
 
     def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
         """Returns a copy of the engine that adds every delivered batch to `published`."""
-        return self if published is None else replace(self, on_delivery=published.add)
+        return self if published is None else replace(self, on_delivery=published)
 
 
 @final
@@ -191,7 +191,7 @@ class Virtual(BuiltInEngine):
 
     def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
         """Returns a copy of the engine that adds every delivered batch to `published`."""
-        return self if published is None else replace(self, on_delivery=published.add)
+        return self if published is None else replace(self, on_delivery=published)
 
 
 def _mean_outage(network: Network) -> float:

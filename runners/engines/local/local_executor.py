@@ -14,6 +14,7 @@ from ....agents.personal.building import has_personal
 from ....agents.placement import Connection
 from ....games import Game
 from ..observation import Measurements, measured
+from ..published import PublishedBatches
 from .executor import OnDelivery, Sent
 from .world import Delivery
 
@@ -90,7 +91,9 @@ class LocalExecutor:
         for sender, receiver, message, in_transit in deliveries:
             player = self.nodes[receiver]
             player.receive(message, in_transit)
-            if self.on_delivery is not None and (rows := player.exchanger.disclosed(player, message)) is not None:
+            if self.on_delivery is None or _ignores(self.on_delivery, receiver):
+                continue
+            if (rows := player.exchanger.disclosed(player, message)) is not None:
                 self.on_delivery(sender, receiver, rows)
 
     def connect(self, name: Hashable, connection: Connection, graph: int) -> None:
@@ -159,3 +162,8 @@ class LocalExecutor:
 
     def _publish(self, first: bool, player: Player) -> tuple[Hashable, Move]:
         return player.name, player.publish(0 if first else player.moves + 1)
+
+
+def _ignores(callback: OnDelivery, receiver: Hashable) -> bool:
+    """Returns whether a receiver's rows would be discarded. Generating them can take longer than the game."""
+    return isinstance(callback, PublishedBatches) and not callback.covers(receiver)

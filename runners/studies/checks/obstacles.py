@@ -8,11 +8,11 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from ....agents import ExponentialFamilyModel, HasClasses
+from ....games.exchange.settings import merges_parameters
 from ....games.families.registry import FAMILIES
 from ....games.personal import NETWORKS, SAME
 from ...experiments.experiment import Experiment, ExperimentError
 from ...experiments.sections.model.kinds import BLACK_BOXES, ModelKind, find_kind
-from ..columns.training_time import trains_on_received_rows
 from .models import generators_of, personal_models_of
 
 
@@ -155,7 +155,7 @@ def _no_midway_accuracy(plan: Experiment) -> str:
     if not personal:
         return ""
     has_curve = any(one["curve"] or one["training"] == "continual" for one in personal)
-    trained_last = trains_on_received_rows(plan) and not has_curve
+    trained_last = not merges_parameters(plan.play.exchange) and not has_curve
     if not trained_last:
         return _no_midway_measurement(plan)
     reason = "personal models are trained last; set model.personal.curve=true"

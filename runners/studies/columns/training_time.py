@@ -5,18 +5,12 @@ from collections.abc import Callable, Hashable, Sequence
 from functools import cache
 from typing import Any
 
-from ....games.exchange.settings import Exchange
+from ....games.exchange.settings import merges_parameters
 from ...evaluation.quality.examiner import Measurement
 from ...experiments.capabilities import simulates_time
 from ...experiments.experiment import Experiment
 from ...experiments.sections.model.personal import personal_sections
 from ...experiments.sections.player_names import by_player
-
-
-def trains_on_received_rows(plan: Experiment) -> bool:
-    """Returns whether personal models are trained as in the game, and not by the exchange of their parameters."""
-    exchange = Exchange.of(plan.play.exchange)
-    return exchange is None or exchange.name in ("relay", "flooding")
 
 
 def training_times(
@@ -39,7 +33,7 @@ def training_times(
     sections = personal_sections(plan, players)
     if not sections:
         return {}
-    if not trains_on_received_rows(plan):
+    if merges_parameters(plan.play.exchange):
         return {measurement.time: 0.0 for measurement in measurements}
     example_time = plan.network.example_time
     if example_time is None:

@@ -4,8 +4,11 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import Message
+from nashgossip.games import Space, Variable
 from nashgossip.runners import build_game, study
-from nashgossip.runners.audits.observer import _Candidates, _cross_validated_auc, auc_by_hops
+from nashgossip.runners.audits.observer import _Candidates, _cross_validated_auc, _distinct_rows, auc_by_hops
+from nashgossip.runners.audits.row_encoder import RowEncoder
+from nashgossip.runners.audits.single_messages import closest_message
 from nashgossip.runners.engines.published import PublishedBatch, PublishedBatches
 from nashgossip.runners.experiments.files.loading import experiment_of
 
@@ -48,9 +51,9 @@ def test_only_the_distance_whose_rows_were_received_leaks(ring, owners, hops):
 
 
 def test_a_row_that_arrives_twice_counts_once(ring):
-    experiment, game = ring
+    _, game = ring
     once = copies_of(game, (2, 8), receiver=0)
-    assert auc_by_hops(experiment, game, [*once, once[0]], 0) == auc_by_hops(experiment, game, once, 0)
+    assert len(_distinct_rows([*once, once[0]], game.space(0))) == 2 * ROWS
 
 
 def test_neither_label_skew_nor_the_choice_of_an_attack_biases_the_auc():
@@ -75,3 +78,22 @@ def test_copied_rows_leak_only_as_far_as_they_have_travelled(tmp_path):
     (row,) = study(content, out=tmp_path, jobs=1).table.to_pylist()
     assert row["membership_auc_1_hop"] > 0.5 + 6 * ERROR
     assert [row["membership_auc_3_hops"], row["membership_auc_4_hops"]] == pytest.approx([0.5] * 2, abs=3 * ERROR)
+
+
+@pytest.mark.slow
+def test_forwarded_rows_and_generators_are_attacked_like_the_game(tmp_path):
+    settings = {"model": {"kind": "low-rank-mixture", "personal": {"kind": "same", "sample": 1}}, "play.samples": 400}
+    content = {"experiment": SKEWED, "set": settings, "vary": {"play.exchange": ["data", "relay", "flooding"]}}
+    for row in study(content | {"seeds": [0], "measure": ["observer"]}, out=tmp_path, jobs=1).table.to_pylist():
+        assert row["membership_auc_1_hop"] > 0.5 + 3 * ERROR
+        assert row["membership_auc_4_hops"] == pytest.approx(0.5, abs=3 * ERROR)
+
+
+def test_rows_in_the_subspace_of_one_message_score_highest():
+    rng = np.random.default_rng(0)
+    space = Space((Variable("x", "real", (40,)),))
+    private = rng.normal(size=(20, 5, 40))
+    messages = [space.batch({"x": rng.normal(size=(30, 5)) @ own}) for own in private[:10]]
+    rows = space.batch({"x": private.reshape(100, 40)})
+    scores = closest_message(RowEncoder(space, rows), rows, messages, None)
+    assert scores[:50].min() > scores[50:].max()

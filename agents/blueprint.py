@@ -6,6 +6,7 @@ from functools import cache
 from typing import TypeAlias
 
 from ..games import Game, GameError, Gossip, PlayerSpec, Space
+from ..games.exchange.spanning_tree import spanning_tree
 from ..games.game import heard_by
 from ..games.player_spec import with_release, without_rows
 from ..topology._support.machine_limits import usable_cpus
@@ -157,6 +158,9 @@ def blueprints(
         result.append(blueprint)
     if plan is not None and plan.server is not None:
         return _around_server(result, plan.server, plan.rows)
+    if plan is not None and plan.settings.needs_tree:
+        tree = spanning_tree(graph)
+        return [_connected_to(tree[one.name], one) for one in result]
     return result
 
 
@@ -202,6 +206,13 @@ class _SharedEdges:
             space = self._game.edge_space(sender, listener)
             self._between[ends] = self._spaces.setdefault(space, space)
         return self._between[ends]
+
+
+def _connected_to(peers: list[Hashable], blueprint: Blueprint) -> Blueprint:
+    """Keeps only the edges from and to the given players."""
+    neighbours = {name: edge for name, edge in blueprint.neighbours.items() if name in peers}
+    listeners = {name: space for name, space in blueprint.listeners.items() if name in peers}
+    return replace(blueprint, neighbours=neighbours, listeners=listeners)
 
 
 def _around_server(clients: list[Blueprint], name: str, rows: Mapping[Hashable, int]) -> list[Blueprint]:

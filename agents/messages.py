@@ -119,7 +119,7 @@ class Message:
             raise BatchError("sequence", f"got a {type(number).__name__}, expected a whole number below 2**63")
         batch = self.content
         if isinstance(space, OpenSpace):
-            return space.checked(batch.arrays if isinstance(batch, Batch) else _readable(batch))
+            return _named_arrays(batch, space)
         if not isinstance(batch, Batch):
             (arrays, weights), compact = _without_weights(_readable(batch), space), self._compact
             if arrays.keys() == {_PACKED} and _PACKED not in space:
@@ -200,6 +200,12 @@ class _Compact:
         if self._size is None:
             self._size = packed_bytes(rows, self._encoding)
         return self._size
+
+
+def _named_arrays(content: Batch | Mapping[str, Any], space: OpenSpace) -> Batch:
+    if not isinstance(content, Batch):
+        return space.checked(_readable(content))
+    return content if space.has_packed(content) else space.checked(content.arrays)
 
 
 def _readable(content: Any) -> dict[str, Any]:

@@ -10,6 +10,7 @@ from ...games import Game, PlayerSpec, Space
 from ...games.exchange.context import sends_any_arrays
 from ...games.exchange.moments import LabelledRows, Moments, pooled_moments
 from ...games.exchange.settings import SERVER, Exchange, ExchangeError
+from ...games.exchange.spanning_tree import spanning_tree
 from ...games.model_traits import building_on_cpu
 from ...games.personal import Personal, standardises_arrays
 from ...games.privacy import PrivacyError
@@ -134,6 +135,8 @@ def require_exchange(game: Game) -> None:
     if plan.settings.forwards:
         require_forwarding(game, plan.settings)
         return
+    if plan.settings.needs_tree:
+        spanning_tree(game.graph)
     _require_roundable(plan.settings)
     known: dict[Any, _Shapes] = {}
     first = None

@@ -27,8 +27,8 @@ schedule refuses it in Python too. |
 
 By default, `ray` [chooses simulated time](cluster.md#which-clock-and-how-many-machines) for the features in the table \
 that need it. The last five columns give the best result that any engine has with that exchange or graph. \
-`gossip-learning` and `push-sum` have the column of `d-psgd`, `flooding` has that of `relay`, \
-and `fedavg` needs synchronous play. \
+`gossip-learning` and `push-sum` have the column of `d-psgd`, as has `relay-sgd` on a fixed graph. \
+`flooding` has the column of `relay`, and `fedavg` needs synchronous play. \
 The exchange `data` supports every feature, and graphs of arrays need `fleet`. Only they support `model.start=common`. \
 Conditions \
 on the data and the models are checked when the game is built: `fleet` needs one exponential family for all players, \

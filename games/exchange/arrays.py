@@ -8,7 +8,7 @@ import math
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cached_property, lru_cache
 from typing import Any, final
 
 import numpy as np
@@ -41,7 +41,13 @@ class OpenSpace(Space):
 
     def pack(self, arrays: Mapping[str, Any]) -> Batch:
         """Returns the content of a message with these arrays, which later changes of them do not affect."""
-        return self.checked({name: np.asarray(values)[None] for name, values in arrays.items()})
+        content = self.checked({name: np.asarray(values)[None] for name, values in arrays.items()})
+        content.remember(self, True)
+        return content
+
+    def has_packed(self, content: Batch) -> bool:
+        """Returns whether an equal space has packed the content, which then needs no second validation."""
+        return content.known(self, lambda _: False)
 
     def checked(self, arrays: Mapping[str, Any]) -> Batch:
         """Validates the untrusted content of a message. Its size is checked before any value is read.
@@ -83,6 +89,7 @@ class ArrayVariable(Variable):
         """Accepts all shapes, because an array may be empty."""
 
     @staticmethod
+    @lru_cache(maxsize=1024)
     def of(name: str, dtype: np.dtype[Any], shape: tuple[int, ...]) -> "ArrayVariable":
         """Returns the variable of an array."""
         return ArrayVariable(name, "real" if dtype.kind == "f" else "count", shape, type_code=dtype.str)

@@ -58,6 +58,7 @@ class ExchangeMethod(Protocol):
     - `sends_vectors` is True if `send` returns a pair with an array `[d]` for every receiver. Other messages are then
       rejected, a simulated clock knows the sizes in advance, and `Exchange.bits` applies.
     - `needs_full_precision` is True if `Exchange.bits` is to be refused.
+    - `needs_tree` is True if messages are to travel only along a spanning tree of the graph.
     - `fan_out` is the default of `Gossip.fan_out`.
     - `gain` is a factor of the learning rate, which is read after each merge.
     - `skips_offline` is True if nothing is to be sent to players that a simulated network has taken offline.

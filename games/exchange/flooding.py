@@ -12,7 +12,7 @@ from ..messages.encoding import message_bytes
 from ..messages.row_columns import require_array
 from ..space import Batch, require_count
 from .context import Arrays, Vector
-from .forwarding import Collected, Conventions, ForwardingContext, ForwardingMethod, Part, balanced_order, identifier
+from .forwarding import Collected, Conventions, ForwardingContext, ForwardingMethod, Part, balanced_places, identifier
 
 _Parts: TypeAlias = dict[int, Part]
 """Parts by their keys, which are uniformly distributed numbers of 32 bits."""
@@ -161,7 +161,8 @@ def _size(part: Part) -> int:
 
 def _balanced(parts: _Parts, turns: Vector) -> list[int]:
     keys = list(parts)
-    return [keys[k] for k in balanced_order(np.array([part.label for part in parts.values()]), turns)]
+    labels = np.array([part.label for part in parts.values()])
+    return [keys[k] for k in balanced_places(labels, turns).argsort()]
 
 
 def _fitting(parts: _Parts, order: Iterable[int], room: int) -> _Parts:

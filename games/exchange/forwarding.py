@@ -135,15 +135,18 @@ def identifier(name: Hashable) -> int:
     return crc32(str(name).encode()) >> 1
 
 
-def balanced_order(labels: Integers, turns: Vector) -> Integers:
-    """Returns an order in which the classes alternate, and the items of each class follow their `turns` ≥ 0.
+def balanced_places(labels: Integers, turns: Vector) -> Vector:
+    """Returns sort keys by which the classes alternate, and the items of each class follow their `turns` ≥ 0.
 
-    >>> balanced_order(np.array([0, 0, 0, 1]), np.array([3.0, 1.0, 2.0, 9.0])).tolist()
+    >>> balanced_places(np.array([0, 0, 0, 1]), np.array([3.0, 1.0, 2.0, 9.0])).argsort().tolist()
     [1, 3, 2, 0]
     """
     fractions = turns / (2 * turns.max(initial=0) + 1)  # Sorting by one number is several times as fast as by two.
     by_class = np.argsort(labels + fractions)
-    return by_class[np.argsort(ranks_in_runs(labels[by_class]) + fractions[by_class])]
+    places = np.empty(len(labels))
+    places[by_class] = ranks_in_runs(labels[by_class])
+    places += fractions
+    return places
 
 
 def ranks_in_runs(values: Integers) -> Integers:

@@ -9,6 +9,7 @@ from .flooding import Flooding
 from .gossip_learning import GossipLearning
 from .push_sum import PushSum
 from .relay import Relay
+from .relay_sgd import RelaySGD
 
 METHODS: Mapping[str, Callable[..., Any]] = {
     "d-psgd": DPSGD,
@@ -18,5 +19,6 @@ METHODS: Mapping[str, Callable[..., Any]] = {
     "parameters": DPSGD,
     "push-sum": PushSum,
     "relay": Relay,
+    "relay-sgd": RelaySGD,
 }
 """The built-in methods by name. `parameters` is D-PSGD with a constant step; see `Exchange.is_plain`."""

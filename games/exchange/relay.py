@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Hashable, Mapping, Sequence
+from dataclasses import asdict
 from typing import Any, final
 
 import numpy as np
@@ -16,7 +17,7 @@ from .forwarding import (
     ForwardingContext,
     ForwardingMethod,
     Integers,
-    balanced_order,
+    balanced_places,
     identifier,
     ranks_in_runs,
 )
@@ -73,7 +74,7 @@ class Relay(ForwardingMethod):
         start = 0
         for receiver, (parts, labels) in choices.items():
             if fresh is not None:
-                parts.append(fresh.select(slice(start, start + len(labels))))
+                parts.append(fresh.select(np.arange(start, start + len(labels))))
                 start += len(labels)
             if any(parts):
                 messages[receiver] = TaggedRows.joined(parts).message()
@@ -95,7 +96,7 @@ class Relay(ForwardingMethod):
 
     def state(self) -> Any:
         """Returns the buffer and the bookkeeping."""
-        rows = None if self._rows is None else vars(self._rows)
+        rows = None if self._rows is None else asdict(self._rows)
         return {"rows": rows, "known": self._known, "grids": self._grids, "serial": self._serial}
 
     def load(self, state: Any) -> None:
@@ -160,9 +161,11 @@ def _fair_share(
     streams: Integers, labels: Integers, masses: NDArray[np.float32], count: int, rng: np.random.Generator
 ) -> NDArray[np.bool_]:
     """Returns a mask of at most `count` rows. The rows of a stream must be adjacent, with the newest first."""
+    if len(streams) <= count:
+        return np.ones(len(streams), bool)
     turns = (ranks_in_runs(streams) + rng.random(len(streams))) / masses
     chosen = np.zeros(len(streams), bool)
-    chosen[balanced_order(labels, np.log1p(turns))[:count]] = True
+    chosen[balanced_places(labels, np.log1p(turns)).argpartition(count)[:count]] = True
     return chosen
 
 

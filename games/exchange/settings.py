@@ -44,8 +44,8 @@ class Exchange:
     forward its rows or the generator itself, and personal models learn from these as they do in the game.
 
     Arguments:
-        method: `d-psgd`, `gossip-learning`, `push-sum`, `fedavg`, `parameters`, `relay`, `flooding`, or your own
-            function, object or class, which gets an `ExchangeContext`.
+        method: `d-psgd`, `gossip-learning`, `push-sum`, `relay-sgd`, `fedavg`, `parameters`, `relay`, `flooding`, or
+            your own function, object or class, which gets an `ExchangeContext`.
         options: keyword arguments of the method, such as `fraction` or `aggregation`.
         rate: the learning rate of a personal network, by default 0.03. For other models it is the share of the way
             towards the result of `learn` that a move goes, by default 1. With 0 there is no local training.
@@ -147,6 +147,11 @@ class Exchange:
     def has_server(self) -> bool:
         """Whether the players exchange parameters with a server, and not along the graph."""
         return bool(getattr(self.loaded, "server", False))
+
+    @property
+    def needs_tree(self) -> bool:
+        """Whether the players use only the edges of a spanning tree."""
+        return bool(getattr(self.loaded, "needs_tree", False))
 
     @property
     def forwards(self) -> str | None:

@@ -2,7 +2,8 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any, final
+from functools import cached_property
+from typing import final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -42,20 +43,21 @@ class TaggedRows:
         """Returns keys that sort rows by stream, and the newest rows of each stream first."""
         return (streams.astype(np.int64) << 32) + (_LAST_SERIAL - serials.astype(np.int64))
 
-    @property
+    @cached_property
     def streams(self) -> Integers:
         """The stream of each row, which is the `identifier` of its owner plus its class."""
         return (self.keys >> 32).astype(np.uint32)
 
-    @property
+    @cached_property
     def owners(self) -> Integers:
         """The `identifier` of each row's owner."""
         return self.streams - self.labels
 
-    def select(self, rows: Any) -> "TaggedRows":
+    def select(self, rows: Integers) -> "TaggedRows":
         """Returns the rows at the given positions."""
-        columns = {name: values[rows] for name, values in self.columns.items()}
-        return TaggedRows(self.keys[rows], self.labels[rows], self.masses[rows], self.grids[rows], columns)
+        columns = {name: values.take(rows, axis=0) for name, values in self.columns.items()}
+        grids = self.grids.take(rows, axis=0)
+        return TaggedRows(self.keys[rows], self.labels[rows], self.masses[rows], grids, columns)
 
     @staticmethod
     def joined(parts: Sequence["TaggedRows"]) -> "TaggedRows":

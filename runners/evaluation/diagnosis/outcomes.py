@@ -50,7 +50,7 @@ class Diagnosis:
             equilibrium.
         final_weights: whether the aggregation weights were learned, and the run was compared with the equilibrium of
             the final weights.
-        by_quality: whether the players exchanged parameters, so that convergence was not tested.
+        by_quality: whether the players followed a baseline, so that convergence was not tested.
         tested: whether convergence was tested. If not, `budget reached` does not mean that the players had not settled.
     """
 

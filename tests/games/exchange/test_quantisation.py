@@ -26,14 +26,14 @@ def test_rounding_is_unbiased_and_as_fine_as_each_tensor_allows():
     assert (np.abs(errors.mean(axis=0)) <= 5 * (step / 2) / 30).all()
 
 
-@pytest.mark.parametrize("method", ["d-psgd", "gossip-learning", "fedavg"])
+@pytest.mark.parametrize("method", ["d-psgd", "gossip-learning", "fedavg", "relay-sgd"])
 def test_a_parameter_takes_one_byte_and_a_run_resumes(method):
     pytest.importorskip("torch")
     game = classifiers({"kind": method, "options": {"bits": 8, "steps": 1}})
     options = {"seed": 0, "moves": 2, "keep_states": True}
     saved = []
     *_, last = rounds(game, on_round=lambda run: saved.append(run.state()), **options)
-    size = 515 + 6 * 4 + 8 * (method == "gossip-learning")
+    size = 515 + 6 * 4 + 8 * (method in ("gossip-learning", "relay-sgd"))
     assert last.bytes == last.messages * size
     assert set(blueprints(game, 0)[0].build().forecast().move(0, ()).sizes) == {size}
     *_, resumed = rounds(game, resume=saved[1], **options)

@@ -41,6 +41,7 @@ def test_synchronous_virtual_equals_rounds(exchange, network):
     [
         *((method, "asynchronous", None) for method in METHODS[:3]),
         (Irregular, "asynchronous", None),
+        (Exchange("relay-sgd", {"outer_momentum": 0.5}), "asynchronous", None),
         ("d-psgd", "neighbours", 2.0),
         ("push-sum", "synchronous", 1.5),
         (SAMPLED, "synchronous", None),

@@ -1,13 +1,18 @@
 """Parameters between Ray actors."""
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 
 from nashgossip.games import Exchange
 from nashgossip.runners import Deployment, cluster, rounds
+from nashgossip.runners.engines.cluster.deployment import Persistence
+from nashgossip.runners.engines.published import PublishedBatches
 
 from ....ray_runs import ray_session
 from ....trees import frozen
+from . import own_methods
 from .games import gaussians, private_means
 
 pytestmark = pytest.mark.slow
@@ -17,7 +22,7 @@ TWO_PROCESSES = Deployment(players_per_actor=3, rate=None)
 
 @pytest.fixture(scope="module", autouse=True)
 def session():
-    with ray_session():
+    with ray_session(models=own_methods):
         yield
 
 
@@ -36,3 +41,32 @@ def test_asynchronous_push_sum_stays_within_the_private_means_and_mixes_them():
     own = private_means(game)
     assert ((own.min(axis=0) < last.means) & (last.means < own.max(axis=0))).all()
     assert not np.isclose(last.means, own).any()
+
+
+@pytest.mark.parametrize(
+    "exchange",
+    [
+        "relay",
+        *(pytest.param(one, marks=pytest.mark.exhaustive) for one in ("flooding", "relay-sgd", own_methods.Irregular)),
+    ],
+)
+def test_composed_messages_cross_processes_and_reach_the_audit(exchange):
+    game = gaussians(exchange, personal="same")
+    options = {"seed": 3, "moves": 4, "keep_states": True}
+    expected = PublishedBatches.of(game, 3)
+    found = PublishedBatches.of(game, 3)
+    *_, plain = rounds(game, on_delivery=expected.add, **options)
+    deployment = replace(TWO_PROCESSES, persistence=Persistence(kept=found))
+    *_, last = cluster(game, mode="synchronous", deployment=deployment, **options)
+    assert frozen(last.states) == frozen(plain.states)
+    assert (last.messages, last.bytes) == (plain.messages, plain.bytes)
+    assert expected.batches
+    assert frozen(found.state()) == frozen(expected.state())
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("exchange", ["relay", "flooding", own_methods.Irregular])
+def test_asynchronous_players_accept_named_arrays(exchange):
+    *_, last = cluster(gaussians(exchange, personal="same"), seed=0, moves=10, deployment=TWO_PROCESSES)
+    assert last.messages
+    assert not any(view.rejected for view in last.players.values())

@@ -20,6 +20,8 @@ from nashgossip.runners.engines.cluster.simulated.dispatcher import Dispatcher
 from nashgossip.runners.engines.published import PublishedBatches
 from nashgossip.runners.experiments.prepare import prepare
 
+from .....agents.exchange.parameters import own_methods
+from .....agents.exchange.parameters.games import gaussians
 from .....random_simulations import PLAYERS, comparable, random_simulation
 from .....ray_runs import ray_session, ring_game
 from .....trees import frozen, through_a_file
@@ -122,6 +124,19 @@ def test_an_audit_gets_the_batches_of_virtual(seed):
     list(virtual(game, on_delivery=expected.add, **options))
     list(on_ray(game, 2, persistence=Persistence(kept=found), **options))
     assert expected.batches
+    assert frozen(found.state()) == frozen(expected.state())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("exchange", ["relay", "flooding", "relay-sgd", own_methods.Irregular])
+def test_composed_messages_give_the_observations_and_the_audit_of_virtual(exchange):
+    game = gaussians(exchange, personal="same")
+    options = {"seed": 1, "moves": 5, "network": LOSSY, "keep_states": True}
+    expected = PublishedBatches.of(game, 3)
+    found = PublishedBatches.of(game, 3)
+    with ray_session(models=own_methods):
+        observed = comparable(on_ray(game, 2, persistence=Persistence(kept=found), **options))
+    assert observed == comparable(virtual(game, on_delivery=expected.add, **options))
     assert frozen(found.state()) == frozen(expected.state())
 
 

@@ -40,9 +40,12 @@ class Exchange:
     Metrics refer to the merged parameters. If the players have a personal network, they train it by SGD, from common
     initial weights. Otherwise they train their generative models, by one call of `learn`.
 
+    The methods `relay` and `flooding` merge nothing, and take only `options`. Each player fits its generator once. They
+    forward its rows or the generator itself, and personal models learn from these as they do in the game.
+
     Arguments:
-        method: `d-psgd`, `gossip-learning`, `push-sum`, `fedavg`, `parameters`, or your own function, object or class,
-            which gets an `ExchangeContext`.
+        method: `d-psgd`, `gossip-learning`, `push-sum`, `relay-sgd`, `fedavg`, `parameters`, `relay`, `flooding`, or
+            your own function, object or class, which gets an `ExchangeContext`.
         options: keyword arguments of the method, such as `fraction` or `aggregation`.
         rate: the learning rate of a personal network, by default 0.03. For other models it is the share of the way
             towards the result of `learn` that a move goes, by default 1. With 0 there is no local training.
@@ -57,6 +60,8 @@ class Exchange:
         fine_tune: the share of the next local update that a player keeps in the model that it uses. With 1 it uses the
             fine-tuned model. With `auto`, an exponential family is mixed with its private statistics, by a share that
             each player chooses by cross-validation. Messages do not depend on this setting.
+        bits: 8 to send each parameter of a network as one byte, with unbiased rounding and a scale for each block of
+            128 values. By default, parameters are sent in the precision of the model.
 
     Raises:
         ExchangeError: a number is out of range, or both `steps` and `epochs` are given.
@@ -80,17 +85,22 @@ class Exchange:
     weight_decay: float = 0.0
     proximal: float = 0.0
     fine_tune: float | Literal["auto"] = 0.0
+    bits: Literal[8] | None = None
 
     def __post_init__(self) -> None:
         if self._reference is not None:
             check_reference(_ROLE, self._reference, METHODS)
         else:
             load_plugin(_ROLE, self.method, options=self.options)
+        if self.forwards:
+            self._refuse_training()
         require_count("batch of the exchange is", self.batch, error=ExchangeError)
         if self.steps is not None:
             require_count("steps of the exchange are", self.steps, error=ExchangeError)
             if self.epochs is not None:
                 raise ExchangeError("the exchange has both steps and epochs; leave one out")
+        if self.bits not in (None, 8):
+            raise ExchangeError(f"bits of the exchange is {self.bits!r}, expected 8; leave it out for full precision")
         for names, holds, expected in _RANGES:
             for name in names.split():
                 value = getattr(self, name)
@@ -103,6 +113,7 @@ class Exchange:
         """Converts a value of `play.exchange` or `PlayerSpec.exchange`. The result is None for `data`.
 
         In `{kind: name, options: {...}}`, the options that `Exchange` takes go to it, and all others to the method.
+        A method that is not built in gets the option `bits` itself.
 
         >>> Exchange.of({"kind": "fedavg", "options": {"fraction": 0.5, "epochs": 2}}).epochs
         2
@@ -116,7 +127,10 @@ class Exchange:
             if options:
                 raise ExchangeError(f"the exchange 'data' has no options, got {', '.join(options)}; see `gossip`")
             return None
-        training = {one.name: options.pop(one.name) for one in fields(Exchange) if one.kw_only and one.name in options}
+        taken = {one.name for one in fields(Exchange) if one.kw_only}
+        if kind not in METHODS:
+            taken.remove("bits")
+        training = {name: options.pop(name) for name in taken & options.keys()}
         return Exchange(kind, options, **training)
 
     @property
@@ -135,6 +149,16 @@ class Exchange:
         return bool(getattr(self.loaded, "server", False))
 
     @property
+    def needs_tree(self) -> bool:
+        """Whether the players use only the edges of a spanning tree."""
+        return bool(getattr(self.loaded, "needs_tree", False))
+
+    @property
+    def forwards(self) -> str | None:
+        """What the method forwards, `rows` or `generators`, or None if it merges parameters."""
+        return getattr(METHODS.get(self.name), "forwards", None)
+
+    @property
     def is_plain(self) -> bool:
         """Whether the method is `parameters` or `fedavg`, which adapt none of the players' other settings.
 
@@ -142,6 +166,20 @@ class Exchange:
         """
         return self.name in ("parameters", "fedavg")
 
+    def _refuse_training(self) -> None:
+        for one in fields(self):
+            if one.kw_only and getattr(self, one.name) != one.default:
+                raise ExchangeError(
+                    f"the option {one.name} applies to an exchange of parameters, but {self.name!r} forwards "
+                    f"{self.forwards}; leave it out, and see model.personal.options and gossip.encoding"
+                )
+
     @property
     def _reference(self) -> Mapping[str, Any] | None:
         return {"kind": self.method, "options": dict(self.options)} if isinstance(self.method, str) else None
+
+
+def merges_parameters(given: Any) -> bool:
+    """Returns whether a value of `play.exchange` merges parameters. If not, personal models learn from rows."""
+    exchange = Exchange.of(given)
+    return exchange is not None and not exchange.forwards

@@ -247,6 +247,7 @@ def runner_uses(runner: str, key: str) -> bool:
 _OF_RUNS = RUN_FEATURES.keys() - FEATURES.keys() - {"no parameters"}
 _PEER_SAMPLING = {"gossip.fan_out", "gossip.order"}
 _OF_ROWS = {name for name in FEATURES if name.startswith("gossip.")} | {"rounding"}
+_FORWARDING = _PEER_SAMPLING | {"gossip.encoding", "rounding", "gossip.balanced", "no parameters"}
 _CHANGING = {name for name in RUN_FEATURES if name.startswith("changes.")}
 
 
@@ -264,8 +265,10 @@ def _with_server(name: str) -> Support:
 EXCHANGE_SUPPORT: dict[str, Support] = {
     "data": Support("the exchange 'data'", RUN_FEATURES.keys()),
     **{name: _of_parameters(name, _PEER_SAMPLING) for name in ("d-psgd", "gossip-learning", "push-sum")},
+    "relay-sgd": _of_parameters("relay-sgd", _PEER_SAMPLING, less=_CHANGING),
     "parameters": _of_parameters("parameters"),
     "fedavg": _with_server("fedavg"),
+    **{name: _of_parameters(name, _FORWARDING) for name in ("relay", "flooding")},
 }
 """The support of each exchange method. The exchange of rows is the game itself, so it supports every feature."""
 

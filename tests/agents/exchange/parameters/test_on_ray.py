@@ -69,4 +69,4 @@ def test_composed_messages_cross_processes_and_reach_the_audit(exchange):
 def test_asynchronous_players_accept_named_arrays(exchange):
     *_, last = cluster(gaussians(exchange, personal="same"), seed=0, moves=10, deployment=TWO_PROCESSES)
     assert last.messages
-    assert not any(view.rejected for view in last.players.values())
+    assert not any(view.rejected for view in last.players)

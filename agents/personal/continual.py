@@ -31,6 +31,7 @@ class ContinualTraining:
         self._spec = player.spec
         self._key = *player.key, PURPOSES.index("personal")
         self._network = AveragedNetwork(self._untrained())
+        self._has_seen_two_classes = False
         self._failure: str | None = None
         self.examples = self._network.learner.examples
 
@@ -47,6 +48,7 @@ class ContinualTraining:
         try:
             with _threads_of(player), WaitingFor(lambda: [player.name], self._network.learner):
                 if sources := self._sources(player, rng):
+                    self._restart_at_second_class(sources)
                     self._network.learn(sources, rng)
         except Exception as error:
             self._failure = f"its training stopped in move {player.moves} ({type(error).__name__}: {error})"
@@ -74,11 +76,12 @@ class ContinualTraining:
 
     def state(self) -> State:
         """Returns everything that further training depends on."""
-        return {**self._network.state(), "failure": self._failure}
+        return {**self._network.state(), "two_classes": self._has_seen_two_classes, "failure": self._failure}
 
     def load(self, state: State) -> None:
         """Restores a result of `state()`."""
         self._network.load(state)
+        self._has_seen_two_classes = bool(state["two_classes"])
         self._failure = state["failure"]
 
     def _sources(self, player: ModelOwner, rng: np.random.Generator) -> list[Source]:
@@ -87,6 +90,16 @@ class ContinualTraining:
         if not labelled:
             return []
         return prepared(player, learner, labelled)
+
+    def _restart_at_second_class(self, sources: list[Source]) -> None:
+        """Discards the training on a single class, which teaches a network to ignore its input and slows it later."""
+        if self._has_seen_two_classes:
+            return
+        label = self._network.learner.inputs.label
+        classes = np.concatenate([source.batch[label] for source in sources])
+        self._has_seen_two_classes = bool(classes.min() < classes.max())
+        if self._has_seen_two_classes and self._network.steps:
+            self._network = AveragedNetwork(self._untrained())
 
     def _untrained(self) -> TorchClassifier:
         """Returns a network with the initial weights that a final training would start from."""

@@ -71,13 +71,12 @@ variants:
     fedavg: {<<: *parameters, play.exchange: fedavg}
     gossip-learning: {<<: *parameters, play.exchange: gossip-learning, play.mode: asynchronous, play.every: 0.5}
     lda:  # A server averages the sufficient statistics of a linear discriminant.
-      model: {kind: conditional-gaussian, options: {smoothing: 3.0}}
+      model: {kind: conditional-gaussian, options: {smoothing: 0.03}}
       gossip: {}
       network.compute: 0.15 s
       network.example_time: null
       play.exchange: fedavg
       play.moves: 1
-      regime=churn: {play.moves: 10, play.measurements: 11, network.compute: 1.5 s}
     pooled:  # Each player has the real rows of all, and its generator is unused.
       data.pool: true
       alpha.self_weight: 1.0

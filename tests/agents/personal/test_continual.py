@@ -21,7 +21,7 @@ from ...trees import differences, through_a_file
 from .test_personal_models import SPACE, TEST, game_with, network, played, rows_of
 
 CONTINUAL = Personal(network, {"steps": 7, "batch": 10, "rate": 0.1}, training="continual")
-ACCURATE = Personal("mlp", {"steps": 60, "rate": 0.03}, training="continual")
+ACCURATE = Personal("mlp", {"steps": 60, "rate": 0.03, "standardise": True}, training="continual")
 SCORED = Measurements(count=3, test=TEST, label="c", baseline=False)
 LOSSY = Network(Duration("exponential", 1.0), link=Link(latency=0.3, loss=0.2), example_time=0.005)
 
@@ -92,6 +92,12 @@ def test_the_baseline_is_the_network_of_an_isolated_player():
 def test_no_message_depends_on_the_network(settings):
     with_network = game_with(CONTINUAL, replace(CONTINUAL, kind=FailsLater), **settings)
     assert messages_of(with_network) == messages_of(game_with(**settings))
+
+
+@pytest.mark.parametrize(("classes", "kept_moves"), [([0, 0], 2), ([0, 1], 3)])
+def test_the_training_on_a_single_class_is_discarded(classes, kept_moves):
+    game = game_with(CONTINUAL, classes=lambda k: (np.array(classes * 15) + k) % 3)
+    assert play(game, moves=2, keep_states=True).states[0]["personal"]["steps"] == 7 * kept_moves
 
 
 def test_a_failure_ends_only_the_training():

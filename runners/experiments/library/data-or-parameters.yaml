@@ -12,7 +12,7 @@ data:
 model:
   kind: low-rank-mixture
   options: {covariance: shared, rows_per_cluster: 60}
-  personal: {kind: mlp, options: {steps: 1000, standardise: true}, sample: 2}
+  personal: {kind: mlp, options: {steps: 1500, standardise: true}, sample: 2}
 gossip: {balanced: true, encoding: compact-8}
 network:
   # Both compute times are about seven times those measured on one server core, as on a small device.
@@ -38,12 +38,14 @@ variants:
       alpha.self_weight: 0.1
       data.options.size: 7
       data.train_rows: 120
+      data.holdout: 0.2  # Membership inference needs rows that a player has not trained on.
       model.options.rows_per_cluster: 35
       model.personal.sample: 3
       play.samples: 500
       play.moves: 8
   method:
-    short-game: {}  # It stops when all classes have crossed the graph, and then trains the classifier.
+    short-game:  # It stops when all classes have crossed the graph, and then trains the classifier.
+      regime=large-model: {model.personal.options.steps: 1100}
     game: &continual
       model.personal.training: continual
       model.personal.options.steps: 150
@@ -51,14 +53,18 @@ variants:
       play.time_limit: 19 s  # The round that passes this time is the last.
       play.measurements: 21
       regime=large-model: {model.personal.options.steps: 75}
-      regime=hundred: {play.time_limit: null, model.personal.options.steps: 100}
+      regime=hundred: &forty-exchanges {play.time_limit: null, model.personal.options.steps: 100}
     relay: &forwarding  # A move fits no generator, and the classifier gets the time that this saves.
       <<: *continual
       play.exchange: relay
       network.compute: 0.15 s
       model.personal.options.steps: 360
       regime=large-model: {model.personal.options.steps: 180}
-    flooding: {<<: *forwarding, play.exchange: flooding}
+    flooding:
+      <<: *forwarding
+      play.exchange: flooding
+      model.options.rows_per_cluster: 150  # Finer generators do not fit into its memory.
+      regime=hundred: {<<: *forty-exchanges, model.options: {covariance: separate, rows_per_cluster: 300}}
     d-psgd: &parameters
       play.exchange: d-psgd
       play.moves: 250

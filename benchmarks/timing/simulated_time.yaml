@@ -27,7 +27,7 @@ variants:
     small-images: {data.options.size: 10, play.samples: 100}
     thousand:  # Each player has 60 images on average.
       topology.arguments.n: 1000
-      data.options.size: 14
+      data.options.size: 7
       data.train_rows: 60
       data.test: {part: test}
       model.personal: {kind: mlp, sample: 5, options: {steps: 500}}

@@ -8,11 +8,21 @@ from typing import Any, TypeAlias, final
 
 import numpy as np
 
+from ...topology._support.ignored import warn_caller
 from ..messages.encoding import message_bytes
 from ..messages.row_columns import require_array
 from ..space import Batch, require_count
 from .context import Arrays, Vector
-from .forwarding import Collected, Conventions, ForwardingContext, ForwardingMethod, Part, balanced_places, identifier
+from .forwarding import (
+    MIXED_CLASSES,
+    Collected,
+    Conventions,
+    ForwardingContext,
+    ForwardingMethod,
+    Part,
+    balanced_places,
+    identifier,
+)
 
 _Parts: TypeAlias = dict[int, Part]
 """Parts by their keys, which are uniformly distributed numbers of 32 bits."""
@@ -136,7 +146,20 @@ class Flooding(ForwardingMethod):
         for arrays in context.arrays.values():
             parts = {key: part for key, part in _unpacked(arrays).items() if key not in self._own} | parts
         turns = np.array([-math.log1p(-key / 2**32) / part.mass for key, part in parts.items()])
-        return _fitting(parts, _balanced(parts, turns), self._memory(context))
+        kept = _fitting(parts, _balanced(parts, turns), self._memory(context))
+        if context.conventions.label is not None:
+            _warn_of_lost_classes(parts, kept)
+        return kept
+
+
+def _warn_of_lost_classes(parts: _Parts, kept: _Parts) -> None:
+    covered = {part.label for part in kept.values()} - {MIXED_CLASSES}
+    if any(part.label not in covered for key, part in parts.items() if key not in kept):
+        warn_caller(
+            "the flooded generators do not fit into a player's memory, so it may lose whole classes; raise the option "
+            "buffer of the exchange, or give mixtures the option covariance=separate, which makes their parts small",
+            UserWarning,
+        )
 
 
 def _generated(parts: _Parts, n: int, conventions: Conventions, rng: np.random.Generator) -> list[Collected]:

@@ -19,7 +19,7 @@ from ....games.exchange.forwarding import MIXED_CLASSES, Part, Sampler
 from ...models.mixture.columns import CODES, Columns, Scale
 from ...models.mixture.component import Component
 from ...models.mixture.mixture import ANY_CLASS, Mixture, no_variables
-from ...models.mixture.residual import SharedResidual
+from ...models.mixture.residual import MOST_FACTORS, SharedResidual
 from ...models.mixture.tails import Tails
 
 _KNOTS = 48
@@ -138,6 +138,8 @@ def _read_scale(reader: _Reader, variable: Variable) -> Scale:
 
 def _read_shared(reader: _Reader, d: int) -> SharedResidual | None:
     factors = reader.array("<f2").reshape(-1, d)
+    if len(factors) > max(d, MOST_FACTORS):
+        raise ValueError(f"got {len(factors)} factors for {d} values")
     independent = reader.array("<f4", low=1e-30)
     return SharedResidual(factors, independent.reshape(d), rows=0) if len(independent) else None
 

@@ -14,7 +14,7 @@ from .columns import Matrix
 _MOST_EXACT_COLUMNS = 1024
 """The largest number of columns whose covariance is kept whole."""
 
-_MOST_FACTORS = 256
+MOST_FACTORS = 256
 """The rank to which the covariance of more columns is reduced."""
 
 _MOST_ROWS = 3072
@@ -81,7 +81,7 @@ class ResidualScatter:
         else:
             rows = self._sums[: self._rows]
             squares = np.einsum("nd,nd->d", rows, rows)
-            factors = principal_factors(rows, min((len(rows) - 1) // 2, _MOST_FACTORS), rng, iterations=1)
+            factors = principal_factors(rows, min((len(rows) - 1) // 2, MOST_FACTORS), rng, iterations=1)
         independent = (squares - np.einsum("rd,rd->d", factors, factors)).clip(min=1e-12) / total_weight
         scaled = np.ascontiguousarray(factors / total_weight**0.5, np.float16)
         return SharedResidual(scaled, independent.astype(np.float32), real_rows)

@@ -4,6 +4,6 @@ unrecorded:
 timings:
   python benchmarks/timing/scale.py ray: 53 12,300 155 5.4 1.6 22 1.5
   python benchmarks/timing/scale.py fleet: 127 3.5 310 5.3
-  python benchmarks/timing/processes.py costs: 4.0 1.5 5.8 18.5 21.3 3.8 5.9 3.1
+  python benchmarks/timing/processes.py costs: 6.3 13 7.7 7.9 51 116 7.5 35 23
   python benchmarks/timing/cluster.py all: 65 1.2 19.6 0.26 0.75 2.3 6.4 13.7
 constants: '2.50'

@@ -100,9 +100,8 @@ def test_collected_rows_are_balanced_distinct_and_fresh(method):
 
 def test_flooding_warns_if_its_memory_cannot_hold_every_class():
     with pytest.warns(UserWarning, match="do not fit into a player's memory, so it may lose whole classes"):
-        player = played(mixtures(Exchange("flooding", {"buffer": 70})), 3)[0][0]
-        classes = set(collected(player)["c"])
-    assert len(classes) < 3
+        rows = collected(played(mixtures(Exchange("flooding", {"buffer": 70})), 3)[0][0])
+    assert len(set(rows["c"])) < 3
 
 
 def test_rows_are_relayed_unchanged_once_along_an_edge_in_messages_of_the_size_of_the_game():

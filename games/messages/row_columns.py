@@ -50,7 +50,7 @@ class RowCodec:
         """Rounds rows stochastically, and returns their columns."""
         if not self.gridded:
             rows = round_rows(rows, self._encoding, rng)
-        values = {v.name: rows[v.name].reshape(len(rows), v.size) for v in self._space}
+        values: dict[str, NDArray[Any]] = {v.name: rows[v.name].reshape(len(rows), v.size) for v in self._space}
         for variable, (low, high) in zip(self.gridded, grids, strict=True):
             grid = ByteGrid(variable, low, high)
             rounded = grid.rounded(values[variable.name].clip(low, high), rng)

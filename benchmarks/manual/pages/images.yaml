@@ -2,6 +2,8 @@ recorded:
   niid-bench:
     - 'complete graph, three seeds | {mean(points.bytes()) / 1e6} | {100 * accuracy_mean("fashion", "one-class")} / {100 * accuracy_mean("mnist", "one-class")} | {100 * accuracy_mean("fashion", "two-classes")} / {100 * accuracy_mean("mnist", "two-classes")} | {100 * accuracy_mean("fashion", "dirichlet")} / {100 * accuracy_mean("mnist", "dirichlet")} |'
     - 'largest standard error is {100 * max(errors.accuracy_mean())}'
+  mild-skew:
+    - 'Fashion-MNIST gives {100 * accuracy_mean()} % with the same {bytes() / 1e6} MB'
   federated-lda:
     - 'It reaches {100 * accuracy_mean("fashion")} % on Fashion-MNIST with {bytes("fashion") / 1e6} MB'
   private-images:

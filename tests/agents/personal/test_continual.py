@@ -11,9 +11,10 @@ from sklearn.linear_model import LogisticRegression
 from torch import nn
 
 from nashgossip import Game, attach_alpha, play, run_experiment
-from nashgossip.agents import LowRankMixtureModel, Source
+from nashgossip.agents import LowRankMixtureModel, Source, blueprints
 from nashgossip.agents.models.neural.classifier import TorchClassifier
 from nashgossip.agents.personal.averaged_network import AveragedNetwork
+from nashgossip.agents.personal.training import train_personal
 from nashgossip.games import GameError, Gossip, Personal, Privacy
 from nashgossip.runners import Duration, Link, Measurements, Network, Virtual, load_personal, rounds, virtual
 
@@ -82,10 +83,13 @@ def test_every_measurement_has_a_score_and_measuring_changes_nothing():
 
 def test_the_baseline_is_the_network_of_an_isolated_player():
     game = game_with(CONTINUAL, classes=lambda k: [k, (k + 1) % 3] * 15)
-    isolated = Game(attach_alpha(nx.complete_graph(3), 1.0), game.specs)
-    gains = played(isolated, baseline=True).players[0].gains.measured
-    assert {gain.value for gain in gains} == {0.0}
-    assert {gain.value for gain in played(game, baseline=True).players[0].gains.measured} != {0.0}
+    player, neighbour, _ = (one.build() for one in blueprints(game, 0))
+    player.open()
+    player.move()
+    assert not differences(train_personal(player).state(), train_personal(player, alone=True).state())
+    player.receive(neighbour.open().messages[0])
+    player.move()
+    assert differences(train_personal(player).state(), train_personal(player, alone=True).state())
 
 
 @pytest.mark.parametrize("settings", [{"gossip": Gossip(balanced=True)}, {"rule": "trust"}], ids=["balanced", "trust"])

@@ -31,6 +31,7 @@ SAME = Personal("same", source_weights="unchanged")
 SAMPLES = 120
 GAME_BYTES = message_bytes(SPACE, SAMPLES, "compact-8")
 
+short_of_memory = pytest.mark.filterwarnings("ignore:the flooded generators do not fit")
 both = pytest.mark.parametrize("method", ["relay", "flooding"])
 
 
@@ -117,6 +118,7 @@ def test_rows_are_relayed_unchanged_once_along_an_edge_in_messages_of_the_size_o
 
 
 @pytest.mark.parametrize("lost", [(), (0, 1)])
+@short_of_memory
 def test_each_generator_arrives_once_along_each_edge_of_a_tree(lost):
     players, deliveries = played(mixtures("flooding", nx.path_graph(4)), 9, lost)
     arrivals = Counter((receiver, key) for receiver, message in deliveries for key in message.content["keys"][0])
@@ -126,6 +128,7 @@ def test_each_generator_arrives_once_along_each_edge_of_a_tree(lost):
     assert disclosed(players[1], deliveries[0][1])["c"].tolist() == [0] * SAMPLES
 
 
+@short_of_memory
 def test_flooding_keeps_to_its_memory_and_falls_silent():
     players, _ = played(mixtures(Exchange("flooding", {"buffer": 60, "draws": 7})), 8)
     assert len(collected(players[0])) == 7

@@ -1,7 +1,8 @@
 recorded:
   niid-bench:
     - '#accuracy) | {100 * accuracy_mean("fashion", "one-class")}'
-    - 'mild label skew ({100 * accuracy_mean("fashion", "dirichlet")}'
+  mild-skew:
+    - 'mild label skew ({100 * accuracy_mean()}'
   speech:
     - '#results) | {100 * accuracy_ear("matched", "game")}'
   federated-lda:

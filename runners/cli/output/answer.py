@@ -73,5 +73,8 @@ def _cut(paragraphs: list[list[Text]], excess: int, kept: int, width: int) -> No
         if len(longest) <= kept:
             return
         longest.pop()
-        longest[-1].truncate(width - 1)
-        longest[-1].append("…")
+        last = longest[-1]
+        last.rstrip()
+        if last.cell_len >= width:  # The ellipsis replaces a whole word.
+            last.truncate(cell_len(last.plain.rpartition(" ")[0]) or width - 1)
+        last.append("…")

@@ -23,11 +23,11 @@ from .pooled_gains import pooled_held_out, scored_label, scored_rows
 
 
 def pooled_scores(game: Game, outcome: Outcome, measurements: Measurements) -> Iterator[PlayerScore]:
-    """Trains the first honest player's model on the pooled rows, and scores it on each player's evaluation rows.
+    """Trains the first scored player's model on the pooled rows, and scores it on each player's evaluation rows.
 
     The model has no privacy noise. It sends nothing, and is not stored.
     """
-    specs = _honest_specs(game)
+    specs = _scored_specs(game)
     first = next(iter(specs))
     model = _trained(game, first, outcome)
     label = scored_label(model, specs[first])
@@ -52,13 +52,19 @@ def pooling_obstacle(game: Game) -> str | None:
         return "the driver has no private rows of honest players"
     if any(spec.stream is not None for spec in specs):
         return "the players draw new rows for each move"
-    if len({_kind(spec) for spec in specs}) > 1:
+    if len({_kind(spec) for spec in _scored_specs(game).values()}) > 1:
         return "the players differ in their models or variables, which needs a second run with data.pool=true"
     return None
 
 
 def _honest_specs(game: Game) -> dict[Hashable, PlayerSpec]:
     return {player: spec for player, spec in game.specs.items() if spec.conduct is None and not spec.commons}
+
+
+def _scored_specs(game: Game) -> dict[Hashable, PlayerSpec]:
+    """Returns the honest players that have scores. If some have a personal model, only these do."""
+    honest = _honest_specs(game)
+    return {player: spec for player, spec in honest.items() if spec.personal is not None} or honest
 
 
 def _kind(spec: PlayerSpec) -> Hashable:

@@ -15,7 +15,8 @@ COMPARISON = "compare"
 """The name of a study that consists of finished runs."""
 
 _REMEDY = (
-    "set network.example_time, which applies to torch networks, except for continual training under a privacy budget"
+    "set network.example_time and use torch networks, because other personal models always train for free, as does "
+    "continual training under a privacy budget"
 )
 
 

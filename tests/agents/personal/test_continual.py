@@ -17,6 +17,7 @@ from nashgossip.agents.personal.averaged_network import AveragedNetwork
 from nashgossip.agents.personal.training import train_personal
 from nashgossip.games import GameError, Gossip, Personal, Privacy
 from nashgossip.runners import Duration, Link, Measurements, Network, Virtual, load_personal, rounds, virtual
+from nashgossip.runners.evaluation.quality.pooled_training import pooled_scores, pooling_obstacle
 
 from ...trees import differences, through_a_file
 from .test_personal_models import SPACE, TEST, game_with, network, played, rows_of
@@ -163,6 +164,14 @@ def test_the_state_does_not_grow():
 
     short, long = (play(game_with(CONTINUAL), moves=moves, keep_states=True).states[0] for moves in (1, 8))
     assert values(short["personal"]) == values(long["personal"])
+
+
+def test_pooled_training_is_scored_for_the_players_that_have_a_network():
+    game = game_with(None, ACCURATE)
+    assert pooling_obstacle(game) is None
+    (score,) = (one for one in pooled_scores(game, played(game), SCORED) if one.metric == "accuracy")
+    assert score.player == "1"
+    assert score.value > 0.95
 
 
 def test_a_stored_run_loads_its_classifier(tmp_path):

@@ -78,6 +78,8 @@ def network_notes(experiment: Experiment, engine: BaseEngine) -> list[str]:
     if network.in_seconds:
         default = "" if "compute" in given(experiment.network) else " (network.compute)"
         values = [f"a move takes {text(network.compute.average)}{default}"]
+        if network.example_time is not None:
+            values.append(_training_text(experiment, network.example_time))
         times = {"the latency": network.link.latency.average, "the deadline": experiment.play.deadline}
         times |= {} if network.churn is None else {"the uptime": network.churn.up, "the downtime": network.churn.down}
         rates = {
@@ -89,6 +91,12 @@ def network_notes(experiment: Experiment, engine: BaseEngine) -> list[str]:
         values += [f"{name} is {bandwidth_text(rate)}" for name, rate in rates.items() if isinstance(rate, float)]
         notes.append(f"numbers without a unit are seconds and bytes per second: {', '.join(values)}")
     return notes
+
+
+def _training_text(experiment: Experiment, example_time: float) -> str:
+    if experiment.model.personal.training == "continual" and experiment.privacy.has_budget:
+        return "continual training takes no time under a privacy budget"
+    return f"training a personal network takes {time_text(example_time)} per example"
 
 
 def _with_server(players: Sequence[Hashable]) -> Sequence[Hashable]:

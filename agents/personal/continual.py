@@ -6,11 +6,11 @@ from typing import Any, cast, final
 import numpy as np
 
 from ..deferred_calls import flush
+from ..models.neural.averaged_network import AveragedNetwork
 from ..models.neural.classifier import TorchClassifier
 from ..models.protocol import Source, State, WaitingFor, limited_threads
 from ..models.sampling import own_sources
 from ..streams import PURPOSES, keyed_stream
-from .averaged_network import AveragedNetwork
 from .building import personal_model_of
 from .rows import own_and_received, prepared
 from .sources import ModelOwner

@@ -59,7 +59,6 @@ ORDER = {
         "exchange",
         "personal/sources",
         "personal/rows",
-        "personal/averaged_network",
         "personal/continual",
         "player",
         "releases",

@@ -6,6 +6,6 @@ vary:
   method: [game, short-game, relay, flooding, lda, pooled]
 seeds: 3
 paired: true
-measure: {observer: {where: &rows {method: [game, short-game, relay, flooding]}}}
+measure: {observer: {where: {method: [game, short-game, relay, flooding]}}}
 figures:
-  bytes: {kind: curves, x: bytes, y: [accuracy], by: method, where: *rows, title: 100 players}
+  bytes: {kind: curves, x: bytes, y: [accuracy], by: method, title: 100 players}

@@ -54,7 +54,7 @@ tune:  # Nothing is tuned on MNIST.
       - {model.personal.options.rate: 0.012}
 figures:
   regimes: {kind: dots, x: regime, y: [accuracy_within_budget], by: method, where: {dataset: fashion}, title: test accuracy within 20 simulated seconds and 60 MB}
-  seconds: {kind: curves, x: simulated_time, y: [accuracy], by: method, where: &base {dataset: fashion, regime: base, method: [short-game, game, relay, flooding, d-psgd, gossip-learning, relay-sgd, fedavg]}, title: two classes per player}
+  seconds: {kind: curves, x: simulated_time, y: [accuracy], by: method, where: &base {dataset: fashion, regime: base}, title: two classes per player}
   bytes: {kind: curves, x: bytes, y: [accuracy], by: method, where: *base, x_scale: log, title: two classes per player}
-  seconds-mild: {kind: curves, x: simulated_time, y: [accuracy], by: method, where: &mild {<<: *base, regime: mild-skew}, title: mild label skew}
+  seconds-mild: {kind: curves, x: simulated_time, y: [accuracy], by: method, where: &mild {dataset: fashion, regime: mild-skew}, title: mild label skew}
   bytes-mild: {kind: curves, x: bytes, y: [accuracy], by: method, where: *mild, x_scale: log, title: mild label skew}

@@ -12,8 +12,8 @@ from torch import nn
 
 from nashgossip import Game, attach_alpha, play, run_experiment
 from nashgossip.agents import LowRankMixtureModel, Source, blueprints
+from nashgossip.agents.models.neural.averaged_network import AveragedNetwork
 from nashgossip.agents.models.neural.classifier import TorchClassifier
-from nashgossip.agents.personal.averaged_network import AveragedNetwork
 from nashgossip.agents.personal.training import train_personal
 from nashgossip.games import GameError, Gossip, Personal, Privacy
 from nashgossip.runners import Duration, Link, Measurements, Network, Virtual, load_personal, rounds, virtual

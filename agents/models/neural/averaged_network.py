@@ -8,8 +8,8 @@ import torch
 from numpy.typing import NDArray
 from torch import Tensor
 
-from ..models.neural.classifier import TorchClassifier
-from ..models.protocol import Source, State
+from ..protocol import Source, State
+from .classifier import TorchClassifier
 
 _WARM_UP = 100
 """The number of first steps over which the learning rate rises."""

@@ -18,7 +18,7 @@ from ..games.balancing import ignores_weights
 from ..games.messages.encoding import is_lossy
 from ..games.messages.stratified import Stratified
 from ..games.personal import is_continual
-from ..games.player_spec import MAX_ROWS
+from ..games.player_spec import MAX_ROWS, has_timed_training
 from .deferred_calls import run_batched
 from .edges import Edges, FormerNeighbour, Neighbour
 from .exchange.building import exchanger_of, exchanging_spec
@@ -178,7 +178,7 @@ class Player:
     def next_work(self) -> Work:
         """Returns what the next move will compute, from which an engine derives its simulated duration."""
         work = self.exchanger.next_work(self)
-        if self.continual is None or self.spec.private is not None:  # A budget does not cover the timing of training.
+        if self.continual is None or not has_timed_training(self.spec):
             return work
         return work._replace(further_examples=self.continual.examples)
 

@@ -20,7 +20,7 @@ from .gossip import Gossip
 from .learned_weights import NOT_PRIVATE, LearnedWeights
 from .messages.encoding import is_lossy
 from .model_traits import ModelFactory, ModelTraits, Tabulated, require_adapted
-from .personal import Personal, standardises_arrays
+from .personal import Personal, is_continual, standardises_arrays
 from .privacy import Privacy, PrivacyError, released_mean
 from .releases.kept import Query, Release
 from .space import Batch, Space, require_count
@@ -547,6 +547,11 @@ def exchangeable_rows(spec: PlayerSpec) -> tuple[tuple[Batch, ...], tuple[Batch,
     complete = [part for part in spec.parts if all(v.name in part.space for v in shared)]
     space = Space(tuple(v for v in complete[0].space if v.name in held.space) if complete else shared)
     return tuple(part.restrict(space) for part in complete), (held.restrict(space),)
+
+
+def has_timed_training(spec: PlayerSpec) -> bool:
+    """Returns whether continual training lengthens a player's moves. Under a privacy budget, it must not."""
+    return is_continual(spec.personal) and spec.private is None
 
 
 def personal_label(spec: PlayerSpec) -> str | None:

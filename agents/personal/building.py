@@ -76,8 +76,8 @@ def build_personal(personal: Personal, space: Space, label: str | None, seed: in
     """
     kind, options = personal.kind, dict(personal.options)
     if isinstance(kind, str):
-        from ..models.neural.cnn import cnn
-        from ..models.neural.mlp import mlp
+        from ..models.neural.classification.cnn import cnn
+        from ..models.neural.classification.mlp import mlp
 
         kind = {"cnn": cnn, "mlp": mlp}[kind]
     seeding = _seeding()
@@ -210,7 +210,7 @@ def _wrapper_of(model: Any) -> Callable[..., PersonalModel] | None:
     if all(hasattr(model, name) for name in ("space", "learn", "state", "load")):
         return None
     if _is_network(model):
-        from ..models.neural.classifier import TorchClassifier
+        from ..models.neural.classification.classifier import TorchClassifier
 
         return TorchClassifier
     if hasattr(model, "fit") and hasattr(model, "get_params"):

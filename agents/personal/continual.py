@@ -6,8 +6,8 @@ from typing import Any, cast, final
 import numpy as np
 
 from ..deferred_calls import flush
-from ..models.neural.averaged_network import AveragedNetwork
-from ..models.neural.classifier import TorchClassifier
+from ..models.neural.classification.averaged_network import AveragedNetwork
+from ..models.neural.classification.classifier import TorchClassifier
 from ..models.protocol import Source, State, WaitingFor, limited_threads
 from ..models.sampling import own_sources
 from ..streams import PURPOSES, keyed_stream

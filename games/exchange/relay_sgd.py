@@ -17,7 +17,7 @@ class RelaySGD:
 
     A player sends each neighbour in a spanning tree the mean and the count of the parameters on its own side of their
     edge. In synchronous play, move t then starts from θ_i = Σ_j x_j(t − max(d_ij, 1)) / n, where x_j(t) is the result
-    of player j's move t, and d_ij is the distance in the tree. The player's previous parameters stand in for those of
+    of player j's move t, and d_ij is the distance in the tree. The player's previous parameters replace those of
     lost messages. The weights α are not used.
 
     Arguments:

@@ -5,8 +5,8 @@ from collections.abc import Sequence
 import numpy as np
 
 from ...games import Batch
-from .audit import classes_of
 from .findings import FEWEST_ROWS
+from .row_attacks import classes_of
 from .row_encoder import RowEncoder
 from .table_attacks import Matrix
 

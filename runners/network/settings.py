@@ -10,7 +10,7 @@ import numpy as np
 
 from ...games import Game
 from ...games.exchange.settings import SERVER
-from ...games.personal import is_continual
+from ...games.player_spec import has_timed_training
 from ...games.theory.schedule import Schedule
 from ...topology import GraphSequence
 from ...topology._support.units import Timed, quantity
@@ -312,7 +312,7 @@ def training_lengthens_moves(network: Network, game: Game) -> bool:
     """Returns whether the continual training of a personal network adds to the compute time of some player."""
     if network.example_time is None:
         return False
-    return any(is_continual(spec.personal) and spec.private is None for spec in game.specs.values())
+    return any(map(has_timed_training, game.specs.values()))
 
 
 def schedule_of(network: Network, game: Game, *, changing: bool) -> Schedule:

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 
 from ....games import PlayerSpec
 from ....games.peer_sampling import SAMPLERS
-from ....games.personal import is_continual
+from ....games.player_spec import has_timed_training
 from ..capabilities import simulates_time
 from ..experiment import Experiment
 from ..sections.section import given
@@ -39,8 +39,8 @@ def moves_needed(experiment: Experiment, reach: Reach, players: Sequence[PlayerS
         return None
     if not experiment.alpha.anchored or any(map(_evolves, players)):
         return None
-    has_timed_training = experiment.network.example_time is not None and any(is_continual(p.personal) for p in players)
-    if has_timed_training and not waits_for_messages(experiment):  # The length of a move then depends on the network.
+    has_longer_moves = experiment.network.example_time is not None and any(map(has_timed_training, players))
+    if has_longer_moves and not waits_for_messages(experiment):  # The length of a move then depends on the network.
         return None
     for_records = max(play.measurements - 1, math.ceil(play.every or 1))
     moves = max(math.ceil(_crossing_time(experiment, reach)) + SPARE_MOVES, for_records)

@@ -13,8 +13,8 @@ from torch import nn
 
 from nashgossip.agents import Source
 from nashgossip.agents.models.classifiers import Inputs, SklearnClassifier
-from nashgossip.agents.models.neural.classifier import TorchClassifier
-from nashgossip.agents.models.neural.cnn import cnn
+from nashgossip.agents.models.neural.classification.classifier import TorchClassifier
+from nashgossip.agents.models.neural.classification.cnn import cnn
 from nashgossip.games import Space, Variable
 
 LABEL = Variable("c", "categorical", categories=3)

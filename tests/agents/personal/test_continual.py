@@ -12,12 +12,14 @@ from torch import nn
 
 from nashgossip import Game, attach_alpha, play, run_experiment
 from nashgossip.agents import LowRankMixtureModel, Source, blueprints
-from nashgossip.agents.models.neural.averaged_network import AveragedNetwork
-from nashgossip.agents.models.neural.classifier import TorchClassifier
+from nashgossip.agents.models.neural.classification.averaged_network import AveragedNetwork
+from nashgossip.agents.models.neural.classification.classifier import TorchClassifier
 from nashgossip.agents.personal.training import train_personal
 from nashgossip.games import GameError, Gossip, Personal, Privacy
 from nashgossip.runners import Duration, Link, Measurements, Network, Virtual, load_personal, rounds, virtual
 from nashgossip.runners.evaluation.quality.pooled_training import pooled_scores, pooling_obstacle
+from nashgossip.runners.experiments.files.loading import experiment_of
+from nashgossip.runners.experiments.prepare import prepare
 
 from ...trees import differences, through_a_file
 from .test_personal_models import SPACE, TEST, game_with, network, played, rows_of
@@ -154,6 +156,21 @@ def test_a_checkpoint_resumes_to_the_same_classifier(engine, hook, kind, tmp_pat
     *_, resumed = run(resume=through_a_file(states[2], tmp_path))
     assert states[2]["players"][0]["personal"]["steps"] < states[-1]["players"][0]["personal"]["steps"]
     assert not differences(resumed.personal_states[0], whole.personal_states[0])
+
+
+def test_under_a_privacy_budget_the_derived_length_does_not_depend_on_the_training():
+    def moves(training):
+        experiment = {
+            "topology": {"generator": "ring", "arguments": {"n": 3}},
+            "data": {"source": "digits", "split": {"kind": "iid"}},
+            "model": {"kind": "low-rank-mixture", "personal": {"kind": "mlp", "training": training}},
+            "privacy": {"epsilon": 10, "clip": 8},
+            "network": {"example_time": 0.001},
+            "play": {"runner": "virtual"},
+        }
+        return prepare(experiment_of(experiment), examined=False).plan.play.moves
+
+    assert moves("continual") == moves("final") < 200
 
 
 def test_the_state_does_not_grow():

@@ -23,8 +23,9 @@ from nashgossip.runners import (
     write_audit,
 )
 from nashgossip.runners.audits import audit_batches, audit_lines
-from nashgossip.runners.audits.audit import (
-    RowEncoder,
+from nashgossip.runners.audits.audit import RowEncoder, shadow_games, twin
+from nashgossip.runners.audits.findings import RowScores, exposure, strength
+from nashgossip.runners.audits.row_attacks import (
     copies,
     density_ratio,
     distances,
@@ -32,10 +33,7 @@ from nashgossip.runners.audits.audit import (
     mahalanobis,
     nearest,
     reconstruction,
-    shadow_games,
-    twin,
 )
-from nashgossip.runners.audits.findings import RowScores, exposure, strength
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines import PublishedBatches
 from nashgossip.runners.experiments.prepare import prepare

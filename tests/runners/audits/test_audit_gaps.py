@@ -16,9 +16,10 @@ from nashgossip.agents.metrics.regret import gain_of_clone
 from nashgossip.games import Batch, Game, PlayerSpec, Space, Variable
 from nashgossip.runners import audit_run, build_game, load_experiment, rounds, run_experiment
 from nashgossip.runners.audits import audit_batches, audit_lines
-from nashgossip.runners.audits.audit import RowEncoder, nearest
+from nashgossip.runners.audits.audit import RowEncoder
 from nashgossip.runners.audits.gaps import MaskedRows
 from nashgossip.runners.audits.page import write_audit
+from nashgossip.runners.audits.row_attacks import nearest
 from nashgossip.runners.engines import PublishedBatches
 from nashgossip.runners.experiments.sections.data.private_rows import by_variables
 from nashgossip.topology import attach_alpha, generate_graph

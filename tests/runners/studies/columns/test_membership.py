@@ -5,7 +5,8 @@ import pytest
 
 from nashgossip.games import load_dataset
 from nashgossip.runners import build_game, load_experiment, study
-from nashgossip.runners.audits.audit import RowEncoder, mahalanobis
+from nashgossip.runners.audits.audit import RowEncoder
+from nashgossip.runners.audits.row_attacks import mahalanobis
 
 ROWS = 40
 

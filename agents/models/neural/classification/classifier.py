@@ -10,19 +10,19 @@ from numpy.typing import NDArray
 from torch import Tensor, nn
 from torch.nn import functional
 
-from ....games import Batch, Space
-from ....games.exchange.moments import Moments
-from ....games.space import require_count
-from ....topology._support.ignored import warn_caller
-from ..classifiers import Inputs
-from ..protocol import Array, Source, State, took_step
-from ..sampling import allocate
-from .adapting.local_sgd import LocalSGD
-from .adapting.outputs import logits_in
-from .adapting.rehearsal import changed_buffers, copied_buffers, rehearse
-from .adapting.switching import ModeSwitch
-from .devices import choose_device
-from .modes import global_seed, inference, running_statistics
+from .....games import Batch, Space
+from .....games.exchange.moments import Moments
+from .....games.space import require_count
+from .....topology._support.ignored import warn_caller
+from ...classifiers import Inputs
+from ...protocol import Array, Source, State, took_step
+from ...sampling import allocate
+from ..adapting.outputs import logits_in
+from ..adapting.rehearsal import changed_buffers, copied_buffers, rehearse
+from ..adapting.switching import ModeSwitch
+from ..devices import choose_device
+from ..modes import global_seed, inference, running_statistics
+from .local_sgd import LocalSGD
 
 _CHUNK = 250
 """The number of rows that are classified at once. Larger chunks leave the CPU's cache, and are slower."""

@@ -8,7 +8,7 @@ import torch
 from numpy.typing import NDArray
 from torch import Tensor
 
-from ..protocol import Source, State
+from ...protocol import Source, State
 from .classifier import TorchClassifier
 
 _WARM_UP = 100

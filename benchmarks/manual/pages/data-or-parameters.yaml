@@ -21,4 +21,6 @@ recorded:
     - '| federated LDA | {100 * accuracy_mean("lda")} | {bytes("lda") / 1e6} |'
     - '| pooled real rows | {100 * accuracy_mean("pooled")} |'
     - 'The longer game gains {100 * (accuracy_mean("game") - accuracy_mean("short-game"))} points, and stays {100 * (accuracy_mean("pooled") - accuracy_mean("game"))} below pooled rows'
+timings:
+  python benchmarks/timing/curve.py: 1.25
 constants: 0.1 1.5 0.15 0.5 0.2 0.02

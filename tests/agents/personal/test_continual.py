@@ -161,6 +161,7 @@ def test_a_checkpoint_resumes_to_the_same_classifier(engine, hook, kind, tmp_pat
 def test_under_a_privacy_budget_the_derived_length_does_not_depend_on_the_training():
     def moves(training):
         experiment = {
+            "name": "private",
             "topology": {"generator": "ring", "arguments": {"n": 3}},
             "data": {"source": "digits", "split": {"kind": "iid"}},
             "model": {"kind": "low-rank-mixture", "personal": {"kind": "mlp", "training": training}},

@@ -42,7 +42,7 @@ tasks:
       play: {moves: 1, samples: 2000}
     settings:
       alone: &unused_generator {model.kind: naive-bayes}  # Nothing is generated, so the cheapest model will do.
-      pooled: {<<: *unused_generator, model.personal.options.steps: 4000}
+      pooled: *unused_generator
       baseline: {play.moves: 1000, play.time_limit: 29 s}  # The last round ends within the time budget.
       forward-only: {gossip: {encoding: compact-8}}
     # The candidates start from the choices of version 2 and of the study data-or-parameters.
@@ -63,6 +63,10 @@ tasks:
         relay, clusters of 60, 2000 steps: {<<: *medium, play.exchange: relay}
         flooding, clusters of 30, 4000 steps: {<<: *fine, play.exchange: &flooding {kind: flooding, options: {draws: 50000}}}
         flooding, clusters of 100, 4000 steps: {<<: *coarse, play.exchange: *flooding}
+      pooled:
+        1000 steps: {model.personal.options.steps: 1000}
+        2000 steps, raw pixels: {model.personal.options: {steps: 2000}}
+        4000 steps, raw pixels: {model.personal.options: {steps: 4000}}
 
   dirichlet:
     <<: *images

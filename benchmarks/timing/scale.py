@@ -1,9 +1,9 @@
 """The largest games: 100,000 players in Ray actors, and 15 million on `fleet`, played by `nashgossip run`.
 
 Both games have Gaussian players with 4 statistics, self-weight 0.5 and 4 neighbours, and are played in rounds. The
-script prints the command, the time to start, the moves per second, the peak memory of all processes, the driver's part
-of the costs, and the error in the run's summary divided by the predicted noise floor. It counts only processes that the
-command starts, and needs Linux and psutil.
+script prints a CSV table with the time to start, the moves per second, the peak memory of all processes, the driver's
+part of the costs, and the error in the run's summary divided by the predicted noise floor. The command and its output
+go to standard error. The script counts only processes that the command starts, and needs Linux and psutil.
 
 Run: python benchmarks/timing/scale.py ray | fleet [--players N] [--moves M] [--set KEY=VALUE] [--out FOLDER]
 """
@@ -64,11 +64,11 @@ def peak_of(process: int) -> int:
     return 1024 * int(found[1]) if found else 0
 
 
-def driver_share(history: list[tuple[float, float, float]], begin: float, end: float) -> str:
-    """Describes the driver's CPU time between two Unix times, given samples of (time, driver, all processes)."""
+def driver_share(history: list[tuple[float, float, float]], begin: float, end: float) -> float:
+    """Returns the driver's share of the CPU time between two Unix times, given samples of (time, driver, total)."""
     times, *columns = zip(*history, strict=True)
     driver, total = (np.diff(np.interp([begin, end], times, column, left=0))[0] for column in columns)
-    return f"{driver:.1f} of {total:.0f} CPU seconds ({driver / max(total, 1e-9):.1%})"
+    return float(driver / max(total, 1e-9))
 
 
 def play_began(run: Path) -> float:
@@ -78,12 +78,13 @@ def play_began(run: Path) -> float:
     return max([(run / "prediction.json").stat().st_mtime, *ready])
 
 
-def measure(arguments: list[str], run: Path) -> None:
-    """Runs the command, and prints its costs and its result."""
-    print(shlex.join(["nashgossip", "run", *arguments]), flush=True)
+def measure(arguments: list[str], run: Path) -> dict[str, float]:
+    """Runs the command, and returns its costs and its result."""
+    print(shlex.join(["nashgossip", "run", *arguments]), file=sys.stderr)
     began, peak, cpu = time.time(), 0, dict[int, float]()
     driver_peak, history = 0, list[tuple[float, float, float]]()
-    with psutil.Popen([sys.executable, "-m", "nashgossip.runners", "run", *arguments, "--out", run]) as command:
+    words = [sys.executable, "-m", "nashgossip.runners", "run", *arguments, "--out", run]
+    with psutil.Popen(words, stdout=sys.stderr) as command:
         while command.poll() is None:
             found = sample(command)
             peak = max(peak, sum(size for size, _ in found.values()))
@@ -98,16 +99,19 @@ def measure(arguments: list[str], run: Path) -> None:
     peak = max(peak, 1024 * usage.ru_maxrss)  # The kernel knows the exact peak of the largest process.
     summary = json.loads((run / "summary.json").read_text())
     error, floor = summary["equilibrium_error"]["rms"], summary["predicted"]["noise_floor_rms"]
-    print(f"\nplayers             {summary['players']:,}")
-    print(f"start               {play_began(run) - began:.0f} s")
-    print(f"play                {summary['seconds']:.0f} s, {summary['moves'] / summary['seconds']:,.0f} moves/s")
-    print(f"whole command       {seconds:.0f} s, {sum(cpu.values()):.0f} CPU seconds")
-    print(f"peak memory         {peak / 1e9:.2f} GB")
-    print(f"driver's memory     {driver_peak / 1e9:.2f} GB")
-    print(f"driver during play  {driver_share(history, play_began(run), play_began(run) + summary['seconds'])}")
-    print(f"driver in all       {driver_share(history, began, began + seconds)}")
-    print(f"error ÷ prediction  {f'{error:.6g} ÷ {floor:.6g} = {error / floor:.4f}' if floor else 'no prediction'}")
-    print(f"outcome             {summary['outcome']}")
+    start = play_began(run)
+    return {
+        "players": summary["players"],
+        "seconds to start": start - began,
+        "moves per second": summary["moves"] / summary["seconds"],
+        "seconds in all": seconds,
+        "CPU seconds in all": sum(cpu.values()),
+        "peak GB": peak / 1e9,
+        "peak GB of the driver": driver_peak / 1e9,
+        "CPU share of the driver in play": driver_share(history, start, start + summary["seconds"]),
+        "CPU share of the driver in all": driver_share(history, began, began + seconds),
+        "error over noise floor": error / floor if floor else np.nan,
+    }
 
 
 def main() -> None:
@@ -122,7 +126,10 @@ def main() -> None:
     chosen = parser.parse_args()
     more = [f"--moves={chosen.moves}", *(f"--set={setting}" for setting in chosen.set)]
     with tempfile.TemporaryDirectory() as folder:
-        measure([*arguments_of(chosen.engine, chosen.players), *more], chosen.out or Path(folder) / "run")
+        figures = measure([*arguments_of(chosen.engine, chosen.players), *more], chosen.out or Path(folder) / "run")
+    print("figure,value")
+    for name, value in figures.items():
+        print(f"{name},{value:.6g}")
 
 
 if __name__ == "__main__":

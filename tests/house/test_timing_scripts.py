@@ -92,7 +92,9 @@ def test_memory(output_here):
 
 def test_scale():
     text = output("scale", "fleet", "--players=2000")
-    assert count("players 2,000", text) == count("error ÷ prediction # ÷ # = #", text) == 1
+    figures = dict(line.split(",") for line in text.splitlines())
+    assert figures["players"] == "2000"
+    assert float(figures["error over noise floor"]) == pytest.approx(1, abs=0.1)
 
 
 def test_real_network(load, tmp_path):

@@ -82,7 +82,7 @@ class NewRows:
     def _group(self, kind: str, files: list[Path]) -> Rows:
         first = files[0]
         if kind in ("table", "npz"):
-            parts = self._archive(first) if kind == "npz" else self._table(first) or self._embedded_images(first)
+            parts = self._archive(first) if kind == "npz" else self._table_with_images(first)
             if not parts:
                 raise DatasetCorrupt(
                     f"{first} has none of the model's variables: {abridged(self.space.names, 12)}; give its columns "
@@ -95,16 +95,23 @@ class NewRows:
         raw = RawValues(medium, items, lambda k: str(files[k]))
         return list(map(str, files)), [self._converted(variable, raw, None)]
 
-    def _embedded_images(self, file: Path) -> list[Values]:
-        """Reads the images of a Parquet file, whatever their column is called. Other tables give no values."""
+    def _table_with_images(self, file: Path) -> list[Values]:
+        """Reads a table. If no column of a Parquet file names a variable, its column of images may have any name."""
         if file.suffix.lower() != ".parquet":
-            return []
+            return self._table(file)
         table = read_parquet_table(file)
-        if not image_columns(table.schema):
-            return []
-        _, images = encoded_images(file, table, self.options.get("column"))
+        found = image_columns(table.schema)
+        named = [name for name in found if name in self._candidates("image")]
+        parts = self._table(file, skipped=named)
+        parts += [self._embedded_images(file, table, name, self.space[name]) for name in named]
+        if parts or not found:
+            return parts
+        return [self._embedded_images(file, table, self.options.get("column"), self._variable_for("image", file))]
+
+    def _embedded_images(self, file: Path, table: Any, column: str | None, variable: Variable) -> Values:
+        _, images = encoded_images(file, table, column)
         raw = RawValues("image", images, lambda k: f"the image in row {k} of {file}")
-        return [self._converted(self._variable_for("image", file), raw, None)]
+        return self._converted(variable, raw, None)
 
     def _variable_for(self, medium: Medium, file: Path) -> Variable:
         """Returns the only variable that a file of this medium can become."""
@@ -140,11 +147,12 @@ class NewRows:
         part = converted(variable.name, raw, encoder, missing, length=variable.size).values
         return _fitted(variable, part, raw.place(0))
 
-    def _table(self, file: Path) -> list[Values]:
+    def _table(self, file: Path, skipped: Sequence[str] = ()) -> list[Values]:
         table = read_cells(file, decimal=self.options.get("decimal"))
         names = {key_of(name): name for name in self.space.names}
         table = table.renamed({name: names.get(key_of(name), name) for name in table.frame.columns})
-        present = [name for name in self.space.names if name in table.frame and table.frame[name].notna().any()]
+        wanted = [name for name in self.space.names if name not in skipped]
+        present = [name for name in wanted if name in table.frame and table.frame[name].notna().any()]
         columns = {column.variable: column for column in self.columns}
         texts = {name: None for name in present if is_text(self.space[name])}
         media = media_columns(table, [name for name in present if name not in columns], {**texts, **self.encoders})

@@ -107,8 +107,9 @@ def test_a_player_with_unlabelled_recordings_labels_new_files():
     expected = runners.classify("run", pictures, player="eye")
     encoded = [file.read_bytes() for file in pictures]
     for cells in (encoded, [{"bytes": one, "path": None} for one in encoded]):
-        pd.DataFrame({"scan": cells}).to_parquet("new.parquet")
-        np.testing.assert_array_equal(runners.classify("run", "new.parquet", player="eye"), expected)
+        for column in ("scan", "image"):
+            pd.DataFrame({column: cells}).to_parquet("new.parquet")
+            np.testing.assert_array_equal(runners.classify("run", "new.parquet", player="eye"), expected)
     np.savez("other.npz", scan=np.zeros((1, 3, 3)))
     with pytest.raises(ValueError, match="give its columns or arrays these names"):
         runners.classify("run", "other.npz", player="eye")

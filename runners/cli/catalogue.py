@@ -35,7 +35,7 @@ _GROUPS = {
     ),
     "The original paper": (
         "mnist-split fashion polymnist",
-        "equilibrium split-digits few-labels figure-1 figure-2 figure-3",
+        "equilibrium split-digits few-labels figure-1-small figure-2-small figure-1 figure-2 figure-3",
     ),
 }
 """The names of the experiments and of the studies for each purpose, in the order in which they are listed."""

@@ -2,6 +2,7 @@
 
 import json
 import logging
+from pathlib import Path
 
 import networkx as nx
 import pytest
@@ -126,3 +127,13 @@ def test_an_unknown_key_is_still_refused():
     with pytest.raises(ExperimentError, match="unknown key 'play.lookss'"):
         load_experiment("ring", ["play.lookss=3"])
     assert load_study("ring", ["play.looks=3"]).settings == {"play.measurements": 3}
+
+
+@pytest.mark.parametrize(
+    "file", sorted(Path(__file__).parent.glob("*.*/studies/*.yaml")), ids=lambda file: f"{file.parts[-3]}-{file.stem}"
+)
+def test_a_built_in_study_keeps_the_points_and_figures_of_each_numbered_release(file):
+    released, current = load_study(file), load_study(file.stem)
+    points = [{key: point.get(key) for key in released.grid()[0]} for point in current.grid()]
+    assert [point for point in released.grid() if point not in points] == []
+    assert set(released.figures) <= set(current.figures)

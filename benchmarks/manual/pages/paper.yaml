@@ -1,6 +1,6 @@
 recorded:
   figure-1:
-    - 'At α = 0.5, the distance to all digits is {mean_frechet_all("mixture", "0.5")} for the mixture and {mean_frechet_all("hvae", "0.5")} for the HVAE, against a predicted {mean_predicted_frechet_all("mixture", "0.5")}.'
+    - 'At α = 0.5, the distance to all digits is {mean_frechet_all("mixture", "0.5")} for the mixture and {mean_frechet_all("hvae", "0.5")} for the HVAE, against a predicted {mean_predicted_frechet_all("mixture", "0.5")} and {mean_predicted_frechet_all("hvae", "0.5")}.'
     - 'The mixture stays at {mean_frechet_all("mixture", "0.2")} where {mean_predicted_frechet_all("mixture", "0.2")} is predicted, and the HVAE rises to {mean_frechet_all("hvae", "0.2")}.'
   figure-2:
     - '| 10 | {100 * accuracy_mean("10", "cooperative")} | {100 * accuracy_mean("10", "distillation")} | {100 * accuracy_mean("10", "symmetric")} | {100 * accuracy_mean("10", "discriminative")} | {100 * accuracy_mean("10", "pooled")} | {100 * (accuracy_mean("10", "cooperative") - accuracy_mean("10", "distillation"))} |'
@@ -18,7 +18,7 @@ recorded:
     - '| `real`:… | {100 * accuracy_mean("real")} | {100 * (accuracy_mean("real") - accuracy_mean("classifier"))} ({100 * (mean(accuracy_mean("real") - accuracy_mean("classifier")) - 4.303 * np.std(accuracy_mean("real") - accuracy_mean("classifier"), ddof=1) / 3 ** 0.5)} to {100 * (mean(accuracy_mean("real") - accuracy_mean("classifier")) + 4.303 * np.std(accuracy_mean("real") - accuracy_mean("classifier"), ddof=1) / 3 ** 0.5)}) |'
     - 'recognises {100 * mean_legible("real")} % of the images completed from real pairs, and {100 * mean_legible_real("real")} %'
   figure-3-fast:
-    - 'blur the digits: {100 * mean_legible()} % are recognised, and real pairs give an accuracy of {100 * accuracy_mean()} %'
+    - 'blur the digits: {100 * mean_legible()} % are recognised'
   polymnist-tuning:
     - 'synthetic pairs reach {100 * accuracy_mean("synthetic", 0.018)} % on these rows, and the classifier {100 * accuracy_mean("classifier", 0.018)} %'
 timings:

@@ -1,5 +1,5 @@
 name: figure-2-leak
-description: Membership inference on the messages of figure-2.
+description: Membership inference on the messages of figure-2-small.
 experiment: fashion
 variants:
   members:  # Each player has this many training images per class, and holds out as many.

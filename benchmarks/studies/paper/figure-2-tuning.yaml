@@ -1,5 +1,5 @@
 name: figure-2-tuning
-description: The learning rate and weight decay of each method of figure-2, chosen on validation rows.
+description: The learning rate and weight decay of each method of figure-2-small, chosen on validation rows.
 experiment: fashion
 set: {scale: small, scored: validation, play.workers: 1}
 vary:

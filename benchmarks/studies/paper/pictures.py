@@ -4,7 +4,7 @@
     python benchmarks/studies/paper/pictures.py figure-2 DIRECTORY
     python benchmarks/studies/paper/pictures.py figure-1-samples
 
-DIRECTORY holds the finished study of that name. For the samples, two games are played.
+DIRECTORY holds the finished study `figure-1-small` or `figure-2-small`. For the samples, two games are played.
 """
 
 import argparse

@@ -18,7 +18,7 @@ play: {runner: rounds, workers: 1, moves: 20, samples: 1600, measure: 3000}
 variants:
   helper:
     synthetic: {}
-    real:
+    real: &real_pairs
       model.players.helper: {kind: empirical, options: {variables: [c, s]}}
     absent:
       alpha.edges: [[helper, main, 0.0], [main, main, 1.0], [helper, helper, 1.0]]
@@ -43,6 +43,10 @@ variants:
     validation: {data.options.part: fit, data.test.part: validation}
   scale:
     paper:
+      model.players.helper: {kind: dependency-network, options: {variables: [c, s], sweeps: 0, batch: 100, steps: 25, rate: 0.004, decay: 500.0}}
+      helper=real: *real_pairs
+      helper=absent: *real_pairs
+      helper=classifier: *real_pairs
       model.players.main.options.architecture: paper
       model.players.main.options.latents: {z: 16}
       model.players.main.options.sweeps: 10

@@ -7,18 +7,18 @@ claim:
     - {of: accuracy_mean, where: {images: "10", method: cooperative}, more_than: {method: discriminative}}
     - {of: accuracy_mean, where: {images: "10", method: cooperative}, more_than: {method: distillation}}
     - {of: accuracy_mean, where: {images: "10", method: cooperative}, more_than: {method: symmetric}}
-    - {of: accuracy_mean, where: {images: "50", method: cooperative}, more_than: {method: discriminative}}
+    - {of: accuracy_mean, where: {images: "10", method: cooperative-mixture}, more_than: {method: local-cnn}}
+    - {of: accuracy_mean, where: {images: "50", method: cooperative-mixture}, more_than: {method: local-cnn}}
 experiment: fashion
-set: {scale: small, play.workers: 1, play.measurements: 2, play.measure: 0}
+set: {play.workers: 1, play.measurements: 2, play.measure: 0}
 vary:
   images: ["10", "50", "100", "500"]
-  method: [cooperative, distillation, symmetric, discriminative, pooled]
-seeds: 3
-paired: true
+  method: [cooperative, distillation, symmetric, discriminative, optimal, cooperative-mixture, local-cnn]
+seeds: 1
 measure: {players: {single: true}}
 figures:
-  mean: {x: images, y: [accuracy_mean], by: method, labels: {images: labelled images per class}, x_scale: log, title: mean of the four players}
-  player-0: {x: images, y: [accuracy_0], by: method, labels: {accuracy_0: test accuracy, images: labelled images per class}, x_scale: log, title: the smallest player}
-  player-1: {x: images, y: [accuracy_1], by: method, labels: {accuracy_1: test accuracy, images: labelled images per class}, x_scale: log, title: the second player}
-  player-2: {x: images, y: [accuracy_2], by: method, labels: {accuracy_2: test accuracy, images: labelled images per class}, x_scale: log, title: the third player}
-  player-3: {x: images, y: [accuracy_3], by: method, labels: {accuracy_3: test accuracy, images: labelled images per class}, x_scale: log, title: the largest player}
+  mean: {x: images, y: [accuracy_mean], by: method, labels: {images: labelled images per class}, x_scale: log, title: mean of the scored players}
+  player-0: {x: images, y: [accuracy_0], by: method, labels: {images: labelled images per class}, x_scale: log, title: the smallest player}
+  player-1: {x: images, y: [accuracy_1], by: method, labels: {images: labelled images per class}, x_scale: log, title: the second player}
+  player-2: {x: images, y: [accuracy_2], by: method, labels: {images: labelled images per class}, x_scale: log, title: the third player}
+  player-3: {x: images, y: [accuracy_3], by: method, labels: {images: labelled images per class}, x_scale: log, title: the largest player}

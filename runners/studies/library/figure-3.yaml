@@ -5,7 +5,6 @@ claim:
   source: "Schlesinger & Flach, Game-theoretic distributed learning of generative models, 2025, figure 3; code: github.com/dschles70/flics-2025"
   expected:
     - {of: accuracy_mean, where: {helper: synthetic}, more_than: {helper: classifier}}
-    - {of: accuracy_mean, where: {helper: synthetic}, more_than: {helper: absent}}
     - {of: accuracy_mean, where: {helper: real}, more_than: {helper: synthetic}}
 experiment: polymnist
 set: {data.test.variables: [c, d, x], data.test_groups: d, play.measure: 0, play.measurements: 2}

@@ -34,7 +34,7 @@ def test_the_package_offers_what_a_first_program_needs():
 
 @pytest.mark.parametrize(
     ("typed", "offered"),
-    [("run digits-", ["digits-hvae"]), ("reproduce figure", ["figure-1", "figure-2", "figure-3"]), ("ru", ["run"])],
+    [("run digits-", ["digits-hvae"]), ("reproduce figure-1-", ["figure-1-small"]), ("ru", ["run"])],
 )
 def test_the_shell_completes_commands_and_names(typed, offered):
     words = {"COMP_WORDS": f"nashgossip {typed}", "COMP_CWORD": str(len(typed.split()))}

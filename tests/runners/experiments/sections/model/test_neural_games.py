@@ -188,13 +188,19 @@ def test_a_step_at_the_scale_of_the_paper_takes_all_own_images_and_as_many_of_ea
 
 @pytest.mark.parametrize("name", ["figure-1", "figure-2"])
 def test_the_figures_play_the_networks_of_the_paper_at_its_scale(name: str) -> None:
-    method = {"figure-1": "hvae", "figure-2": "cooperative"}[name]
-    file = load_study(name, ["scale=paper", "seeds=1", f"vary.method=[{method}]"])
+    file = load_study(name, ["scale=paper", *(["vary.method=[cooperative]"] if name == "figure-2" else [])])
     base = file.base()
     for trial in plan_trials(file, base):
         model = experiment_of(dict(base), settings=trial.settings).model
         assert model.options["architecture"].startswith("paper-")
         assert (model.options["rate"], model.personal.kind) == (0.0001, None)
+
+
+@pytest.mark.parametrize("helper", ["synthetic", "real", "absent", "classifier"])
+def test_polymnist_keeps_its_released_models_at_the_scale_of_the_paper(helper: str, pytestconfig) -> None:
+    released = pytestconfig.rootpath / "tests/releases/0.5.0/experiments/polymnist.yaml"
+    settings = ["scale=paper", f"helper={helper}"]
+    assert load_experiment("polymnist", settings).model == load_experiment(released, settings).model
 
 
 def test_nested_conditions_of_a_variant_must_all_hold(small: str) -> None:
@@ -207,7 +213,7 @@ def test_nested_conditions_of_a_variant_must_all_hold(small: str) -> None:
 
 
 def test_a_study_can_vary_variants_with_nested_conditions() -> None:
-    file = load_study("figure-2")
+    file = load_study("figure-2-small")
     assert overwrite_warnings(file, file.base(), file.grid()) == []
 
 

@@ -14,8 +14,11 @@ recorded:
     - '| blood cells | 8 | {100 * accuracy_mean()} | {membership_auc()} |'
   hundred-players:
     - 'gives {100 * accuracy_mean()} % on Fashion-MNIST, with a membership AUC of {membership_auc()}'
-unrecorded:
-  nashgossip study benchmarks/studies/images/leak.yaml: 84.8 0.540 85.7 0.545 85.7 0.595 87.0 0.672
+  leak:
+    - '| `default` | 1,000 | {bytes("default", 1000) / 1e6} | {100 * accuracy_mean("default", 1000)} | {membership_auc("default", 1000)} |'
+    - '| `high` | 1,000 | {bytes("high", 1000) / 1e6} | {100 * accuracy_mean("high", 1000)} | {membership_auc("high", 1000)} |'
+    - '| `default` | 6,000 | {bytes("default", 6000) / 1e6} | {100 * accuracy_mean("default", 6000)} | {membership_auc("default", 6000)} |'
+    - '| `high` | 6,000 | {bytes("high", 6000) / 1e6} | {100 * accuracy_mean("high", 6000)} | {membership_auc("high", 6000)} |'
 timings:
   nashgossip run niid-bench: 50 1.9 170 3.2 7.7
   nashgossip study benchmarks/studies/images/hundred-players.yaml: 2.5

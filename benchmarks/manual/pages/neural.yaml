@@ -1,5 +1,4 @@
-unrecorded:
-  python benchmarks/neural_images.py: 83.5
-timings:
-  python benchmarks/neural_images.py: 200
+recorded:
+  neural-images:
+    - 'for {learning_seconds()} CPU seconds…test accuracy of {accuracy()} %'
 constants: 0.5

@@ -20,7 +20,7 @@ from nashgossip.runners.cli.commands.bench import bench
 ROOT = Path(__file__).parents[3]
 
 
-@pytest.mark.parametrize(("version", "digest"), [(1, "e52a7f3b53cf"), (2, "0941a021a129"), (3, "a1cf1903c6a3")])
+@pytest.mark.parametrize(("version", "digest"), [(1, "e52a7f3b53cf"), (2, "0941a021a129"), (3, "800612b5d2fc")])
 def test_suite_does_not_change_without_a_new_version(version, digest):
     content = load_suite(version).model_dump(exclude_defaults=True, exclude={"tasks": {"__all__": {"description"}}})
     assert hashlib.sha256(json.dumps(content).encode()).hexdigest()[:12] == digest

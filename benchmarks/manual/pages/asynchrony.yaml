@@ -10,5 +10,5 @@ recorded:
   staleness:
     - 'mean ages of {staleness_since_sent("delay 4")} and {staleness_since_sent("loss 0.8")} moves, yet the target error takes {moves_to_target("delay 4")} and {moves_to_target("loss 0.8")}'
 timings:
-  python benchmarks/timing/real_network.py: 0.83 0.92
+  python benchmarks/timing/real_network.py: 0.83 1.05
 constants: 0.02 0.05 0.3 0.012 80

@@ -10,5 +10,4 @@ recorded:
     - 'diagnostic) | {accuracy_mean("real rows") - accuracy_mean("averaging")}'
     - 'federated learning | {accuracy_mean("common start") - accuracy_mean("averaging")}'
 timings:
-  nashgossip run niid-bench --set method=fedavg --set split=dirichlet: 68
-  python benchmarks/timing/fedavg_peer.py: 41.6 51.1
+  python benchmarks/timing/fedavg_peer.py --seeds 1: 54 63

@@ -12,5 +12,5 @@ recorded:
   weights-heart:
     - 'self-weight: the difference is {gain_mean("learned") - gain_mean("self 0.9")}…with self-weight 0.7, by {gain_auc("self 0.7") - gain_auc("learned")}'
 timings:
-  python benchmarks/timing/weights.py: 1.5 2.6 4.3 9.8
+  python benchmarks/timing/weights.py: 2.7 3.5 4.4 8.1
 constants: 10 0.3 0.7

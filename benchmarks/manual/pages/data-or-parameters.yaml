@@ -22,5 +22,5 @@ recorded:
     - '| pooled real rows | {100 * accuracy_mean("pooled")} |'
     - 'The longer game gains {100 * (accuracy_mean("game") - accuracy_mean("short-game"))} points, and stays {100 * (accuracy_mean("pooled") - accuracy_mean("game"))} below pooled rows'
 timings:
-  python benchmarks/timing/curve.py: 1.25
+  python benchmarks/timing/curve.py: 1.15
 constants: 0.1 1.5 0.15 0.5 0.2 0.02

@@ -20,7 +20,7 @@ recorded:
     - '| `default` | 6,000 | {bytes("default", 6000) / 1e6} | {100 * accuracy_mean("default", 6000)} | {membership_auc("default", 6000)} |'
     - '| `high` | 6,000 | {bytes("high", 6000) / 1e6} | {100 * accuracy_mean("high", 6000)} | {membership_auc("high", 6000)} |'
 timings:
-  nashgossip run niid-bench: 50 1.9 170 3.2 7.7
+  nashgossip run niid-bench --set model.personal.sample=1: 110 2.0 210 3.1
   nashgossip study benchmarks/studies/images/hundred-players.yaml: 2.5
 published:
   Flower's replication of NIID-Bench: 38.0 81.3 81.0 96.9 88.6 99.1

@@ -6,5 +6,5 @@ recorded:
   defaults-language:
     - 'test texts from {bits_untouched("game")} to {bits_per_byte("game")} bits per byte in 40 steps. They reach {bits_per_byte("alone")} alone, and one model on the pooled texts reaches {bits_per_byte("pooled")}'
 timings:
-  python benchmarks/timing/language_memory.py distilbert/distilgpt2: 4.18 2.00
+  python benchmarks/timing/language_memory.py distilbert/distilgpt2: 4.3 2.1
 constants: 0.001 2.0 4.0 80

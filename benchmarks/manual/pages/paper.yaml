@@ -1,8 +1,8 @@
 recorded:
-  figure-1:
+  figure-1-small:
     - 'At α = 0.5, the distance to all digits is {mean_frechet_all("mixture", "0.5")} for the mixture and {mean_frechet_all("hvae", "0.5")} for the HVAE, against a predicted {mean_predicted_frechet_all("mixture", "0.5")} and {mean_predicted_frechet_all("hvae", "0.5")}.'
     - 'The mixture stays at {mean_frechet_all("mixture", "0.2")} where {mean_predicted_frechet_all("mixture", "0.2")} is predicted, and the HVAE rises to {mean_frechet_all("hvae", "0.2")}.'
-  figure-2:
+  figure-2-small:
     - '| 10 | {100 * accuracy_mean("10", "cooperative")} | {100 * accuracy_mean("10", "distillation")} | {100 * accuracy_mean("10", "symmetric")} | {100 * accuracy_mean("10", "discriminative")} | {100 * accuracy_mean("10", "pooled")} | {100 * (accuracy_mean("10", "cooperative") - accuracy_mean("10", "distillation"))} |'
     - '| 50 | {100 * accuracy_mean("50", "cooperative")} | {100 * accuracy_mean("50", "distillation")} | {100 * accuracy_mean("50", "symmetric")} | {100 * accuracy_mean("50", "discriminative")} | {100 * accuracy_mean("50", "pooled")} | {100 * (accuracy_mean("50", "cooperative") - accuracy_mean("50", "distillation"))} |'
     - '| 100 | {100 * accuracy_mean("100", "cooperative")} | {100 * accuracy_mean("100", "distillation")} | {100 * accuracy_mean("100", "symmetric")} | {100 * accuracy_mean("100", "discriminative")} | {100 * accuracy_mean("100", "pooled")} | {100 * (accuracy_mean("100", "cooperative") - accuracy_mean("100", "distillation"))} |'

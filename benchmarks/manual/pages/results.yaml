@@ -11,10 +11,10 @@ recorded:
   theory-honest:
     - 'graphs. After 60 moves, {sum(trials.outcome() == "converged")} had converged, {sum(trials.failure_reported())}…said to fail, and {sum(trials.disagreement_reported())}'
 timings:
-  make bench: 5,660
-  python benchmarks/timing/growth.py players: 135 1,515
-  python benchmarks/timing/virtual.py: 7,730 0.22 10.3
-  python benchmarks/timing/virtual.py growth: 15
-  python benchmarks/timing/fleet.py: 371 2.1
-  python benchmarks/timing/peers.py: 7.8 6.9 13.6 9.3 13.4 56.1
+  make bench: 2,100 0.24
+  python benchmarks/timing/growth.py players: 143 1,036
+  python benchmarks/timing/virtual.py: 3,060 0.24 8.7
+  python benchmarks/timing/virtual.py growth: 12
+  python benchmarks/timing/fleet.py: 603 4.3
+  python benchmarks/timing/peers.py: 22 13 32 10 32 64
 constants: 1.42

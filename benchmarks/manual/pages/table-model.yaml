@@ -35,5 +35,5 @@ recorded:
     - '| personal logistic regression | {100 * accuracy_mean("adult", "linear")} | {100 * accuracy_mean("census", "linear")} | {100 * accuracy_mean("digits", "linear")} |'
     - '| balanced `naive-bayes`, or the mixture for digits | {100 * accuracy_mean("adult", "balanced")} | {100 * accuracy_mean("census", "balanced")} | {100 * accuracy_mean("digits", "balanced")} |'
 timings:
-  python benchmarks/timing/tables.py: 0.43 3.79
+  python benchmarks/timing/tables.py: 0.8 6.4
 constants: 0.1 0.3 0.5 3.7 10 30 60 80

@@ -41,7 +41,7 @@ variants:
         "6": {kind: flow, options: {latent: 32}}
   method:
     game: {}
-    fedavg:  # The benchmark's own protocol, which takes 68 minutes on one core.
+    fedavg:  # The benchmark's own protocol, which takes more than an hour on one core.
       play.exchange: {kind: fedavg, options: {epochs: 10, batch: 64, rate: 0.01, momentum: 0.9}}
       play.moves: 50
       play.measure: 0

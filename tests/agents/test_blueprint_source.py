@@ -70,6 +70,7 @@ def ending(player: Player) -> bytes:
     return repr((held_out(player), mean_parameters(player), regret and (regret.gain, regret.error))).encode()
 
 
+@pytest.mark.slow_after(2)
 @pytest.mark.parametrize("read", [*(partial(family_spec, name) for name in FAMILIES), table_spec])
 def test_a_player_that_reads_its_rows_itself_is_the_same_to_the_last_bit(read: Callable[[int], PlayerSpec]) -> None:
     whole = game(read)
@@ -117,6 +118,7 @@ def test_rows_that_have_changed_since_are_refused() -> None:
         made[0].build()
 
 
+@pytest.mark.slow
 def test_a_process_that_only_builds_players_stays_light() -> None:
     program = (
         "import sys; from nashgossip.agents import Blueprint; "

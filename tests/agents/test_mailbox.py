@@ -6,6 +6,7 @@ import threading
 from typing import Any
 
 import numpy as np
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -207,6 +208,7 @@ def test_messages_may_arrive_from_another_thread_while_others_are_read() -> None
     assert mailbox.counts["replaced"] <= mailbox.counts["accepted"] - len(SENDERS)
 
 
+@pytest.mark.slow
 @PROPERTY
 @given(
     st.lists(st.tuples(st.sets(st.sampled_from(SENDERS)), st.sampled_from(SENDERS), st.booleans()), max_size=25),

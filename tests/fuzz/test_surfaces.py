@@ -36,7 +36,7 @@ def check(surface: Surface, inputs: int) -> None:
     run()
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("surface", SURFACES, ids=lambda s: s.name)
 def test_an_input_is_accepted_or_refused_by_name(surface: Surface) -> None:
     check(surface, FEW.get(surface.name, 30))

@@ -190,6 +190,7 @@ def test_churn_and_events_do_not_bring_back_the_absent() -> None:
         assert min(v.moves for p, v in enumerate(last.players) if p != 4) > 0
 
 
+@pytest.mark.slow
 def test_an_event_of_the_network_keeps_the_graph_where_membership_renormalises_it() -> None:
     game = quiet(graph_of())
     everybody = game.players
@@ -368,6 +369,7 @@ def test_the_window_begins_no_earlier_than_the_last_change() -> None:
     assert [r.time for r in early.window] == [float(t) for t in range(75, 101)]
 
 
+@pytest.mark.slow
 def test_the_last_stage_is_a_run_of_its_own() -> None:
     game = noisy(graph_of())
     graphs = membership(game.graph, EVENTS)
@@ -488,6 +490,7 @@ def test_the_speed_after_a_change_is_the_predicted_one() -> None:
     assert outcome.rate == pytest.approx(outcome.prediction.rate, rel=0.05)
 
 
+@pytest.mark.slow
 def test_nothing_is_looked_at_of_the_absent() -> None:
     graph, space = attach_alpha(generate_graph("ring", n=4), 0.5), Gaussian((2,)).space
     rows = space.batch({"x": np.random.default_rng(1).normal(size=(30, 2))})

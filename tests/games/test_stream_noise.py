@@ -11,6 +11,7 @@ from nashgossip.runners import Duration, Network, play
 from nashgossip.topology import attach_alpha
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("n", [200, 20_000])
 def test_correlations_are_those_of_the_drawn_rows(n):
     family, rng, draws = Gaussian((1,)), np.random.default_rng(0), 800
@@ -22,7 +23,7 @@ def test_correlations_are_those_of_the_drawn_rows(n):
     assert stream_correlations(specs, family) == pytest.approx(np.corrcoef(means), abs=4 / np.sqrt(draws))
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("groups", "runner"), [(6, "rounds"), (2, "rounds"), (6, "virtual")])
 def test_the_floor_of_shared_streams_of_different_rows_is_predicted(groups, runner):
     graph, rows = attach_alpha(nx.complete_graph(6), 0.3), np.random.default_rng(0).normal(size=(groups, 500, 20))

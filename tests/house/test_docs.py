@@ -21,7 +21,7 @@ PAGES = sorted([ROOT / "README.md", *(ROOT / "docs").glob("*.md")])
 PACKAGES = ("agents", "games", "runners", "topology")
 
 SLOW_COMMAND = re.compile(r"--runner ray| study ")
-SLOW_PAGES = ["images.md", "neural.md", "report.md", "studies.md", "tutorial.md"]
+SLOW_PAGES = ["images.md", "neural.md", "outcomes.md", "own-graph.md", "report.md", "studies.md", "tutorial.md"]
 WALKED = ["own-graph.md", "report.md", "tutorial.md"]
 """Pages whose commands run too, in the order of the page and in one folder."""
 MARKS = dict.fromkeys(SLOW_PAGES, pytest.mark.slow) | {"notebooks.md": pytest.mark.exhaustive}

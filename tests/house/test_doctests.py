@@ -23,8 +23,13 @@ BESIDE = {
 }
 """Modules whose examples need the library of an extra."""
 
+SLOW = (".diffusion", ".flow", ".judge", ".text_judge")
+"""The endings of the modules whose examples train a network for several seconds."""
 
-@pytest.mark.parametrize("name", MODULES)
+
+@pytest.mark.parametrize(
+    "name", [pytest.param(name, marks=pytest.mark.slow if name.endswith(SLOW) else ()) for name in MODULES]
+)
 def test_examples_of(name, tmp_path, monkeypatch, capsys):
     pytest.importorskip(BESIDE.get(name, "numpy"))
     module = import_module(name)

@@ -61,6 +61,7 @@ def test_every_benchmark_file_that_the_manual_names_exists():
     assert {name for name in named if not (ROOT / name).exists()} == set()
 
 
+@pytest.mark.slow
 def test_record_gives_the_means_and_errors_of_its_study(tmp_path):
     file = {"experiment": "ring", "set": {"play.moves": 3}, "vary": {"alpha.self_weight": [0.2, 0.5]}, "seeds": 2}
     point = runners.study(file, out=tmp_path, jobs=1).points.to_pylist()[1]

@@ -71,6 +71,7 @@ def test_formulas_are_mathml_and_names_are_links(tmp_path, extensions):
     assert re.sub("<.*?>", "", links[0][1]) == "topology.influence(G)"
 
 
+@pytest.mark.slow
 def test_links_to_examples_lead_to_the_gallery(tmp_path, extensions):
     gallery = tmp_path / "source" / "gallery"
     gallery.mkdir(parents=True)

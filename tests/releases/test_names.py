@@ -236,6 +236,7 @@ class TestResults:
         read = topology.read_sequence(tmp_path / "all.json").at(0)
         assert np.array_equal(topology.mixing_matrix(read), topology.mixing_matrix(star))
 
+    @pytest.mark.slow
     def test_tables(self):
         game = runners.random_table_game(3, np.random.default_rng(0))
         assert game.space(0).names == ("d", "e", "f")
@@ -247,6 +248,7 @@ class TestResults:
         outcome = runners.play(game, moves=2, keep_states=True)
         assert outcome.states[0]["model"]["table"].sum() == pytest.approx(1.0)
 
+    @pytest.mark.slow
     def test_noise_floors_of_delays(self):
         found = games.predict(GAME, games.Schedule("poisson", delay=1.0)).noise_floor_rms
         assert found == pytest.approx(0.0506208, rel=0.03)  # by the formulas of the first release
@@ -389,6 +391,7 @@ def test_held_out_is_a_field_of_players_observations_and_measurements():
     assert dataclasses.asdict(dataclasses.replace(measurement, surprises=values))["surprises"] == values
 
 
+@pytest.mark.slow
 def test_views_of_runs_and_players_can_be_replaced(tmp_path):
     view = runners.run_experiment("ring", ["play.moves=4"], out=str(tmp_path / "run"), progress=False)
     shorter = dataclasses.replace(view, run=view.run.slice(0, 2), summary=None, notes=("cut",))

@@ -127,7 +127,7 @@ def require_same_column(found, expected, name):
         assert found.to_pylist() == expected.to_pylist(), name
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", KILLED)
 def test_a_killed_run_ends_as_if_nothing_had_happened(name, stored, tmp_path):
     run = copy(stored / name, tmp_path)
@@ -212,7 +212,7 @@ def test_no_row_is_lost_wherever_going_on_is_interrupted(stored, tmp_path, monke
     assert step > 3
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 def test_a_study_goes_on(stored, tmp_path):
     whole = read_study(stored / "study")
     assert (len(whole.table), whole.notes) == (4, ())
@@ -278,7 +278,7 @@ def test_what_a_newer_version_stored_is_refused_by_every_command(stored, tmp_pat
         CheckpointStore(tmp_path, "saved").latest()
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 def test_half_a_run_opens_as_far_as_it_is_there_or_ends_in_a_sentence(stored, tmp_path):
     source = stored / "virtual"
     for number, file in enumerate(file for file in sorted(source.rglob("*.*")) if file.is_file()):
@@ -320,7 +320,7 @@ def test_a_damaged_checkpoint_is_named_and_passed_over(stored, tmp_path):
     assert len(read_records(run / "records")) == moves + 1
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 def test_a_run_of_untrusted_code_is_read_and_says_how_to_trust(stored, tmp_path):
     run = copy(stored / "virtual", tmp_path)
     text = (run / "experiment.yaml").read_text("utf-8")

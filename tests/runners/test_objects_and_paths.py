@@ -77,7 +77,7 @@ def test_the_table_has_every_public_function_that_takes_a_run_or_study():
     assert others == {"build_game", "load_experiment", "run_experiment"}
 
 
-@pytest.mark.slow_after(3)
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("name", "kind"),
     [

@@ -319,6 +319,7 @@ def up_pairs(G, H):
     return np.array([H.edges[j, i]["alpha"] > 0 for j, i in G.edges if j != i])
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(("f", "r"), [(0.5, 1.5), (0.7, 0.0), (2.0, 1.0)])
 def test_links_fail_and_recover_by_the_law(f, r):
     time, n = 0.6, 150
@@ -426,6 +427,7 @@ def test_failing_edges_refuse(arguments, error, message):
 # --- the mean over time ------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @given(seed=SEEDS, horizon=st.floats(0.1, 20))
 def test_the_mean_weighs_each_graph_by_its_time(seed, horizon):
     changing = failing_edges(attach_alpha(random_graph(6, seed)), failure_rate=1, repair_rate=1, until=4, seed=seed)

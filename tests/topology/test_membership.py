@@ -118,6 +118,7 @@ def test_every_graph_can_be_played_on_and_the_absent_are_apart(seed: int, rule: 
         assert graph is G or away
 
 
+@pytest.mark.slow
 @given(SEEDS, NAMED)
 def test_the_order_and_the_names_of_players_do_not_matter(seed: int, rule: str) -> None:
     G, rng = weighted(seed), np.random.default_rng(seed)

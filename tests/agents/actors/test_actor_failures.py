@@ -114,6 +114,7 @@ async def test_an_actor_that_died_goes_on_from_its_checkpoint_with_higher_number
         assert crew.players()[1].mailbox.counts["outdated"] == 0
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("error", "alive"), [(RayActorError(), 0), (ActorDiedError(), 3), (ActorUnavailableError("away", None), 3)]
 )

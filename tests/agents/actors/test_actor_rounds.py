@@ -30,6 +30,7 @@ from .crew import (
 )
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("size", [1, 2, 4, 6])
 @pytest.mark.parametrize("make", [undirected, directed])
 async def test_rounds_are_those_of_the_plain_loop_bit_for_bit(make: Callable[[], Game], size: int) -> None:
@@ -44,7 +45,7 @@ async def test_rounds_are_those_of_the_plain_loop_bit_for_bit(make: Callable[[],
         assert frozen(state) == frozen(expected[name].state())
 
 
-@pytest.mark.slow_after(3)
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("style", ["pull", "push-pull"])
 @pytest.mark.parametrize("size", [1, 2, 3])
 async def test_rounds_in_which_players_ask_are_those_of_the_engine_rounds(style: Any, size: int) -> None:

@@ -71,6 +71,7 @@ async def test_late_lost_and_duplicate_parcels_do_not_change_the_states(make, si
     await assert_equals_rounds(crew, make(), 1, 7)
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("make", GAMES)
 async def test_relays_do_not_change_the_states(make, monkeypatch):
     monkeypatch.setattr(routing, "_RADIX", 2)  # Six actors then need three hops.
@@ -88,6 +89,7 @@ async def test_repeated_calls_play_once_and_return_the_same_logged_moves():
         assert [(view.moves, len(view.heard)) for one in progress for view in one.report.players] == [(3, 3)] * 2
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("make", GAMES)
 async def test_rollback_releases_waiting_actors_and_ignores_earlier_parcels(make, tmp_path):
     crew = await linked(make(), size=2, stores=[CheckpointStore(tmp_path, f"actor-{k}") for k in range(3)])

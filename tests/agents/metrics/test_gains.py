@@ -140,6 +140,7 @@ def test_the_verdict_on_accuracy_is_the_exact_sign_test(rows):
             assert gain.verdict == ("unclear" if not significant else "gained" if wins > losses else "lost")
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("rows", [2, 3, 5, 10, 20, 50])
 def test_at_most_seven_percent_of_verdicts_are_false(rows):
     rng = np.random.default_rng(rows)

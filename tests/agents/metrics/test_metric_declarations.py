@@ -40,6 +40,7 @@ print(json.dumps([players_table(Run.existing(out)).heads, axis_title("mean_offer
 """
 
 
+@pytest.mark.slow
 def test_a_declared_counter_reaches_records_results_reports_and_studies(tmp_path):
     run = tmp_path / "run"
     done = subprocess.run([sys.executable, "-c", WITH_A_NEW_COUNTER, run], capture_output=True, text=True, check=False)

@@ -203,6 +203,7 @@ def test_a_fixed_point_of_em_is_where_direct_maximisation_ends(covariance: Covar
         np.testing.assert_allclose(mine, theirs, atol=2e-4)
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("covariance", KINDS)
 def test_every_step_of_em_raises_the_observed_likelihood_until_it_rests(covariance: Covariance) -> None:
     sources = partial_sources(11)
@@ -218,6 +219,7 @@ def test_every_step_of_em_raises_the_observed_likelihood_until_it_rests(covarian
     assert rises[-1] < rises[:10].max() / 10
 
 
+@pytest.mark.slow
 def test_an_edge_that_shares_the_class_alone_teaches_the_class_shares_alone() -> None:
     own = batch(*real_rows(400, 6))
     model = taught([Source(own, 1.0, own=True)], 1)
@@ -306,6 +308,7 @@ def test_its_parameters_stay_with_the_player() -> None:
 # --- the protocol -------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("covariance", KINDS)
 def test_it_keeps_the_protocol_of_a_player(covariance: Covariance) -> None:
     wide = Space((Variable("y", "real", (2, 2)), C, B))

@@ -36,6 +36,7 @@ def normal(space: Space, n: int, seed: int, mean: float = 0.0) -> Any:
 # --- the protocol --------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("space", [PLANE, MIXED], ids=["one variable", "two variables"])
 @pytest.mark.parametrize("make", [mixture, lambda: mixture(2), density], ids=["mixture", "two components", "density"])
 def test_estimators_keep_to_the_protocol(make: Any, space: Space) -> None:

@@ -43,7 +43,7 @@ def density(model: NgramModel, batch: Batch) -> NDArray[np.float64]:
     return np.exp(model.log_density(batch))
 
 
-@pytest.mark.slow_after(5)
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("order", [2, 3, 9])
 @pytest.mark.parametrize("sizes", [(8,), (30,), (12, 9)])
 def test_it_keeps_the_protocol(order: int, sizes: tuple[int, ...]) -> None:
@@ -61,6 +61,7 @@ def test_a_model_that_remembers_whole_words_is_the_mixture() -> None:
     assert density(model, words("ba")) < 1e-6
 
 
+@pytest.mark.slow
 def test_the_best_response_keeps_the_mean_counts_of_what_follows_what() -> None:
     """Statistics of an exponential family: their means under the model are the weighted means of the sources."""
     length = 40  # no word gets so long

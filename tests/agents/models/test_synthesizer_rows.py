@@ -61,7 +61,7 @@ def test_a_single_source_is_fitted_once():
     assert sorted(fitted_to([Source(numbered(0, 200), 1.0)], np.random.default_rng(0))) == list(range(200))
 
 
-@pytest.mark.slow_after(2)
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("private", "received", "weight", "size"),
     [(200, 100, 0.5, 400), (7, 500, 0.3, 23), (5000, 10, 0.9, 1000), (20, 50, 0.01, 1000)],

@@ -96,6 +96,7 @@ def test_the_baseline_is_the_network_of_an_isolated_player():
     assert differences(train_personal(player).state(), train_personal(player, alone=True).state())
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("settings", [{"gossip": Gossip(balanced=True)}, {"rule": "trust"}], ids=["balanced", "trust"])
 def test_no_message_depends_on_the_network(settings):
     with_network = game_with(CONTINUAL, replace(CONTINUAL, kind=FailsLater), **settings)
@@ -147,7 +148,7 @@ def test_under_a_privacy_budget_neither_messages_nor_their_times_depend_on_the_n
     assert messages_of(game_with(CONTINUAL), network=LOSSY) != messages_of(game_with(), network=LOSSY)
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", [network, "cnn"], ids=["batch norm and dropout", "channels last"])
 @pytest.mark.parametrize(
     ("engine", "hook"), [(rounds, "on_round"), (partial(virtual, network=LOSSY), "on_observation")]
@@ -177,6 +178,7 @@ def test_under_a_privacy_budget_the_derived_length_does_not_depend_on_the_traini
     assert moves("continual") == moves("final") < 200
 
 
+@pytest.mark.slow
 def test_the_state_does_not_grow():
     def values(tree):
         if isinstance(tree, dict | list):

@@ -142,6 +142,7 @@ def test_model_is_trained_once_unless_a_curve_is_wanted():
         assert len(fits) == sum(scored)
 
 
+@pytest.mark.slow
 def test_network_follows_the_seed():
     game = game_with(NETWORK)
     first, again, other = (played(game, seed=seed).personal_states[0] for seed in (0, 0, 1))

@@ -88,6 +88,7 @@ def test_identifiers_are_recognised_by_name_or_by_their_lack_of_ties():
     assert not omitted("idcode", dense, rules_version=2)
 
 
+@pytest.mark.slow_after(3)
 @pytest.mark.parametrize("form", ["%Y-%m-%d %H:%M:%S", "%m/%d/%Y %I:%M:%S %p", "%a, %d %b %Y %H:%M:%S"])
 @pytest.mark.parametrize("zone", [" UTC", " IST", "+00", " +0000 UTC", " GMT+1", " America/New_York"])
 def test_times_keep_their_only_zone(form, zone):
@@ -97,6 +98,7 @@ def test_times_keep_their_only_zone(form, zone):
     assert data.table()["seen"].tolist() == cells
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("zone", ["%Z", "%z %Z"])
 def test_times_in_several_zones_are_converted_to_utc(zone):
     cells = STAMPS.tz_localize("UTC").tz_convert("Europe/Oslo").strftime(f"%Y-%m-%d %H:%M:%S.120 {zone}")

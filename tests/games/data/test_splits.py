@@ -176,6 +176,7 @@ def test_dirichlet_shares_follow_the_law() -> None:
     assert np.abs(((shares - 1 / p) ** 2).mean(axis=0) - variance).max() < 4 * error_of_variance
 
 
+@pytest.mark.slow
 def test_dirichlet_gives_every_row_to_everybody_alike() -> None:
     rng, players, draws = rng_of(4), 3, 2000
     labels = [0, 1, 0, 0, 1, 0]
@@ -312,7 +313,7 @@ def test_a_seed_decides_the_holdout() -> None:
         assert not same(list(one), list(other))
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("labels", [None, [0] * 8 + [1] * 4, [0] * 6 + [1] * 6])
 def test_every_row_is_as_likely_to_be_held_out(labels: list[int] | None) -> None:
     rng, draws = rng_of(5), 4000

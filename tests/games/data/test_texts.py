@@ -228,6 +228,7 @@ def test_more_text_than_memory_holds_is_refused_unread(tmp_path):
         load_texts(tmp_path / "short.txt", by="line", length=1_000_000)
 
 
+@pytest.mark.slow
 def test_rows_of_hugging_face_without_a_class_have_none(tmp_path):
     datasets = pytest.importorskip("datasets")
     features = datasets.Features({"text": datasets.Value("string"), "label": datasets.ClassLabel(names=["no", "yes"])})

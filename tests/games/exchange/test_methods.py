@@ -34,6 +34,7 @@ def test_d_psgd_without_local_steps_reaches_the_mean_at_the_rate_of_the_second_e
     assert errors[120] / errors[119] == pytest.approx(np.sort(np.abs(np.linalg.eigvals(alpha)))[-2], rel=1e-6)
 
 
+@pytest.mark.slow
 def test_push_sum_reaches_the_mean_on_a_directed_graph_where_d_psgd_does_not():
     graph = attach_alpha(DIRECTED, 0.4)
     mean = private_means(gaussians(None, graph)).mean(axis=0)
@@ -41,14 +42,14 @@ def test_push_sum_reaches_the_mean_on_a_directed_graph_where_d_psgd_does_not():
     assert np.abs(last_means(gaussians(Exchange("d-psgd", rate=0), graph), 100) - mean).min() > 0.1
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("gossip", [Gossip(), Gossip(fan_out=1)])
 def test_push_sum_keeps_its_mass_when_messages_are_lost_late_or_duplicated(gossip):
     game = gaussians(Exchange("push-sum", rate=0), attach_alpha(DIRECTED, 0.4), gossip=gossip)
     assert np.abs(last_means(game, 500, LOSSY) - private_means(game).mean(axis=0)).max() < 1e-8
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("method", ["d-psgd", "gossip-learning", "push-sum"])
 def test_default_steps_approach_the_mean_also_on_a_lossy_network(method):
     game = gaussians(method)
@@ -56,6 +57,7 @@ def test_default_steps_approach_the_mean_also_on_a_lossy_network(method):
     assert distances[1] < distances[0] / 3
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("method", ["d-psgd", "gossip-learning", "push-sum"])
 def test_players_agree_on_a_graph_that_changes_in_every_move(method):
     game = gaussians(Exchange(method, rate=0))
@@ -84,6 +86,7 @@ def test_fedavg_samples_clients_and_only_they_communicate():
     assert last.messages == 6 + 3 + 19 * (3 + 3)  # All upload in the first round.
 
 
+@pytest.mark.slow
 def test_sampled_fedavg_remembers_earlier_rounds_by_default():
     def spread(**settings):
         game = gaussians(Exchange("fedavg", {"fraction": 0.5}, **settings))
@@ -98,6 +101,7 @@ def test_proximal_term_shortens_the_step_and_fine_tuning_changes_no_message():
     np.testing.assert_allclose(last_means(tuned, 5, mode="synchronous"), merged + (own - merged) / 4)
 
 
+@pytest.mark.slow
 def test_automatic_fine_tuning_follows_the_own_rows_only_if_they_differ_from_the_others():
     graph, rng = attach_alpha(generate_graph("ring", n=40), 0.5), np.random.default_rng(0)
     exchange = Exchange("fedavg", fine_tune="auto")
@@ -113,6 +117,7 @@ def test_automatic_fine_tuning_follows_the_own_rows_only_if_they_differ_from_the
         play(classifiers(exchange), moves=1)
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("method", ["d-psgd", "fedavg"])
 @pytest.mark.parametrize("attack", [SignFlipper(1e6), Poisoner("shift", 1e6)])
 def test_geometric_median_bounds_what_an_attacker_does_to_the_mean(method, attack):

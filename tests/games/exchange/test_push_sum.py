@@ -13,6 +13,7 @@ from nashgossip.topology import attach_alpha
 from ...agents.exchange.parameters.games import gaussians
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("mode", ["asynchronous", "synchronous"])
 @pytest.mark.parametrize("graph", [nx.cycle_graph(4), nx.DiGraph([(0, 2), (2, 3), (3, 0), (0, 1), (1, 2)])])
 def test_no_weight_drains_to_a_player_that_has_left(graph, mode):

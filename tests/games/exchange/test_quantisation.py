@@ -26,6 +26,7 @@ def test_rounding_is_unbiased_and_as_fine_as_each_tensor_allows():
     assert (np.abs(errors.mean(axis=0)) <= 5 * (step / 2) / 30).all()
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("method", ["d-psgd", "gossip-learning", "fedavg", "relay-sgd"])
 def test_a_parameter_takes_one_byte_and_a_run_resumes(method):
     pytest.importorskip("torch")

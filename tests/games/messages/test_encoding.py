@@ -45,6 +45,7 @@ def random_batch(rng: np.random.Generator) -> Batch:
     return Space(tuple(variables)).batch(arrays)
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("encoding", COMPACT)
 def test_random_rows_survive_the_round_trip(encoding: Encoding) -> None:
     rng = np.random.default_rng(0)
@@ -60,6 +61,7 @@ def test_random_rows_survive_the_round_trip(encoding: Encoding) -> None:
         assert least <= payload.nbytes == packed_bytes(rows, encoding) <= most
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("error")
 def test_corrupted_payloads_are_rejected_or_give_valid_rows() -> None:
     rng, outcomes = np.random.default_rng(1), set()

@@ -72,6 +72,7 @@ def test_two_families_on_the_same_rows_get_independent_noise(budget, leaks):
     assert (abs(np.corrcoef(noises)[0, 1]) > 4 / np.sqrt(50)) == leaks
 
 
+@pytest.mark.slow
 def test_a_run_that_was_stored_without_a_noise_version_keeps_version_1(tmp_path):
     run_experiment(load_experiment("private", ["play.moves=1"]), out=tmp_path / "run", progress=False)
     file = tmp_path / "run" / "experiment.yaml"

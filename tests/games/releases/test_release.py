@@ -55,7 +55,7 @@ def leading(family: ExponentialFamily, seed: int, *shape: int) -> Array:
 # --- noise -------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.slow_after(3)
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(("epsilon", "delta"), [(0.1, 1e-6), (1.0, 1e-5), (3.0, 1e-3), (20.0, 1e-9)])
 def test_the_noise_is_the_least_that_keeps_the_budget(epsilon: float, delta: float) -> None:
     sigma = noise_multiplier(epsilon, delta)
@@ -238,6 +238,7 @@ def test_without_a_bound_and_a_clip_nothing_is_released(name: str) -> None:
 # --- projection --------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow_after(2)
 @every_family
 @given(seed=st.integers(0, 2**32 - 1))
 def test_a_projection_is_in_the_set_and_stays_there(name: str, seed: int) -> None:

@@ -111,6 +111,7 @@ def test_the_floor_is_met_exactly_where_the_variance_is_known(step: float) -> No
     assert predict_collapse(game, 500).error[-1].mean() == pytest.approx(floor**2, rel=1e-9)
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("graph", GRAPHS)
 @pytest.mark.parametrize("samples", [5, 100])
 def test_the_variance_shrinks_by_the_factor_in_the_long_run(graph: str, samples: int) -> None:

@@ -34,6 +34,7 @@ def test_sparse_series_and_mode_noise_are_exact(fresh: bool, monkeypatch: pytest
     assert (sparse.rate, sparse.mode.noise, sparse.floor_error) == pytest.approx((dense.rate, dense.mode.noise, 0))
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("schedule", [Schedule(), Schedule(fresh=True), Schedule("poisson")])
 def test_many_copies_of_a_graph_have_its_floor(schedule: Schedule) -> None:
     part = nx.lollipop_graph(4, 5)

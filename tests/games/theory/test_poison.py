@@ -48,7 +48,7 @@ def test_poison_adds_up_and_nobody_is_harmed_without_it() -> None:
     assert both.honest_rms == pytest.approx(np.sqrt((both.shift[both.honest] ** 2).mean()))
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("conducts", "family"),
     [
@@ -81,7 +81,7 @@ def test_play_comes_to_rest_where_it_is_predicted(conducts: dict[int, Attack], f
     assert away.max() > 8
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("conduct", [FreeRider("constant"), Liar("ahead")])
 def test_one_who_never_says_anything_new_is_heard_as_it_began(conduct: Attack) -> None:
     """Its one batch is a sample: the others come to rest around its mean, by what n rows vary, in the mean of seeds."""

@@ -164,6 +164,7 @@ HALF = StepSize(0.5)
 UNEVEN = tuple(StepSize(size) for size in (1.0, 0.5, 0.25, 0.8, 0.6))
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("graph", "step", "samples"),
     [*((graph, UNEVEN, SIZES) for graph in GRAPHS), ("ring", StepSize(), 100), ("star", HALF, 100)],
@@ -178,7 +179,7 @@ def test_the_floor_of_rounds_is_that_of_a_simulation(graph: str, step: Any, samp
     assert prediction.noise_floor_rms == pytest.approx(np.sqrt((prediction.floors**2).mean()))
 
 
-@pytest.mark.slow_after(2)
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("graph", GRAPHS)
 def test_the_floor_of_poisson_clocks_is_that_of_a_simulation(graph: str) -> None:
     game = game_on(graph, samples=SIZES)
@@ -189,7 +190,7 @@ def test_the_floor_of_poisson_clocks_is_that_of_a_simulation(graph: str) -> None
     assert prediction.noise_floor_rms == pytest.approx(np.sqrt((prediction.floors**2).mean()))
 
 
-@pytest.mark.slow_after(2)
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("law", ["poisson", "bernoulli"])
 @pytest.mark.parametrize("schedule", ["rounds", "poisson"])
 def test_the_floor_takes_the_noise_of_the_family(law: str, schedule: Any) -> None:
@@ -208,7 +209,7 @@ def test_the_floor_takes_the_noise_of_the_family(law: str, schedule: Any) -> Non
     assert_agrees(errors, prediction.floors**2, slack)
 
 
-@pytest.mark.slow_after(4)
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("graph", GRAPHS)
 @pytest.mark.parametrize("schedule", ["rounds", "poisson"])
 def test_the_noise_of_a_mode_is_that_of_a_simulation(graph: str, schedule: Any) -> None:
@@ -228,6 +229,7 @@ def test_the_noise_of_a_mode_is_that_of_a_simulation(graph: str, schedule: Any) 
     assert_agrees(errors, np.array(mode.noise**2))
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("schedule", ["rounds", "poisson"])
 @given(samples=st.integers(1, 10**6), factor=st.integers(2, 100))
 def test_the_floor_falls_with_the_root_of_the_samples(schedule: Any, samples: int, factor: int) -> None:
@@ -237,6 +239,7 @@ def test_the_floor_falls_with_the_root_of_the_samples(schedule: Any, samples: in
     np.testing.assert_allclose(many.floors, few.floors / np.sqrt(factor), rtol=1e-6)
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("schedule", ["rounds", "poisson"])
 @given(order=st.permutations(range(5)))
 def test_relabelling_the_players_permutes_the_floors(schedule: Any, order: list[int]) -> None:

@@ -83,6 +83,7 @@ def test_without_privacy_nothing_is_lost() -> None:
         np.testing.assert_array_equal(equilibrium(game), equilibrium(game_of(Bernoulli((3,)), None)))
 
 
+@pytest.mark.slow
 def test_where_the_noise_is_wide_projection_wins_some_of_it_back() -> None:
     wide = [predict_privacy(game_of(Bernoulli((3,)), Privacy(0.05, 1e-6), seed)) for seed in range(40)]
     told = wide[0].predicted

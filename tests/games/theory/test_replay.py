@@ -111,7 +111,7 @@ def followed(game: Game, log: MoveLog, curvature: float) -> dict[tuple[int, int]
     return found
 
 
-@pytest.mark.slow_after(3)
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     "options",
     [

@@ -139,6 +139,7 @@ def test_the_volume_of_gaussians_falls_as_predicted(graph: str, name: str, gossi
         assert_mean(end, predict_log_volume(game, 0).mean())
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("name", "alpha", "policies"),
     [

@@ -93,6 +93,7 @@ def test_the_law_of_a_total_variation(shift: float) -> None:
 # --- predictions ---------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_speed_is_that_of_play_without_noise() -> None:
     game = random_table_game(4, np.random.default_rng(6))
     closed_form = TableClosedForm.of(game)

@@ -107,7 +107,7 @@ def test_the_map_is_the_formula(players: int) -> None:
 # --- the fixed point -----------------------------------------------------------------------------------------
 
 
-@pytest.mark.slow_after(2)
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("players", [3, 4, 5, 6])
 def test_the_equilibrium_is_a_fixed_point(players: int) -> None:
     game = random_table_game(players, np.random.default_rng([1, players]))
@@ -178,6 +178,7 @@ def test_rows_that_only_the_first_publication_comes_from_open_the_oracle_too() -
     assert played[0, 0] == played[1, 1] == 0
 
 
+@pytest.mark.slow
 def test_each_player_answers_best_at_the_fixed_point() -> None:
     """Its table maximises α_ii E log p_i(x_O) + Σ_j α_ij E_pj log p_i(x_S), which is concave: no other does better."""
     game = random_table_game(4, np.random.default_rng(5))

@@ -416,6 +416,7 @@ def found() -> Audit:
     return audited(path_game(memoriser, 9), 9, shadows=0)
 
 
+@pytest.mark.slow
 def test_the_page_escapes_what_others_wrote(found: Audit, tmp_path: Path):
     evil = "<script>alert(1)</script>"
     _, page = write_audit(tmp_path, replace(found, notes=(evil,)))

@@ -27,7 +27,7 @@ def covered(held: int, runs: int) -> bool:
     return held >= binom.ppf(0.001, runs, 0.95)
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("shift", "m", "n"), [(0.0, 8, 8), (2.5, 8, 8), (2.5, 10, 400), (1.0, 40, 40)])
 def test_the_interval_of_the_area_covers_it(shift, m, n):
     area, runs = norm.cdf(shift / np.sqrt(2)), 200
@@ -37,7 +37,7 @@ def test_the_interval_of_the_area_covers_it(shift, m, n):
     assert covered(held, runs)
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("share", [0.2, 0.8])
 def test_the_interval_of_the_area_covers_where_some_rows_are_memorised(share):
     """Areas of players that differ, with members in two clumps: DeLong's variance is larger than Newcombe's here."""

@@ -75,6 +75,7 @@ def test_the_interval_of_singling_out_covers_where_predicates_overlap():
     assert min(covered.values()) >= binom.ppf(0.001, runs, 0.95)
 
 
+@pytest.mark.slow
 def test_a_rare_row_among_many_published_ones_is_found():
     """However much is published beside them, copies of private rows are there to be found."""
     space, rng = Space(tuple(Variable(name, "real") for name in "abcd")), np.random.default_rng(1)

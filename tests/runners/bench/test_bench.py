@@ -138,6 +138,7 @@ def test_time_of_averaging_is_simulated_on_the_network_of_the_task(played):
     )  # It also sends before the first move.
 
 
+@pytest.mark.slow
 def test_entry_equal_to_a_built_in_method_gets_its_results(played, method, tmp_path):
     file = method("def keep(context):\n    return context.own, context.alpha\nMETHOD = {'alpha.rule': keep}")
     arguments = ("--method", file, "--against", played[0] / "results.json", "--out", tmp_path / "out")
@@ -192,6 +193,7 @@ def test_density_over_fewer_variables_is_not_scored():
     assert log_likelihood(context, [*rows.space.names, "more"]) is None
 
 
+@pytest.mark.slow
 def test_model_that_repeats_its_rows_is_exposed_and_other_reference_data_is_noticed(played, method, tmp_path):
     scores = "    def log_density(self, batch):\n        return 1.0 * batch['diagnosis']\n"
     file = method(MODEL + scores + "METHOD = {'model.kind': Repeats}")
@@ -203,6 +205,7 @@ def test_model_that_repeats_its_rows_is_exposed_and_other_reference_data_is_noti
     assert "so the data or the numerical libraries differ" in text_of(result)
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("text", "status", "reason"),
     [
@@ -259,6 +262,7 @@ def test_results_of_another_version_or_format_are_refused(method, tmp_path, cont
     assert message in text_of(result)
 
 
+@pytest.mark.slow
 def test_wrong_arguments_are_refused(played, method, tmp_path):
     (tmp_path / "studies").mkdir()
     for result, message in [

@@ -46,18 +46,21 @@ def test_halves_divide_the_rows():
     assert not validation & test
 
 
+@pytest.mark.slow
 def test_tuning_chooses_the_best_candidate_on_validation_rows(small, tmp_path):
     small(candidates={"alone": {str(value): {"model.smoothing": value} for value in (0.001, 5.0, 1000.0)}})
     assert tune(SUITE, "small", tmp_path / "out", 1)["alone"].chosen == "5.0"
     assert "half: validation" in (tmp_path / "out" / "study.yaml").read_text()
 
 
+@pytest.mark.slow
 def test_candidate_beyond_the_budget_stops_tuning(small, tmp_path):
     small(candidates={"game": {"short": {}, "long": {"play.moves": 3}}}, seconds=2)
     with pytest.raises(BenchmarkError, match=r"'game - long' of small has no result .* the budget is 2\)"):
         tune(SUITE, "small", tmp_path / "out", 1)
 
 
+@pytest.mark.slow
 def test_game_and_entry_are_compared_with_the_baseline_seed_by_seed(small, tmp_path):
     small()
     game = play(tmp_path / "out")["game"]
@@ -70,6 +73,7 @@ def test_game_and_entry_are_compared_with_the_baseline_seed_by_seed(small, tmp_p
     assert (entry.lead, entry.lead_error) == (game.lead, game.lead_error)
 
 
+@pytest.mark.slow
 def test_personal_model_is_scored_on_the_same_rows_as_a_generator(small, tmp_path):
     candidates = {"game": {"personal": {"model.personal.kind": "same"}}}
     sections = {"play": {"moves": 1, "baseline": True}}
@@ -94,6 +98,7 @@ def test_entry_with_balanced_messages_replaces_the_stratified_ones_of_a_task(sma
     assert task.experiment(Entry("entry", {"gossip.balanced": True}, "").on(task)).gossip.sampling == "independent"
 
 
+@pytest.mark.slow
 def test_rule_that_reads_private_rows_fails_a_private_task_only_if_that_is_named(small, tmp_path, monkeypatch):
     pytest.importorskip("dp_accounting")
     for name, task in SUITE.tasks.items():

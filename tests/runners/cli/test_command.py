@@ -214,6 +214,7 @@ def test_topology_as_json() -> None:
     assert list(figures["effective_sources"]) == [str(n) for n in range(6)]
 
 
+@pytest.mark.slow
 def test_what_people_type_first(desk: Path) -> None:
     assert call("--version").stdout.startswith("nashgossip ")
     assert call("-h").stdout == call("--help").stdout != call("run", "-h").stdout

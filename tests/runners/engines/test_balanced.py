@@ -91,6 +91,7 @@ def test_a_class_five_hops_away_arrives_in_full():
     assert np.abs(within[5] - true_within[5]).max() < 4 * np.sqrt(10 / 100)
 
 
+@pytest.mark.slow
 def test_the_variance_of_a_message_is_that_of_the_theory():
     game = ring(samples=6)  # two classes get two rows, and two get one
     closed_form, (sender, *_) = ClosedForm.of(game), built(game)
@@ -104,7 +105,7 @@ def test_the_variance_of_a_message_is_that_of_the_theory():
     assert np.var(means, axis=0) == pytest.approx(expected, rel=4 * np.sqrt(2 / 1000), abs=1e-20)
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("gossip", [{}, {"echo": 0.2, "memory": 3, "style": "push-pull"}, {"weights": "rows"}])
 def test_a_run_converges_as_predicted(gossip):
     diagnosis = play(ring(**gossip), moves=60, seed=1).diagnosis

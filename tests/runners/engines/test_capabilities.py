@@ -202,7 +202,7 @@ def follow_advice(settings):
     return []
 
 
-@pytest.mark.slow_after(3)
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("setup", SETUPS, ids=" ".join)
 def test_the_advice_works_for_each_feature_and_for_pairs(setup):
     pairs = random.Random(" ".join(setup)).sample(list(itertools.combinations(EXAMPLES.values(), 2)), 15)

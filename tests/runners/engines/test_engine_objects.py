@@ -30,6 +30,7 @@ def errors(outcome):
     return [(record.time, record.error_rms) for record in outcome.trace]
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("name", "kind", "options"),
     [
@@ -145,6 +146,7 @@ def test_helpers_still_take_a_name_and_options():
     assert played_schedule("virtual", GAME, {"network": LOSSY}) == Schedule("rounds", delay=0.5, delivery=0.8)
 
 
+@pytest.mark.slow
 def test_a_users_engine_gets_its_options_and_is_checkpointed(tmp_path, monkeypatch):
     (tmp_path / "own_engine.py").write_text(
         "from nashgossip.runners import virtual\n"

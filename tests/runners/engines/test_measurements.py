@@ -125,7 +125,7 @@ def same(one: Measurement, other: Measurement) -> bool:
     )  # fmt: skip
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("runner", ["virtual", "rounds"])
 def test_measurements_are_the_same_in_virtual_time_and_in_threads(runner: str, reference: Outcome) -> None:
     options = {"workers": 3} if runner == "rounds" else {}
@@ -143,6 +143,7 @@ def test_looking_changes_nothing(reference: Outcome) -> None:
         assert (one["training"] == other["training"]).all()
 
 
+@pytest.mark.slow
 def test_shares_and_accuracy_of_players_with_labels() -> None:
     test = LABELLED.batch({"c": [0, 1, 1, 0], "x": [-1.0, 1.0, -1.0, -1.0]})
     game = labelled_game()

@@ -72,7 +72,7 @@ def test_a_game_of_arrays_has_the_predicted_floor(mode):
     assert_floor_agrees(steps.outcome())
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("family", [GaussianDiagonal((8,)), GaussianFull(3)], ids=lambda family: family.name)
 def test_the_regret_is_as_predicted(family):
     game = game_of(family, samples=64)

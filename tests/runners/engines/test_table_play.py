@@ -108,6 +108,7 @@ def test_the_built_in_experiment_measures_what_is_predicted() -> None:
     assert all(p.held_out is not None for p in outcome.players)
 
 
+@pytest.mark.slow
 def test_what_is_predicted_can_be_asked_for_before_anyone_plays() -> None:
     game = build_game(load_experiment("tables"))
     assert isinstance(game, Game)
@@ -118,6 +119,7 @@ def test_what_is_predicted_can_be_asked_for_before_anyone_plays() -> None:
     assert figures["poisson"]["noise_floor_rms"] is None
 
 
+@pytest.mark.slow
 def test_on_a_schedule_of_which_nothing_is_known_floors_are_null() -> None:
     game = random_table_game(3, np.random.default_rng(0))
     lossy = play(game, "virtual", moves=20, network=Network(link=Link(loss=0.3))).summary()

@@ -66,6 +66,7 @@ def test_an_empty_trace_has_no_window() -> None:
     assert Monitor(choose_reference(game(), "rounds")).window == []
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("observations", [64, 66, 313])
 def test_the_trace_is_bounded_and_evenly_spaced_from_first_to_last(
     observations: int, monkeypatch: pytest.MonkeyPatch
@@ -151,6 +152,7 @@ def test_too_short_a_transient_has_no_rate() -> None:
     assert rate(monitor) is None
 
 
+@pytest.mark.slow
 def test_tables_of_which_one_is_absent_throughout_keep_their_mode_and_are_not_replayed() -> None:
     exact, played = (random_table_game(4, np.random.default_rng(0), samples=n) for n in (10**14, 10))
     graphs = membership(played.graph, [(0.0, played.players[0], "leave")])

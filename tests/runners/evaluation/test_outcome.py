@@ -135,6 +135,7 @@ def test_not_converging_has_a_name() -> None:
     assert play(ring(samples=10**5, start="reference"), moves=2).outcome == "budget reached"
 
 
+@pytest.mark.slow
 def test_measured_mixtures_are_the_predicted_rows_of_influence() -> None:
     game, histograms = labelled()
     outcome = play(game, seed=2, moves=60, measure=4000)

@@ -95,6 +95,7 @@ def test_records_stay_apart_when_others_are_thinned_out() -> None:
         assert found.players[1].staleness == found.time
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("detailed", [None, 1, 2, 3, 8, 100])
 def test_records_stay_whole_while_slots_are_reused_and_widened(
     detailed: int | None, monkeypatch: pytest.MonkeyPatch
@@ -122,6 +123,7 @@ def test_an_outcome_can_be_sent_to_another_process() -> None:
     assert [r.error_rms for r in copy.trace] == [r.error_rms for r in outcome.trace]
 
 
+@pytest.mark.slow
 def test_a_trace_and_a_list_of_its_records_have_the_same_diagnosis() -> None:
     played = game(6)
     outcome = play(played, seed=1, moves=100)

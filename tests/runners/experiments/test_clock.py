@@ -107,6 +107,7 @@ def test_the_engine_object_checks_its_options():
         Cluster(Deployment(on_failure="skip"), network=Network()).require(build_game(ring()))
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("vary", "simulated", "in_seconds"),
     [

@@ -514,7 +514,7 @@ def test_every_key_of_the_schema_is_probed_or_listed():
     assert set(schema_keys()) == PROBES.keys() | LISTED.keys()
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_no_key_is_ignored_in_silence(files, engine):
     assert [key for key in PROBES if verdict_of(key, engine, []) == "silent"] == []

@@ -145,6 +145,7 @@ def play_study(folder, vary, fixed=(), settings=(), **more):
     return warned(study, content, out=folder, jobs=1, settings=settings)
 
 
+@pytest.mark.slow
 def test_a_varied_key_holds_inside_a_varied_mapping(tmp_path):
     found, messages = play_study(tmp_path, {"topology.arguments.n": [3, 4], "topology.arguments": [{"n": 8}]})
     assert found.table["players"].to_pylist() == found.table["topology.arguments.n"].to_pylist() == [3, 4]
@@ -182,7 +183,7 @@ SIZES = {"size": {"small": {"topology.arguments.n": 3}, "large": {"topology.argu
 SHAPES = {"shape": {"five": {"topology": {"generator": "path", "arguments": {"n": 5}}}}}
 
 
-@pytest.mark.slow_after(2)
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("vary", "more", "expected"),
     [

@@ -157,6 +157,7 @@ def test_each_is_asked_for_its_own_data_and_one_process_for_data_that_is_dealt_o
 # --- theory -------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("name", "more"),
     [
@@ -211,6 +212,7 @@ def test_the_label_is_known_where_players_have_several_categorical_variables() -
 # --- players ------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("model", "data"),
     [
@@ -230,6 +232,7 @@ def test_players_of_files_of_their_own_are_the_same_to_the_last_bit(
     assert played(blueprints(lean, 4, spec_sources(plan))) != here
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("name", "more"),
     [

@@ -44,7 +44,7 @@ def test_long_labels_stay_inside_the_figure_and_leave_the_width_to_the_data(sect
         assert figure.bbox.contains(box.x1, box.y1)
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("ends", [(1, 20), (100, 20_000), (0.0001, 0.09), (1000, 900_000), (1, 10**7)])
 def test_ticks_of_a_logarithmic_axis_do_not_overlap(ends):
     study = made()
@@ -79,6 +79,7 @@ def test_dollar_signs_in_a_title_are_not_parsed():
     assert panel.get_title() == r"cost $\unknown$ x"
 
 
+@pytest.mark.slow
 def test_long_category_names_leave_room_for_the_data():
     study = made()
     names = pa.array([f"{kind}: a rather long name of a graph" for kind in study.table["kind"].to_pylist()])

@@ -40,6 +40,7 @@ def spans(experiment):
     return list(zip(found.starts.tolist(), found.ends.tolist(), strict=True))
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("text", "columns", "expected"),
     [

@@ -117,6 +117,7 @@ def test_nothing_in_a_report_comes_from_elsewhere(page: str) -> None:
     assert re.findall(r"(?:src|href)=\"(?!data:|#)[^\"]*", page) == []
 
 
+@pytest.mark.slow
 def test_the_names_of_players_stay_text(tmp_path: Path) -> None:
     run = begun(tmp_path / "run", [EVIL, "b & c", "d"], 5)
     Journal(run / "logs" / "x.jsonl").write("player failed", level="error", player=EVIL, why="<b>it</b>")
@@ -140,6 +141,7 @@ def leave_half(run: Path) -> None:
     whole.unlink()
 
 
+@pytest.mark.slow
 def test_a_log_that_is_half_written_is_read_to_its_last_whole_batch(tmp_path: Path) -> None:
     run = begun(tmp_path / "run", ["a", "b", "c"], 5)
     leave_half(run)
@@ -253,6 +255,7 @@ def test_of_a_large_graph_a_sample_is_drawn_and_said_to_be(tmp_path: Path) -> No
     np.testing.assert_allclose(values[0], drawing.columns + 1.0, rtol=1e-3)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("players", [200, pytest.param(12_000, marks=pytest.mark.exhaustive)])
 def test_the_graph_of_a_fleet_is_drawn_whether_or_not_it_is_on_disk(tmp_path: Path, players: int) -> None:
     run = tmp_path / "run"
@@ -294,6 +297,7 @@ def test_sheets_of_samples_come_in_the_order_of_their_times(tmp_path: Path) -> N
     assert all(sheet["url"].startswith("data:image/png;base64,iVBOR") for sheet in shown)
 
 
+@pytest.mark.slow
 def test_sheets_show_colours_and_nothing_where_there_are_no_images(tmp_path: Path) -> None:
     rng = np.random.default_rng(0)
     colours = Space((Variable("photo", "real", (3, 4, 4)),))

@@ -232,6 +232,7 @@ def test_an_observer_that_fails_is_left_out_with_a_warning(played: Watched) -> N
     assert (good.steps, good.closed) == (played.steps[:3], played.closed)
 
 
+@pytest.mark.slow
 def test_a_run_whose_tracker_fails_concludes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The disk is full in the midst of the run."""
     pytest.importorskip("tensorboardX", reason="needs the extra 'tensorboard'")
@@ -251,6 +252,7 @@ def test_a_run_whose_tracker_fails_concludes(tmp_path: Path, monkeypatch: pytest
     assert len(read_records(out / "records")) == 11
 
 
+@pytest.mark.slow
 def test_a_run_whose_tracker_cannot_begin_is_played(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     pytest.importorskip("tensorboardX", reason="needs the extra 'tensorboard'")
 
@@ -304,6 +306,7 @@ def test_a_section_is_switched_by_true_or_by_any_key() -> None:
     assert load_experiment("ring", ["wandb=true"]).observe.wandb.online is False
 
 
+@pytest.mark.slow
 def test_a_run_from_the_command_line_is_watched(tmp_path: Path) -> None:
     pytest.importorskip("tensorboardX", reason="needs the extra 'tensorboard'")
     out = tmp_path / "run"

@@ -127,6 +127,7 @@ def test_a_damaged_file_raises_only_when_it_is_used(folder):
         run.frame("outcome")
 
 
+@pytest.mark.slow
 def test_a_study_outlives_its_directory(tmp_path):
     content = {"experiment": "ring", "set": {"play.moves": 2}, "vary": {"self_weight": [0.2, 0.4]}, "seeds": 1}
     results = study(content, out=tmp_path / "study", jobs=1), read_study(tmp_path / "study")

@@ -45,6 +45,7 @@ def test_terminal_and_page_show_the_stored_report(played):
     assert "[b]&lt;i&gt;ward determines floor" in page
 
 
+@pytest.mark.slow
 def test_a_resumed_run_has_the_same_report(played, tmp_path):
     folder = shutil.copytree(played[0], tmp_path / "run")
     for name in ("summary.json", "diagnosis.json", "players.json", "quality.json"):

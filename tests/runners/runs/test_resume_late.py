@@ -78,7 +78,7 @@ def run(folder, moves, source, *settings):
     return results(folder, "run", source, f"--out={folder}", f"--moves={moves}", *(f"--set={s}" for s in settings))
 
 
-@pytest.mark.slow_after(2)
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("case", CASES)
 def test_resuming_before_the_last_move_gives_the_same_results(case, tmp_path):
     settings, finding = CASES[case]
@@ -95,6 +95,7 @@ def test_a_run_that_is_extended_twice_gives_the_same_results(tmp_path):
     assert results(tmp_path / "run", "resume", "run", "--moves=20") == run(tmp_path / "whole", 20, *POISONED)
 
 
+@pytest.mark.slow
 def test_an_older_checkpoint_finds_the_poisoner_from_the_remaining_records(tmp_path):
     run(tmp_path / "run", 18, *POISONED)
     store = CheckpointStore(tmp_path / "run", "checkpoints")

@@ -85,6 +85,7 @@ def test_two_runs_with_one_seed_have_other_noise_and_no_caveat_about_the_seed():
     assert not Path("seeded", RELEASES).exists()
 
 
+@pytest.mark.slow
 def test_the_theory_uses_the_release_that_the_players_use():
     command("run", "plan.yaml", "--out", "run", settings=["alpha.self_weight=1"])
     command("resume", "run", "--moves", "4")
@@ -109,6 +110,7 @@ def test_later_commands_draw_no_release(model, draws):
     assert stored("run") == first == releases(build_game(read_run("run").experiment))
 
 
+@pytest.mark.slow_after(1)
 @each_model
 def test_a_run_that_ends_before_its_first_record_is_kept_and_resumes_with_its_release(model, draws, monkeypatch):
     def interrupt(*arguments):
@@ -126,6 +128,7 @@ def test_a_run_that_ends_before_its_first_record_is_kept_and_resumes_with_its_re
     assert Path("run/players.json").read_text("utf-8") == Path("copy/players.json").read_text("utf-8")
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     "settings",
     [
@@ -140,6 +143,7 @@ def test_other_ways_to_play_draw_one_release_each(settings, draws):
     assert len(draws) == len(stored("run")) == len(read_run("run").players)
 
 
+@pytest.mark.slow_after(1)
 @each_model
 def test_players_that_read_their_own_rows_draw_once(model, draws):
     ready = prepare(load_experiment("plan.yaml", [*model, "data.where=players", "play.runner=ray"]), answer_here)
@@ -151,6 +155,7 @@ def test_players_that_read_their_own_rows_draw_once(model, draws):
         assert frozen(spec.summary.statistics) == frozen(again.specs[player].summary.statistics)
 
 
+@pytest.mark.slow
 def test_a_release_that_is_lost_is_not_drawn_again(draws):
     command("run", "plan.yaml", "--out", "run")
     file, plan = Path("run", RELEASES), Path("run/experiment.yaml")

@@ -278,6 +278,7 @@ def test_one_changed_bit_of_a_number_is_noticed(store: CheckpointStore) -> None:
         store.load(0)
 
 
+@pytest.mark.slow
 def test_a_tree_with_more_arrays_than_a_header_could_name_comes_back(store: CheckpointStore) -> None:
     """safetensors limits the header, where every tensor is named; ours names one for each type."""
     tree = [np.full(1, k) for k in range(20_000)] + [np.ones((2, 0), np.float32)]

@@ -142,6 +142,7 @@ def test_no_text_is_a_latex_command(tmp_path, caplog):
     assert caplog.messages == [r"t.tex: control characters became escapes, as in 'a\n\nb\x01'"]
 
 
+@pytest.mark.slow
 def test_no_other_module_writes_files_for_spreadsheets():
     root = Path(__file__).parents[3]
     writer = re.compile(r"\b(to_csv|to_excel|write_csv|savetxt|csv\.writer|DictWriter|CSVWriter|writerows?)\(")

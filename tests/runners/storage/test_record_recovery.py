@@ -284,7 +284,7 @@ def test_records_that_never_hold_still_are_not_read_for_ever(tmp_path: Path, mon
         read_records(tmp_path)
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("closed", [False, True])
 def test_a_long_run_is_read_back_in_little_memory(
     closed: bool, monkeypatch: pytest.MonkeyPatch, tmp_path: Path

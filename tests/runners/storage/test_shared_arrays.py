@@ -65,6 +65,7 @@ def test_an_array_is_stored_again_after_a_thousand_references(tmp_path: Path) ->
     assert len(set(map(id, found))) == 3
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("prefix", ["", "simplecache::file://"], ids=["folder", "URL"])
 def test_saving_and_loading_make_no_second_copy(prefix: str, tmp_path: Path) -> None:
     arrays = [read_only(np.full(2**16, float(k))) for k in range(64)]

@@ -43,6 +43,7 @@ def test_a_damaged_trial_is_left_out_of_the_report_which_says_so(content: str, s
     assert "and its trial counts as not played" in render_study(found)
 
 
+@pytest.mark.slow
 def test_a_damaged_trial_is_played_again(small: Path, caplog: pytest.LogCaptureFixture) -> None:
     whole = read_study(small)
     (small / SECOND).write_text("[1]")

@@ -69,6 +69,7 @@ def look_up(name):
     return named("scheme", name, {})()
 
 
+@pytest.mark.slow
 def test_a_trusted_module_may_hold_a_generator_and_a_scheme(tmp_path, monkeypatch):
     (tmp_path / "my_graphs.py").write_text(
         "import networkx as nx\n\n"

@@ -152,6 +152,7 @@ def test_a_player_without_a_generator_forwards_and_learns(method):
     assert set(collected(players[0])["c"]) == {2}
 
 
+@pytest.mark.slow_after(1)
 @both
 def test_checkpoints_on_a_rough_network_resume_to_the_same_result(method, tmp_path):
     game = mixtures(method)

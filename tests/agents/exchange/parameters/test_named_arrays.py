@@ -98,6 +98,7 @@ def test_built_in_methods_still_reject_other_shapes_and_know_their_sizes():
     assert player.forecast().move(0, ()).sizes == (24,)
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("attack", "accepted", "rejected"),
     [

@@ -134,6 +134,7 @@ def test_players_must_agree_on_the_exchange():
         Game(one.graph, {**one.specs, 3: other.specs[3]})
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("method", METHODS)
 @pytest.mark.filterwarnings("ignore:the network's output is not finite")
 def test_an_attack_that_makes_training_diverge_gives_a_poor_score(method):

@@ -39,6 +39,7 @@ def game_of(samples=ROWS, **options):
     )
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("graphs", [EXPONENTIAL, ON_AND_OFF])
 @pytest.mark.parametrize("style", ["push", "pull"])
 @pytest.mark.parametrize("latency", [0.0, 0.4])
@@ -62,7 +63,7 @@ NETWORKS = {
 }
 
 
-@pytest.mark.slow_after(2)
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("network", NETWORKS)
 @pytest.mark.parametrize("gossip", [Gossip(), Gossip(memory=2, echo=0.2), Gossip(weights="rows")])
 def test_the_replay_predicts_every_record(network, gossip):

@@ -58,7 +58,7 @@ def test_a_run_has_the_error_that_its_replay_and_the_moments_expect(runner, memo
     assert bias + moments.error[-1].mean() == pytest.approx(expected, rel=0.01 if memory != Memory(budget=50) else 0.05)
 
 
-@pytest.mark.slow_after(2)
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(("graph", "shared"), [("alone", False), ("pair", True), ("star", True), ("ring", False)])
 def test_the_floor_of_streams_is_that_of_the_formula(graph, shared):
     played = game(graph, Stream(20, shared=shared), same=True, echo=0.4)

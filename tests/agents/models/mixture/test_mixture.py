@@ -42,6 +42,7 @@ def only(batch, *variables):
     return batch.restrict(Space(variables))
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     "variables",
     [

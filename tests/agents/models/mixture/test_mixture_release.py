@@ -60,6 +60,7 @@ def cost_of_last_row(query, rows):
     return second.cost() * 2.0**2
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("name", QUERIES)
 @settings(max_examples=40, deadline=None, derandomize=True)
 @given(rows=arrays(np.float64, st.tuples(st.integers(1, 5), st.just(3)), elements=st.floats() | st.floats(-4, 4)))
@@ -93,6 +94,7 @@ def release(batches, label, mechanism):
     return released_mixture(batches, 801, label, domain, Queries(0.5, mechanism), np.random.default_rng(0))
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("label", [LABEL, None])
 def test_whole_release_costs_at_most_the_budget_and_depends_only_on_the_noisy_answers(label):
     rng, costs = np.random.default_rng(0), []

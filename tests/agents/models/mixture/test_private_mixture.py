@@ -121,6 +121,7 @@ def test_without_its_accountant_the_model_trains_without_noise(make):
     np.testing.assert_equal(lifted.state(), plain.state())
 
 
+@pytest.mark.slow
 def test_variables_and_labels_that_the_player_lacks_are_not_released():
     space = Space((LABEL, X, Y))
     labelled, unlabelled = rows([2] * 1000), rows([2] * 3000, seed=1).restrict(Space((X,)))

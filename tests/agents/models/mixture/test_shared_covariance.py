@@ -48,6 +48,7 @@ def linear_classes(n, d=60):
     return x * np.arange(1, d + 1) ** -0.6 @ np.linalg.qr(rng.normal(size=(d, d))).Q, y
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     "variables",
     [

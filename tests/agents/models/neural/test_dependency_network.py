@@ -145,6 +145,7 @@ def test_the_gibbs_distribution_is_the_joint(whole: tuple[DependencyNetwork, Bat
     assert np.abs((np.full(12, 1 / 12) - JOINT) / error).max() > 10  # it would see a model that knows nothing
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("given", [("a",), ("b",), ("c",), ("a", "c"), ("b", "c")])
 def test_completed_rows_follow_the_conditional(whole: tuple[DependencyNetwork, Batch], given: tuple[str, ...]) -> None:
     model, _ = whole
@@ -171,6 +172,7 @@ def test_class_shares_are_averaged_over_what_is_missing(whole: tuple[DependencyN
     assert np.abs((once - truth) / np.sqrt(truth * (1 - truth) / known)).max() < 4
 
 
+@pytest.mark.slow
 def test_one_stream_one_completion(whole: tuple[DependencyNetwork, Batch]) -> None:
     model, rows = whole
     shown = only(rows, "b")
@@ -215,6 +217,7 @@ def test_few_labels_are_completed_for_the_rows_that_lack_them() -> None:
 # --- who learns from what ------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_a_network_learns_from_given_targets_and_never_from_one_that_it_has_drawn() -> None:
     def model() -> DependencyNetwork:
         return DependencyNetwork(pictures().space, **SMALL, batch=10, steps=2, sweeps=2)

@@ -214,6 +214,7 @@ def test_two_players_reach_the_predicted_mixture() -> None:
         assert total_variation(table(made), predicted[k]) < 0.05
 
 
+@pytest.mark.slow
 def test_the_classifier_learns_from_labels_that_were_given() -> None:
     """Dark images are class 0, bright ones class 1, and the classifier alone learns."""
     rng = np.random.default_rng(0)

@@ -65,6 +65,7 @@ def test_what_it_says_of_an_image_does_not_depend_on_the_others(digits: Dataset,
     np.testing.assert_allclose(judge.features(x)[1500:1510], judge.features(x[1500:1510]), rtol=1e-4, atol=1e-4)
 
 
+@pytest.mark.slow
 def test_other_digits_are_farther_than_more_of_the_same(digits: Dataset, judge: Judge) -> None:
     features, low = judge.features(digits.batch["x"]), np.asarray(digits.labels) < 5
     half = np.random.default_rng(0).random(len(features)) < 0.5
@@ -165,6 +166,7 @@ def flip(data: bytes) -> bytes:
     return data[:-100] + bytes([data[-100] ^ 64]) + data[-99:]
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("damage", [flip, lambda data: data[:-7], lambda data: b"", lambda data: b"x" * 500])
 def test_a_damaged_file_is_not_trusted(
     damage: Any, digits: Dataset, folder: Path, caplog: pytest.LogCaptureFixture

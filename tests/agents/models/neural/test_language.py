@@ -92,7 +92,7 @@ BAMBA = {
 MINIMAX = {**MIXED, "model_type": "minimax", "num_local_experts": 2, "block_size": 4}
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", [GPT, LLAMA, MAMBA, BAMBA, MINIMAX], ids=lambda kind: kind["model_type"])
 def test_texts_are_those_that_transformers_writes_with_the_same_noise(kind: dict[str, Any]) -> None:
     model = LanguageModel(over(12), model=kind, steps=15, rate=0.03)
@@ -189,6 +189,7 @@ def test_half_precision_keeps_small_updates(lora: Any, folders: tuple[Path, Path
         assert {p.dtype for p in model.network.parameters() if not p.requires_grad} == {torch.bfloat16}
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(("lora", "gigabytes"), [(None, (16_001, 16_001)), (8, (4000, 2000))])
 def test_memory_estimate_halves_for_frozen_weights_only(lora: Any, gigabytes: tuple[int, int]) -> None:
     huge = {"model_type": "gpt2", "n_embd": 1000, "n_head": 1, "n_layer": 1, "n_positions": 10**9}
@@ -290,6 +291,7 @@ def test_only_a_finite_budget_of_privacy_is_refused() -> None:
     assert LanguageModel(over(4), model=GPT, privacy=Privacy(epsilon=float("inf"))).accountant is None
 
 
+@pytest.mark.slow
 def test_memory_guard_counts_activations_and_the_other_models_of_the_process(monkeypatch: pytest.MonkeyPatch) -> None:
     short, long = (batch_of([text], 24) for text in ("ab", "a" * 23))
     first, second, third = (LanguageModel(over(24), model=GPT, steps=1) for _ in range(3))

@@ -62,6 +62,7 @@ def test_class_shares_are_those_of_the_newest_weighted_sources() -> None:
     assert abs(counts[0] / n - 0.4) < 4 * np.sqrt(0.4 * 0.6 / n)
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("white", [1.0, 255.0])
 def test_images_have_their_class_and_stay_in_the_range_of_the_rows(white: float) -> None:
     model, rng, rows = small(warmup=100), np.random.default_rng(0), shades([0, 2] * 20, white)

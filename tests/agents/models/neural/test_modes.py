@@ -100,6 +100,7 @@ class AlwaysTraining:
         return self.model.class_probabilities(batch)
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("layer", "message", "unseeded"),
     [
@@ -115,6 +116,7 @@ def test_check_model_detects_training_mode_and_unseeded_dropout(layer, message, 
     assert ("global-randomness" in error.value.failures) == unseeded
 
 
+@pytest.mark.slow
 def test_check_model_accepts_both_layers_in_a_torch_model():
     passed = check_model(lambda: model_with(lambda: nn.Sequential(batch_norm(), nn.Dropout())), rows=100)
     assert "scoring-is-pure" in passed

@@ -84,6 +84,7 @@ def test_learning_ends_with_the_budget_and_goes_on_from_a_state(kind):
         make().load(model.state())
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("kind", MODELS)
 def test_the_clone_of_the_laboratory_learns_on(kind):
     make, rows = MODELS[kind]
@@ -111,6 +112,7 @@ def test_a_flow_does_not_take_its_scaling_from_private_rows():
         flow(Privacy(2.0), scaling=None)
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("options", [{}, {"learns": "classifier"}, {"latents": {"z": 3}}])
 def test_without_clipping_and_noise_the_gradient_is_that_of_the_plain_loss(options):
     """All rows come, at rate 1, so that expected and realised numbers are the same."""
@@ -225,6 +227,7 @@ def test_a_row_of_which_no_class_can_be_told_is_not_seen_from_outside():
     assert all(np.isfinite(weights).all() for weights in model.state()["module"].values())
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("change", [{"rate": 0.04}, {"seed": 1}, {"scaling": (0.0, 2.0)}], ids=repr)
 def test_another_setting_of_the_model_gets_other_noise(change):
     def first_step(**options):

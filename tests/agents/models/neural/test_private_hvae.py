@@ -241,6 +241,7 @@ class _Mixing(Fast):
         return nn.Sequential(nn.Linear(given, 8), nn.BatchNorm1d(8), nn.Linear(8, size))
 
 
+@pytest.mark.slow
 def test_networks_that_mix_rows_are_refused():
     with pytest.raises(PrivacyError, match="BatchNorm"):
         small(Privacy(2.0), architecture=_Mixing(16))

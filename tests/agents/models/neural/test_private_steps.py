@@ -173,6 +173,7 @@ def test_states_with_and_without_privacy_are_not_exchanged():
         plain.load(private.state())
 
 
+@pytest.mark.slow
 def test_steps_are_paid_for_before_and_end_with_the_budget():
     model = leaning(Privacy(1.0), PrivacyPlan(50, ((1.0, 1),)))
     model.accountant.spend(0.2, 2)

@@ -53,6 +53,7 @@ def test_generated_rows_follow_the_function(name, repeated):
     assert np.isfinite(model.log_density(data.batch)).all()
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("given", ["x", "y"])
 def test_either_column_gives_the_other(given):
     rng = np.random.default_rng(0)

@@ -78,6 +78,7 @@ def test_generated_and_completed_rows_keep_the_rules(rows, epsilon, spoil):
         assert broken(data.table(whole)) == 0
 
 
+@pytest.mark.slow
 def test_rules_keep_the_share_of_the_rows_that_they_restrict():
     frame, rng = people(2000), np.random.default_rng(0)
     without, within = (data.table(fitted(data, 1.0).generate(4000, rng)) for data in (loaded(frame, []), loaded(frame)))
@@ -86,6 +87,7 @@ def test_rules_keep_the_share_of_the_rows_that_they_restrict():
     assert (within.age < 15).mean() == pytest.approx((frame.age < 15).mean(), abs=3 * error)
 
 
+@pytest.mark.slow
 def test_conditional_rows_keep_the_rules_and_a_forbidden_condition_is_named():
     data, rng = loaded(people(1000)), np.random.default_rng(0)
     model, space = fitted(data, 1.0), data.batch.space
@@ -125,7 +127,7 @@ def test_rules_change_neither_the_measurements_nor_their_noise(monkeypatch):
     assert all(np.array_equal(a, b) for a, b in zip(measured[:13], measured[13:], strict=True))
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("rules", [[], RULES], ids=["plain", "rules"])
 def test_with_the_release_fixed_other_private_rows_change_no_bit(rules):
     first, received = loaded(people(301), rules), Source(loaded(people(100, seed=9), rules).batch, 0.7)

@@ -197,7 +197,7 @@ def test_the_sampling_noise_of_a_message_is_fitted_no_more_than_that_of_private_
     assert densities[1] == pytest.approx(densities[0])
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("samples", [240, 500])
 def test_iid_players_gain_by_gossiping(samples):
     rng = np.random.default_rng(0)

@@ -175,12 +175,14 @@ class TestNeighbourChoice:
         for i, view in enumerate(observed.players):
             assert {j for j, share in view.shares.items() if share} == {j for j in range(9) if j // 3 == i // 3} - {i}
 
+    @pytest.mark.slow
     def test_unused_candidates_are_no_objection(self):
         outcome = play(groups(rule=LearnedWeights(neighbours=1)), moves=60)
         assert not any("no move has used" in reason for reason in outcome.diagnosis.reasons)
         assert max(degree for _, degree in outcome.graph.in_degree) == 2  # with the self-loop
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("black_box", [False, True])
 def test_simulation_resumes_exactly(black_box, tmp_path):
     game = labelled([[0, 1], [0, 1], [0, 1], [2]], black_box=black_box, rule=LearnedWeights(neighbours=2))

@@ -93,6 +93,7 @@ def test_a_decorated_encoder_is_called_again_only_after_an_edit(capsys):
     np.testing.assert_array_equal(features(content()), 2 * np.array(first))
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("of_players", [False, True])
 def test_a_run_notices_its_edited_encoder(of_players, caplog):
     plan = content()

@@ -104,6 +104,7 @@ def test_a_large_image_is_reduced_to_size_with_little_memory():
     assert (found[:1] != Patches(size=64)([large])).any()
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("channels", [(), (3,), (4,)], ids=["grey", "RGB", "RGBA"])
 def test_all_sources_give_the_same_features(channels):
     images = noise(len(LABELS), 18, 20, *channels)

@@ -126,6 +126,7 @@ def test_binarize_outside_its_range(threshold: Any) -> None:
         load_digits(binarize=threshold)
 
 
+@pytest.mark.slow
 def test_importing_is_light() -> None:
     check = (
         "import sys, nashgossip.games.data.npz, nashgossip.games.data.splits;"

@@ -38,6 +38,7 @@ def table(*rules, **options):
     return Dataset.of(ROWS, schema={"columns": COLUMNS, "rules": list(rules)}, **{"model_gaps": True, **options})
 
 
+@pytest.mark.slow_after(2)
 @pytest.mark.parametrize(
     ("rule", "rows"),
     [

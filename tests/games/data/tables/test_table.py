@@ -47,6 +47,7 @@ def test_columns_become_variables_by_the_rule_and_the_rule_is_told() -> None:
     assert Dataset.of(ROWS, kinds={"ward": "count"}).batch.space["ward"].kind == "count"
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("name", "write"),
     [

@@ -66,6 +66,7 @@ def test_optimum_of_donahue_and_kleinberg():
     assert self_weights(design.graph) == pytest.approx(ROWS / 10 / (ROWS / 10 + 0.75), abs=1e-4)
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("objective", ["own", "pooled"])
 def test_played_error_matches_the_prediction(objective):
     """Each coordinate is an independent game. Messages are short, and smoothing pulls towards a distant prior."""
@@ -117,6 +118,7 @@ def test_estimated_heterogeneity_does_not_overfit(statistics):
     assert np.mean(gains) > 3 * np.std(gains, ddof=1) / np.sqrt(len(gains))
 
 
+@pytest.mark.slow
 def test_players_choose_their_own_group_within_the_limit():
     game = gaussian_game(normal(2, 60)[np.arange(8) % 2], [20] * 8)
     design = optimise_graph(game, max_neighbours=2)

@@ -90,6 +90,7 @@ def test_an_experiment_and_a_run_tell_who_has_how_many_rows(folder, run, source)
     assert SECRET not in shown
 
 
+@pytest.mark.slow
 def test_rows_of_a_farm_that_does_not_play_are_told(folder, tmp_path):
     (tmp_path / "links.csv").write_text("Cwm,Åsgård\nÅsgård,Cwm\n", encoding="utf-8")
     graph = f"topology={{file: {tmp_path / 'links.csv'}}}"

@@ -46,6 +46,7 @@ def test_spectral_gap_and_effective_neighbours_are_printed():
     assert "effective neighbours: 3.18" in text
 
 
+@pytest.mark.slow
 def test_the_printed_command_plays_the_optimised_weights():
     result = call("topology small.yaml --optimize --max-neighbours 2 --set seed=3 --out 'my graph.graphml' --json")
     summary, optimised = json.loads(result.stdout), weights("my graph.graphml")
@@ -99,6 +100,7 @@ def test_requests_that_cannot_be_met_are_refused(line, message):
     assert [file.name for file in Path().iterdir()] == ["small.yaml"]
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("settings", ["", "--set runner=virtual --set network.loss=0.3 --set play.moves=20"])
 def test_the_advised_message_sizes_give_the_target_error(settings):
     command = f"topology small.yaml --json --set gossip.encoding=compact {settings}"

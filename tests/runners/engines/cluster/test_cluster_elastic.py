@@ -80,6 +80,7 @@ def test_processes_come_and_go_with_their_players_and_who_comes_back_goes_on(tmp
     assert all(r.error_rms is not None and np.isfinite(r.error_rms) for r in records)  # of those who join too
 
 
+@pytest.mark.slow
 def test_without_storage_who_comes_back_goes_on_too() -> None:
     game = game_of()
     graphs = membership(game.graph, [(15.0, 1, "leave"), (30.0, 1, "join")])

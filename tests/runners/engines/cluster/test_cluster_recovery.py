@@ -199,6 +199,7 @@ def test_a_death_within_a_batch_of_rounds_with_large_messages_changes_nothing(pl
     assert shown([found.last], found) == shown([expected.last], expected)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("changes", [[], pytest.param([(6.0, 0, "leave")], marks=pytest.mark.slow)])
 def test_rounds_that_stop_between_observations_resume_exactly(changes, tmp_path, monkeypatch):
     game, saved, observed = ring_game(), [], []

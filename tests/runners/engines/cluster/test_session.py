@@ -47,6 +47,7 @@ def refused(*arguments: str) -> str:
     return re.sub(r"\s+", " ", result.stderr)
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("name", COMMANDS)
 def test_ray_with_too_long_a_folder_names_the_remedy(
     name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

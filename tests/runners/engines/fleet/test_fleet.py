@@ -77,7 +77,7 @@ def arrays(n: int, family: str = "gaussian", **options: Any) -> FleetGame:
     return synthetic_fleet(synthetic_family(family, 3), shares, rng, smoothing=1.0, **options)
 
 
-@pytest.mark.slow_after(2)
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("schedule", ["rounds", "fresh", "poisson"])
 def test_the_floor_is_the_predicted_one(schedule: str) -> None:
     """200 Gaussian players, whose V does not depend on the state, so that the prediction is no expansion."""
@@ -165,6 +165,7 @@ def test_precision_is_that_of_the_state() -> None:
         assert last.mean_parameters.dtype == precision
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("clock", ["rounds"])
 def test_a_decreasing_step_goes_below_the_floor(clock: Any) -> None:
     game = game_of(50, Gaussian((3,)), step=StepSize(horizon=6.0))
@@ -180,7 +181,7 @@ def test_players_with_data_alone_go_to_it_in_one_move() -> None:
     assert np.allclose(last.mean_parameters, lonely.anchors)
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["array_k_out", "array_regular", "array_small_world"])
 def test_equilibrium_and_estimated_floors_are_those_of_the_oracle(name: str) -> None:
     rng = np.random.default_rng(2)
@@ -205,6 +206,7 @@ def test_equilibrium_and_estimated_floors_are_those_of_the_oracle(name: str) -> 
         assert abs(floor.rms - np.sqrt(square)) < STANDARD_ERRORS * floor.standard_error + 1e-4 * floor.rms
 
 
+@pytest.mark.slow
 def test_the_floor_of_clocks_is_the_one_of_the_covariances() -> None:
     game = game_of(200, Gaussian((3,)))
     exact = predict(game, "poisson").noise_floor_rms

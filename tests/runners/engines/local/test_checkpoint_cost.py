@@ -46,6 +46,7 @@ def storage_in(folder: Path, moves: int, interval: float = 1e9) -> RunStorage:
     )
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("network", "mode", "encoding", "held"),
     [

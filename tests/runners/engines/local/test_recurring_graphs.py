@@ -84,7 +84,7 @@ def test_an_extended_run_equals_a_longer_one(engine):
     np.testing.assert_array_equal(last_means(replace(engine, graphs=long, resume=states[-1]), game, 8), whole)
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings", [["network.compute=0.1"], ["network.compute.kind=exponential", "play.mode=synchronous"]]
 )

@@ -312,6 +312,7 @@ def test_a_trace_of_compute_times_is_followed() -> None:
     assert moves_of(simulation) == [3] * 4
 
 
+@pytest.mark.slow
 def test_poisson_clocks_tick_as_often_as_rounds_on_average() -> None:
     moves = moves_of(simulated(quiet([0.0] * 20), Network(compute=POISSON), 100.0))
     assert abs(np.mean(moves) - 100) < STANDARD_ERRORS * np.sqrt(100 / 20)
@@ -398,6 +399,7 @@ def test_a_new_graph_changes_who_is_heard_and_how_much() -> None:
         assert seen[time].means == pytest.approx(expected, abs=1e-5)
 
 
+@pytest.mark.slow
 def test_the_error_is_held_against_the_equilibrium_in_force() -> None:
     ring = attach_alpha(nx.cycle_graph(6), 0.3)
     star = attach_alpha(nx.star_graph(5), 0.6)

@@ -83,6 +83,7 @@ def test_graphs_change_by_rounds_behind_a_global_barrier():
             assert frozen([view.mean for view in slow.players]) == frozen([view.mean for view in prompt.players])
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("n", [2, 10])
 def test_a_round_of_exponential_compute_times_takes_the_harmonic_number(n):
     count, world = 2000, World(range(n), [], 0, Network(POISSON), mode="synchronous")
@@ -143,6 +144,7 @@ def test_no_messages_queue_for_a_player_that_is_offline(mode):
     assert rounds_take.max() <= 21.0  # one move, and two messages on the downlink
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("churn", "outcome"), [(None, "budget reached"), (Churn(50.0, 0.1), "budget reached"), (Churn(5.0, 1e6), "stalled")]
 )
@@ -173,6 +175,7 @@ def test_a_player_without_neighbours_does_not_run_away_from_its_listeners():
     assert seen.players[0].moves - seen.players[1].moves in (2, 3)
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("way", WAYS)
 def test_a_run_that_waits_resumes_exactly(way, tmp_path):
     network = replace(NASTY, uplink=150.0, downlink={0: 90.0, 1: 200.0}, read_at="start")

@@ -17,7 +17,7 @@ def engine(delay, loss):
     return Fleet(FleetSchedule("poisson", delay=delay, loss=loss), precision="float64")
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("delay", "loss", "rate"), RATES)
 def test_measured_rate_leaves_out_the_faster_start(delay, loss, rate):
     rng = np.random.default_rng(0)
@@ -30,7 +30,7 @@ def test_measured_rate_leaves_out_the_faster_start(delay, loss, rate):
     assert np.mean(measured) == pytest.approx(rate, abs=4 * error)
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("delay", "loss", "rate"), RATES)
 def test_game_of_player_objects_has_the_rates_of_its_arrays(delay, loss, rate):
     graph, rng = attach_alpha(nx.complete_graph(20), self_weight=0.3), np.random.default_rng(0)

@@ -155,6 +155,7 @@ def test_healthy_runs_raise_no_alarm(
     assert not any(c.verdict == "disagrees" for c in outcome.diagnosis.comparisons)
 
 
+@pytest.mark.slow
 def test_a_run_that_is_under_way_has_not_converged() -> None:
     outcome = played(game_of(weighted(alpha=0.01)), moves=100)
     assert outcome.outcome == "budget reached"
@@ -168,6 +169,7 @@ def test_a_run_of_few_records_is_not_judged() -> None:
     assert "play longer" in outcome.diagnosis.reasons[0]
 
 
+@pytest.mark.slow
 def test_a_decreasing_step_has_no_floor_to_arrive_at() -> None:
     outcome = played(game_of(weighted(), step=StepSize(horizon=6.0)), moves=100)
     assert outcome.outcome == "budget reached"
@@ -191,6 +193,7 @@ def _family_model(spec: PlayerSpec) -> Callable[[], Any]:
     return lambda: Relaxed(family, 1.0)
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("network", [None, Network(POISSON)], ids=["rounds", "poisson"])
 def test_steps_beyond_the_best_response_diverge_without_bounds(network: Network | None) -> None:
     models = {i: lambda family: Relaxed(family, 3.0) for i in range(N)}
@@ -259,7 +262,7 @@ def test_a_player_with_a_slow_clock_lags() -> None:
     assert "moves, the median is" in found.sentence
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("link", "words"),
     [(Link(loss=0.9), "% of messages are lost"), (Link(Duration("constant", 8.0)), "moves late")],
@@ -272,14 +275,14 @@ def test_lost_and_late_messages_are_the_bottleneck(link: Link, words: str) -> No
     assert words in found.sentence
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("link", [Link(loss=0.2), Link(Duration("constant", 0.3))], ids=["loss", "latency"])
 def test_a_little_loss_or_latency_is_no_bottleneck(link: Link) -> None:
     outcome = played(game_of(weighted(alpha=0.2), samples=5000), moves=40, network=Network(POISSON, link=link))
     assert signatures(outcome) == []
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("network", "who", "words"),
     [
@@ -334,6 +337,7 @@ def test_a_small_anchor_prevents_it() -> None:
     assert played(game, moves=400).outcome == "converged"
 
 
+@pytest.mark.slow
 def test_drift_of_a_known_variance_is_no_collapse() -> None:
     outcome = played(game_of(weighted(alpha=0.0, n=7), anchored=False, start="data"), moves=100)
     assert outcome.outcome == "budget reached"
@@ -386,7 +390,7 @@ class Narrow(Bumps):
     width, shrunk = 0.0, 0.8
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("make", "weight", "outcome"),
     [(Bumps, 0.0, "diverging"), (Narrow, 0.0, "collapsing"), (Bumps, 0.5, "budget reached")],
@@ -424,6 +428,7 @@ def test_outcomes_and_signatures_have_the_documented_names() -> None:
     assert len(SIGNATURES) == 5
 
 
+@pytest.mark.slow
 def test_a_diagnosis_is_a_function_of_its_records_alone() -> None:
     game = game_of(weighted())
     monitor = Monitor(choose_reference(game, "rounds"))

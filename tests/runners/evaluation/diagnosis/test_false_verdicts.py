@@ -201,7 +201,7 @@ def test_a_run_that_is_not_at_the_equilibrium_is_not_called_converged(attempt):
     assert "reached the equilibrium," not in outcome.headline
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("attempt", "words"),
     [
@@ -217,6 +217,7 @@ def test_the_headline_names_the_objection(attempt, words):
     assert words in headline
 
 
+@pytest.mark.slow
 def test_messages_that_are_all_rejected_are_named(monkeypatch):
     monkeypatch.setattr("nashgossip.agents.player.MAX_ROWS", 10)
     outcome = run()
@@ -254,7 +255,7 @@ HEALTHY = {
 }
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "game", [pytest.param(name, marks=[pytest.mark.slow] * ("verifier" in name)) for name in HEALTHY]
 )

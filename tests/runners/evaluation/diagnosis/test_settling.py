@@ -30,6 +30,7 @@ def gaussians(apart, **options):
     return Game(attach_alpha(nx.complete_graph(2), 0.1), specs)
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("moves", "count", "every", "ending"),
     [

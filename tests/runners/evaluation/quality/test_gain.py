@@ -80,7 +80,7 @@ SETTINGS = {
 }
 
 
-@pytest.mark.slow_after(4)
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("name", SETTINGS)
 def test_the_baseline_is_the_run_with_self_weight_one(name):
     together, alone = played(*SETTINGS[name]), played(*SETTINGS[name], "alpha.self_weight=1")
@@ -208,6 +208,7 @@ def test_a_model_without_a_density_is_compared_by_its_classes():
     assert outcome.gain["note"] == "partly measured: GeneratorWithClassifier has no log-density"
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("settings", "note"),
     [
@@ -334,6 +335,7 @@ def test_headline_says_that_the_wanted_gain_was_not_measured():
         play(game_of(), cares_about="mine")
 
 
+@pytest.mark.slow
 def test_stored_demo_leads_with_the_rows_of_all_players(tmp_path):
     run_experiment(load_experiment("digits", SMALL[:1] + SMALL[2:]), out=tmp_path / "run")
     run = read_run(tmp_path / "run")
@@ -343,6 +345,7 @@ def test_stored_demo_leads_with_the_rows_of_all_players(tmp_path):
     assert html.index("mean gain on the held-out rows of all") < html.index("mean gain on their own")
 
 
+@pytest.mark.slow
 def test_study_keeps_its_trials_when_its_experiment_states_cares_about(tmp_path):
     experiment = {"topology": {"generator": "ring", "arguments": {"n": 3}}, "model": {"family": "gaussian"}}
     trials = []

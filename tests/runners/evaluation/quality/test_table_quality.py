@@ -100,7 +100,7 @@ def test_copies_of_training_rows_fail_closeness():
     assert not by_chance(closeness)
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("model_gaps", [True, False])
 def test_rows_without_the_real_gaps_are_detected(model_gaps):
     game, fresh, _ = hospitals(model_gaps=model_gaps)
@@ -128,6 +128,7 @@ def test_diversity_ignores_gap_variables(equal):
     assert Examiner(game).real.compare(fresh[0], None) == Examiner(game).real.compare(filled[0], None)
 
 
+@pytest.mark.slow
 def test_a_column_that_one_player_lacks_is_left_out():
     game, fresh, _ = hospitals(lacks="age")
     report = table_quality(game, fresh)

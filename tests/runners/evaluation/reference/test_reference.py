@@ -88,6 +88,7 @@ class TestClipping:
         outcome = play(game_of(defence=CLIP, gossip=Gossip(echo=0.3)), moves=MOVES)
         assert {comparison.verdict for comparison in outcome.diagnosis.comparisons} == {"agrees"}
 
+    @pytest.mark.slow
     def test_joint_tables_reach_the_equilibrium_of_the_clipped_weights(self):
         outcome = play(
             with_specs(random_table_game(4, np.random.default_rng(3), start="reference"), defence=CLIP), moves=MOVES
@@ -100,6 +101,7 @@ class TestClipping:
         assert (equilibrium(attacked) == equilibrium(game_of())).all()
 
 
+@pytest.mark.slow
 def test_screening_blames_no_honest_player():
     outcome = play(game_of(defence=Defence(Screen(0.05), rows=20)), moves=MOVES)
     assert outcome.diagnosis.signatures == ()

@@ -60,6 +60,7 @@ def chosen(plan):
     return plan.play.moves, plan.play.samples, plan.gossip.balanced, plan.gossip.encoding
 
 
+@pytest.mark.slow_after(3)
 @pytest.mark.parametrize(
     ("settings", "expected"),
     [
@@ -150,7 +151,7 @@ def test_players_that_read_their_own_rows_get_the_derived_settings():
     assert described(spec_sources(ready.plan)(0)()) == described(ready.game.specs[0])
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings",
     [
@@ -185,6 +186,7 @@ def test_stored_study_derives_for_each_trial():
     assert prepare(experiment_of(base, settings=["model.kind=low-rank-mixture"])).plan.model.options == {}
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("experiment", [RING, RING | {"data": {}, "model": {"family": "gaussian"}}])
 def test_study_of_an_earlier_version_keeps_the_general_defaults(experiment):
     source = {"name": "s", "experiment": experiment, "set": {"play": {"measure": 0}}, "seeds": 1}

@@ -145,12 +145,14 @@ def test_photographs_of_different_sizes():
         assert dataset.batch["x"].shape[1:] == shape
 
 
+@pytest.mark.slow
 def test_each_site_is_tested_on_its_own_table():
     write("a_train.csv b_train.csv", label=[0, 1], ward=["east", "west", ""], visits=range(20))
     write("a_test.csv b_test.csv", label=[0, 1], ward=["west"], visits=[0, 1])
     assert counts(draft_experiment(ROOT)) == (2, 80, 40)
 
 
+@pytest.mark.slow
 def test_separate_test_tables_need_a_schema_if_the_kinds_of_the_sites_differ():
     write("a_train.csv a_test.csv", label=[0, 1], visits=[0, 1])
     write("b_train.csv b_test.csv", label=[0, 1], visits=range(20))

@@ -139,6 +139,7 @@ def test_hospitals_that_share_the_diagnosis_alone_learn_how_often_it_is_and_noth
     assert np.abs(blocks[2] - alone[2]).max() > 1e-3  # where features travel, the order changes
 
 
+@pytest.mark.slow
 def test_one_command_writes_figures_of_every_hospital(tmp_path: Path) -> None:
     out = tmp_path / "run"
     command = ["run", "hospitals", "--set", "moves=3", "--set", "samples=100", "--out", str(out), "--json"]
@@ -150,6 +151,7 @@ def test_one_command_writes_figures_of_every_hospital(tmp_path: Path) -> None:
     assert summary["auc"]["max"] == max(p["auc"] for p in players)
 
 
+@pytest.mark.slow
 def test_tests_are_the_same_in_virtual_time() -> None:
     plan = load_experiment("hospitals", [])
     game = build_game(plan)

@@ -89,6 +89,7 @@ def test_the_scale_of_the_paper_has_its_sizes() -> None:
     assert (options["latents"], options["sweeps"], options["class_sweeps"]) == ({"z": 16}, 10, 100)
 
 
+@pytest.mark.slow
 def test_digit_and_segmentation_travel_and_nobody_observes_both_images(polymnist: Callable[..., Game]) -> None:
     game = polymnist("helper=real")
     assert game.edge_space("helper", "main").names == ("c", "s")
@@ -100,7 +101,7 @@ def test_digit_and_segmentation_travel_and_nobody_observes_both_images(polymnist
     assert [game.specs[p].rows for p in game.players] == [80, 40]
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("helper", HELPERS)
 def test_a_game_with_each_helper_is_played_and_tells_classes(helper: str, polymnist: Callable[..., Game]) -> None:
     plan = load_experiment("polymnist", [f"helper={helper}", *FEW, *FAST])

@@ -48,6 +48,7 @@ def test_parts_that_overlap_cause_a_warning(settings):
         prepare(plan)
 
 
+@pytest.mark.slow
 def test_a_gaussian_family_plays_on_pixels_and_the_terminal_abridges_the_columns_of_players(settings, tmp_path):
     content = {"experiment": "x-rays", "seeds": 1, "measure": {"players": {"single": True}}}
     family = "model={family: class-conditional-gaussian, smoothing: 1}"

@@ -5,6 +5,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from nashgossip.games import Gossip
 from nashgossip.runners import Experiment
 from nashgossip.runners.experiments.sections.changes.building import _BUILDERS
@@ -35,6 +37,7 @@ def test_every_kind_of_change_has_a_builder_and_every_key_a_kind():
     }
 
 
+@pytest.mark.slow
 def test_the_conditions_of_keys_do_not_make_loading_import_scipy():
     code = "import sys; from nashgossip import runners; runners.load_experiment('ring'); print('scipy' in sys.modules)"
     assert subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout == "False\n"

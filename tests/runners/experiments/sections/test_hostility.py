@@ -110,6 +110,7 @@ def test_a_graph_of_arrays_has_no_room_for_them(setting: str) -> None:
         build_game(load_experiment("fleet", [setting]))
 
 
+@pytest.mark.slow
 def test_a_run_tells_how_the_honest_players_fared(tmp_path: Path) -> None:
     result = run("--set", POISON, "--set", GUARDED, "--json", "--out", "run")
     assert result.exit_code == 0, result.output

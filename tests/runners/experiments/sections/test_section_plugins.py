@@ -50,6 +50,7 @@ def played(setting):
     return [player.mean.tolist() for player in last.players]
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("own", "built_in"),
     [

@@ -76,6 +76,7 @@ def test_study_trains_no_mixture_alone_by_default():
     assert (row["error"], row.get("gain_mean")) == (None, None)
 
 
+@pytest.mark.slow
 def test_language_run_without_a_baseline_shows_its_loss(tmp_path):
     run = run_experiment(language(tmp_path), ["play.baseline=false"])
     loss = -mean(player["held_out"] for player in run.players)
@@ -157,7 +158,7 @@ def test_long_texts_are_cut_to_the_screen(players):
     assert len(Console(width=80).render_lines(summary)) == 19
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("experiment", [TABLE, ASYNCHRONOUS], ids=["table", "family"])
 def test_pooled_result_equals_a_run_on_pooled_data(experiment):
     printed = json.loads(command(experiment, f"--set={TESTED}", "--moves=1", "--pooled", "--json").stdout)

@@ -99,7 +99,7 @@ def test_a_run_with_a_budget_spends_it_once_and_generates(tmp_path):
     assert set(generate(run, rows=200).table().outcome) == {"alive", "dead"}
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("exchange", ["parameters", "fedavg"])
 def test_the_default_model_can_be_averaged_where_an_experiment_asks_for_that(tmp_path, exchange):
     run = played(tmp_path, play={"moves": 1, "runner": "rounds", "exchange": exchange})

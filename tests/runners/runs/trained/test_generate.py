@@ -229,6 +229,7 @@ def test_a_run_without_kept_models_generates_from_its_checkpoint(tmp_path):
         generate(tmp_path / "run")
 
 
+@pytest.mark.slow
 def test_a_run_that_was_killed_while_it_saved_a_checkpoint_generates(tmp_path):
     run = run_experiment("ring", ["moves=3"], out=str(tmp_path / "run"), progress=False)
     shutil.rmtree(run.folder / "models")
@@ -238,6 +239,7 @@ def test_a_run_that_was_killed_while_it_saved_a_checkpoint_generates(tmp_path):
     assert generate(run.path, rows=2).batches == expected
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("release", sorted(file.parent.name for file in RELEASES.glob("*/runs.tar.xz")))
 def test_runs_of_released_versions_generate(release, tmp_path):
     with tarfile.open(RELEASES / release / "runs.tar.xz") as archive:

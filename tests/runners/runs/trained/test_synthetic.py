@@ -72,6 +72,7 @@ def test_every_added_column_gives_way_to_the_data():
     }
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("suffix", ["csv", "tsv", "jsonl", "parquet", "xlsx"])
 def test_a_streamed_table_equals_one_written_at_once(suffix, tmp_path):
     """The players have different columns, so that the first chunk does not show the types of all."""

@@ -126,6 +126,7 @@ def test_report_follows_the_axis(runs, tmp_path):
         write_report(runs["rounds"], tmp_path / "report.html", axis="simulated_time")
 
 
+@pytest.mark.slow
 def test_study_reports_and_draws_the_time_to_a_target(tmp_path):
     content = {
         "experiment": "ring",
@@ -150,6 +151,7 @@ def test_study_reports_and_draws_the_time_to_a_target(tmp_path):
     assert predicted == pytest.approx(found.curves["predicted_error_rms"].to_numpy()[: len(predicted)])
 
 
+@pytest.mark.slow
 def test_a_setting_without_a_unit_is_in_seconds_beside_those_with_one(tmp_path):
     content = {
         "experiment": "ring",

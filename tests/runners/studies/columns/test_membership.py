@@ -39,7 +39,7 @@ def test_membership_auc_separates_a_model_that_copies_from_one_that_does_not(tmp
     assert abs(blind["membership_auc_first"] - 0.5) < 4 * error
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("exchange", ["data", "parameters"])
 def test_first_message_is_attacked_however_many_follow(tmp_path, monkeypatch, exchange):
     monkeypatch.setattr("nashgossip.runners.studies.playing.single_trial.KEPT_MESSAGES", 2)

@@ -100,7 +100,7 @@ def test_a_lambda_is_needed_again_only_to_play(tmp_path):
         study(TINY, measure=[lambda outcome: 1, lambda outcome: 2], out=tmp_path / "other")
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("result", "cause"),
     [

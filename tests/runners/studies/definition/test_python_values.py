@@ -60,6 +60,7 @@ def test_values_that_cannot_be_stored_are_refused():
         load_experiment(PAIR, {"data.source": (X, [None] * 40)})
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("rows", [(X, LABELS), [X, list(LABELS)], {"x": X, "label": LABELS}])
 def test_arrays_are_a_data_source(rows):
     content = PAIR | {"data": {"source": rows, "holdout": 0.0}}

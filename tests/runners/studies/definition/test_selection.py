@@ -15,6 +15,7 @@ GRID = {
 }
 
 
+@pytest.mark.slow
 def test_excluded_points_can_be_added_later_and_a_measure_keeps_to_its_points(tmp_path):
     figure = {"kind": "dots", "x": "play.moves", "y": "edges", "by": "play.samples"}
     content = GRID | {"measure": {"graph": {"where": {"play.samples": 20}}}, "figures": {"edges": figure}}
@@ -29,6 +30,7 @@ def test_excluded_points_can_be_added_later_and_a_measure_keeps_to_its_points(tm
     assert [(row["play.moves"], row["play.samples"]) for row in played] == [(1, 20)]
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("change", "message"),
     [
@@ -45,6 +47,7 @@ def test_an_invalid_selection_is_refused(change, message, tmp_path):
         study(GRID | change, out=tmp_path, jobs=1)
 
 
+@pytest.mark.slow
 def test_a_value_that_selects_nothing_is_reported(tmp_path):
     with pytest.warns(IgnoredSettingWarning, match="exclude has play.moves=3, which selects nothing"):
         study(GRID | {"exclude": [{"play.moves": [2, 3]}]}, out=tmp_path, jobs=1)

@@ -55,6 +55,7 @@ def test_a_grid_holds_all_combinations_with_a_seed_of_its_own_each() -> None:
     assert (plan.play.moves, plan.play.workers) == (8, 1)
 
 
+@pytest.mark.slow
 def test_seeds_come_from_that_of_the_study() -> None:
     seeds = [trial.seed for trial in trials_of()]
     assert seeds == [trial.seed for trial in trials_of()]
@@ -66,6 +67,7 @@ def test_seeds_come_from_that_of_the_study() -> None:
     assert [trial.seed for trial in paired] == [paired[0].seed, paired[1].seed] * 4
 
 
+@pytest.mark.slow
 def test_a_sample_is_drawn_by_the_seed_and_grows_at_its_end() -> None:
     laws = {"alpha.self_weight": {"uniform": [0.1, 0.4]}, "play.samples": {"lograndint": [10, 1000]}, "seed_": [1]}
     laws.pop("seed_")
@@ -193,7 +195,7 @@ def test_variants_are_varied_by_their_names() -> None:
     assert [plan.topology.arguments["n"] for plan in plans] == [4, 4, 3, 3]
 
 
-@pytest.mark.slow_after(5)
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("name", sorted(study_names()))
 def test_built_in_studies_can_be_planned(name: str) -> None:
     study = load_study(name)
@@ -266,6 +268,7 @@ def trial_of_kind(kind: str, *measures: str) -> dict[str, Any]:
     return play_trial(base, plan_trials(study, base)[0], {name: {} for name in measures}, curves=False)["row"]
 
 
+@pytest.mark.slow
 def test_stratified_categories_are_not_predicted_as_independent_ones() -> None:
     row = trial_of_kind("rare categories", "collapse", "fates", "survival", "volume")
     assert (row["collapse_factor"], row["half_life"], row["uniform_predicted"], row["volume_left"]) == (1, *[None] * 3)
@@ -303,6 +306,7 @@ def test_a_trial_that_raises_is_a_row_with_its_error() -> None:
     assert "measure graph needs individual players, which a graph of arrays does not have" in found["row"]["error"]
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("measure", "changes"),
     [

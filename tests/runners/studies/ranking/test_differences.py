@@ -26,6 +26,7 @@ def found(request, tmp_path_factory):
     return study(content, measure="graph", objective=f"min:{COLUMN}", out=tmp_path_factory.mktemp("study"), jobs=1)
 
 
+@pytest.mark.slow_after(1)
 def test_the_interval_agrees_with_scipy(found):
     a, b = np.reshape(found.table[COLUMN].to_numpy(), (2, 3))
     for results, own in ((found, a), (replace(found, table=found.table.slice(1)), a[1:])):

@@ -103,7 +103,7 @@ def test_a_verdict_mentions_failed_trials():
     assert verdict.startswith("1 of 3 trials failed: 1 of 3 with x=0. The measurement agrees")
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 def test_a_study_in_python_logs_its_failed_setting(tmp_path, caplog):
     found = study(
         TINY | {"set": {"play.moves": 2}, "vary": {"topology.arguments.n": [3, 4, -1]}, "seeds": 1},
@@ -133,6 +133,7 @@ def test_changing_the_objective_replays_nothing(tmp_path):
     assert again.file.objective == "min:equilibrium_error_rms"
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("objective", "message"),
     [

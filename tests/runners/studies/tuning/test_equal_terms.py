@@ -64,6 +64,7 @@ def test_a_result_is_the_last_measurement_that_fits_the_budget(ring):
     assert not ring.notes
 
 
+@pytest.mark.slow
 def test_budgets_change_without_playing_again_and_say_what_is_unequal(ring):
     exact = measurements(ring, 0)[0]["bytes"]
     budgets = {"tight": {"bytes": exact}, "long": {"seconds": "1 min"}, "between": {"seconds": 3.9, "bytes": "1 GB"}}
@@ -179,6 +180,7 @@ def test_continual_training_is_charged_once_or_reported_as_free(digits, curves, 
         assert "is optimistic" in found.answer
 
 
+@pytest.mark.slow
 def test_single_measurements_at_different_times_are_one_marker(tmp_path):
     settings = RING["set"] | {"play.measurements": 2, "network.compute": {"kind": "exponential", "mean": "1 s"}}
     figure = {"kind": "curves", "x": "simulated_time", "y": "held_out"}
@@ -210,6 +212,7 @@ def tuned(digits, **changes):
     }
 
 
+@pytest.mark.slow
 def test_settings_are_chosen_on_validation_rows_and_scored_on_test_rows(digits, tmp_path):
     played = []
 
@@ -257,6 +260,7 @@ def test_only_the_groups_whose_choices_are_used_are_tuned(digits, tmp_path):
     assert not played
 
 
+@pytest.mark.slow
 def test_a_method_whose_candidates_all_fail_is_not_played(digits, tmp_path):
     content = tuned(digits, candidates={"game": [{}], "alone": [BROKEN]}) | {"vary": {"method": ["game", "alone"]}}
     found = study(content, out=tmp_path / "study", jobs=1)

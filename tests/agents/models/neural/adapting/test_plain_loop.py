@@ -88,7 +88,7 @@ def assert_same(arrays, twin, **tolerances):
     torch.testing.assert_close(tensors, dict(twin.state_dict()), **tolerances)
 
 
-@pytest.mark.slow_after(4)
+@pytest.mark.slow_after(1)
 @each_network
 @pytest.mark.parametrize("method", ["fedavg", "d-psgd"])
 def test_exchange_equals_the_plain_loop(kind, method):
@@ -139,6 +139,7 @@ def test_personal_model_equals_the_plain_loop(kind):
     torch.testing.assert_close(probabilities, twin.scores(pixels(test)).softmax(1))
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("kind", "values"),
     [(networks.TwoNames, 187), (networks.Constants, 187), (networks.Tied, 187 + 80), (networks.FrozenByTrain, 27)],

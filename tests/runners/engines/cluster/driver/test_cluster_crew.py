@@ -181,6 +181,7 @@ def test_a_request_that_no_node_can_meet_is_refused(settings: dict[str, Any], me
         play(ring_game(3), "ray", moves=5, deployment=Deployment(**settings))
 
 
+@pytest.mark.slow
 def test_oversubscribe_waits_for_nodes_until_the_timeout() -> None:
     deployment = Deployment(labels={"site": "north"}, oversubscribe=True, start_timeout=0.3)
     with pytest.raises(StartError) as caught:

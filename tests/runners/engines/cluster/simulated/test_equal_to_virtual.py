@@ -92,7 +92,7 @@ def test_random_settings_give_the_observations_of_virtual(seed):
         assert comparable(on_ray(game, processes, **options)) == expected
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", tiers(2, 10, 60))
 def test_a_checkpoint_resumes_on_another_number_of_processes(seed, tmp_path):
     game, options = random_simulation(1000 + seed)

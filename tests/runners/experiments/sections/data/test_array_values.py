@@ -57,7 +57,7 @@ def test_integers_classify_like_floats_and_are_generated_as_integers(x):
         assert (written["x"].min() < 0) == (x.min() < 0)
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("other", [NUMBERS - 9, NUMBERS + 0.5, NUMBERS > 10])
 @pytest.mark.parametrize("settings", [TESTED, {"data.players": {"1": {"file": "test.npz"}}}])
 def test_files_may_differ_in_their_number_types(other, settings):
@@ -102,6 +102,7 @@ def test_an_empty_column_is_reported(caplog):
     assert "player 0 has no value in 1 of its columns" in caplog.text
 
 
+@pytest.mark.slow
 def test_a_stored_model_of_integers_classifies_rows_with_missing_cells(caplog):
     x = 100 * np.arange(6) + np.random.default_rng(0).integers(6, size=(200, 6)) + 10 * LABELS[:, None]
     np.savez("rows.npz", x=x, y=LABELS)

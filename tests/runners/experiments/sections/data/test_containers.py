@@ -137,6 +137,7 @@ def test_a_table_gives_the_same_game_from_each_format_and_from_a_column_of_owner
     np.testing.assert_equal(list(by_file.values()), list(by_column.values()))
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("save", [archive, paths, table, texts])
 def test_sites_share_their_test_rows_except_in_older_runs(save):
     def labels(data):

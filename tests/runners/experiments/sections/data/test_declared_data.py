@@ -91,6 +91,7 @@ def test_a_run_that_was_stored_without_the_key_keeps_its_categories(tmp_path):
     assert categories(build_game(load_experiment(file))) == 4
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("budget", ["privacy.epsilon=1", "privacy={}"])
 def test_every_message_of_a_long_game_keeps_the_rules(budget):
     sent, ready = [], prepared(budget, "data.declared=true", "play.moves=12")
@@ -100,6 +101,7 @@ def test_every_message_of_a_long_game_keeps_the_rules(budget):
     assert broken(pd.concat(map(data.table, sent))) == 0
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("model", ["model={kind: trees}", FAMILY, "model={kind: naive-bayes}"])
 def test_generate_keeps_the_rules_for_every_model(model):
     settings = [

@@ -167,6 +167,7 @@ def test_numbered_classes_need_a_list_to_meet_named_ones():
         specs(players, classes=["middle", "low"])
 
 
+@pytest.mark.slow
 def test_players_that_read_their_own_rows_agree_on_the_classes():
     plan = content(where="players") | {"play": {"runner": "ray"}}
     agreed, game, _ = lean_plan_and_game(experiment_of(plan), answer_here)
@@ -188,6 +189,7 @@ def test_tables_keep_their_units_and_one_may_lack_the_label():
         specs({"a": {"file": "a.csv"}, "b": {"file": "b.csv", "source": "table", "schema": schema}}, source="table")
 
 
+@pytest.mark.slow
 def test_test_rows_pass_through_the_encoder_and_are_not_private_rows():
     plan = content({"eye": EYE, "both": BOTH, "ear": EAR | {"test": {"file": "heard"}}})
     [(player, rows)] = prepare(experiment_of(plan)).measurements.test.items()
@@ -196,6 +198,7 @@ def test_test_rows_pass_through_the_encoder_and_are_not_private_rows():
         prepare(experiment_of(content({"eye": EYE | {"test": {"file": "images"}}, "both": BOTH})))
 
 
+@pytest.mark.slow
 def test_features_are_cached_by_content_and_encoder(capsys):
     def encoded(**options):
         CALLS.clear()
@@ -219,6 +222,7 @@ def test_a_column_of_texts_meets_a_text_source():
         ]
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("encoders", "own", "message"),
     [
@@ -235,6 +239,7 @@ def test_a_wrong_encoder_is_refused(encoders, own, message):
         specs({"eye": EYE, "both": BOTH, "ear": EAR | {"encoders": own}}, encoders=encoders)
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("file", "data", "message"),
     [

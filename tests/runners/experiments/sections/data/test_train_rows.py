@@ -108,6 +108,7 @@ def test_census_districts_train_on_20_to_500_rows_and_hold_out_the_rest(require_
         assert np.isfinite(spec.family.log_density(spec.holdout, spec.private_mean())).all()
 
 
+@pytest.mark.slow
 def test_flambys_test_patients_stay_the_same_with_fewer_training_rows(require_data):
     require_data("heart-disease")
     every, few = (
@@ -120,6 +121,7 @@ def test_flambys_test_patients_stay_the_same_with_fewer_training_rows(require_da
         build_game(load_experiment("heart-disease", ["data.options.flamby_split=true"]))
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("classifier", ["gaussian", "naive-bayes"])
 def test_the_swiss_hospital_with_one_class_and_a_constant_column_has_a_finite_density(require_data, classifier):
     require_data("heart-disease")

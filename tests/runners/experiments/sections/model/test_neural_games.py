@@ -340,6 +340,7 @@ def test_labels_outside_the_classes_are_refused() -> None:
         load_digits().batch.space.batch({"label": [11], "x": np.zeros((1, 8, 8))})
 
 
+@pytest.mark.slow
 def test_a_run_whose_loss_is_not_finite_fails_by_name(small: str, tmp_path: Path) -> None:
     out = tmp_path / "run"
     result = CliRunner().invoke(app, ["run", small, "--set", "model.options.rate=1.0e+30", "--out", str(out)])

@@ -138,6 +138,7 @@ def test_a_missing_option_is_named_by_its_key(bridge):
     assert find_kind("low-rank-mixture").required == []
 
 
+@pytest.mark.slow
 def test_the_parts_of_mfeat_are_disjoint_and_its_views_are_paired(tmp_path):
     row = np.arange(2000)
     for short, size in {"kar": 64, "fou": 76, "fac": 216, "pix": 240, "zer": 47, "mor": 6}.items():

@@ -139,6 +139,7 @@ def test_a_run_without_a_schema_prints_the_caveat():
     assert "ε does not cover" in invoke("run", "plan.yaml", "--out", "R").output
 
 
+@pytest.mark.slow
 def test_a_draft_reads_the_table_unchanged_and_counts_only_after_its_review(tmp_path, rows):
     more = {"seen": ["31.01.2021", "02.03.2024"], "at": ["08:30", "17:00"], "no": ["1.5 kg", "2.25 kg"]}
     rows.assign(**{name: cells * 100 for name, cells in more.items()}, id=range(200)).to_csv("t.csv", index=False)

@@ -216,6 +216,7 @@ def test_what_is_known_is_told_in_words(changes: dict[str, Any], told: str) -> N
     assert privacy_sentence(dict.fromkeys(figures), players=4) is None
 
 
+@pytest.mark.slow
 def test_a_run_tells_how_many_have_a_budget_and_where_projection_makes_it_cheaper_than_predicted() -> None:
     result = run("--set", "privacy.players={'1': {epsilon: 0.05}}", "--set", "smoothing=0.1", "--out", "run")
     told = " ".join(result.output.replace("│", " ").split())

@@ -338,7 +338,7 @@ ALL_ROWS = {"data.holdout": 0}
 TESTED = {"data.test_share": 0.2}
 
 
-@pytest.mark.slow_after(4)
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("source", "rows", "settings"),
     [
@@ -379,7 +379,7 @@ def test_a_replaced_row_changes_no_owner_and_no_message(answers, source, rows, s
     require_covered(answers, source, rows, settings)
 
 
-@pytest.mark.slow_after(3)
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     "settings",
     [

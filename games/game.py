@@ -13,7 +13,6 @@ import numpy as np
 from .. import topology
 from .adversaries import Defence, FreeRider, Poisoner, SignFlipper, clipped
 from .balancing import require_balanced_edge, require_balanced_sender
-from .data.media.encoders import require_same_encoders
 from .errors import GameError
 from .exchange.settings import Exchange
 from .families.base import Array, BoundaryError, ExponentialFamily
@@ -75,7 +74,11 @@ class Game:
         encoded = {
             f"player {p}": (list(spec.encoders), spec.encoders) for p, spec in self.specs.items() if spec.encoders
         }
-        require_same_encoders(encoded)
+        if encoded:
+            # Imported late, so that actors start without the data loaders and networkx.
+            from .data.media.encoders import require_same_encoders
+
+            require_same_encoders(encoded)
         alone = [player for player, spec in self.specs.items() if spec.gossip.echo == 1]
         if self.anchored and alone:
             raise GameError(

@@ -31,7 +31,7 @@ HEAVY = {
     "zuko": ["agents/models/neural/*"],
 }
 # What a player without a network must start without.
-UNWANTED = ["matplotlib", "pyarrow", "pydantic", "ray", "sklearn", "torch", "torchmetrics", "zuko"]
+UNWANTED = ["matplotlib", "networkx", "pyarrow", "pydantic", "ray", "sklearn", "torch", "torchmetrics", "zuko"]
 
 SOURCES = sorted(
     path.relative_to(ROOT).as_posix()

@@ -1,4 +1,4 @@
-"""Mutation testing: plants one fault at a time in a copy of the package, and runs the quick tests of the changed file.
+"""Mutation testing: plants one fault at a time in a copy of the package, and runs the tests of the changed file.
 
     python tests/tools/faults.py          # all faults
     python tests/tools/faults.py 3 17     # faults by number

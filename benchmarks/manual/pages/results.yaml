@@ -16,5 +16,5 @@ timings:
   python benchmarks/timing/virtual.py: 3,060 0.24 8.7
   python benchmarks/timing/virtual.py growth: 12
   python benchmarks/timing/fleet.py: 603 4.3
-  python benchmarks/timing/peers.py: 22 13 32 10 32 64
+  python benchmarks/timing/peers.py: 18 12 24 10 32 64
 constants: 1.42

@@ -63,7 +63,7 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> Any:
     """Files run side by side; quick ones of the cluster one after the other, as they share a session of Ray."""
     from xdist.scheduler import LoadFileScheduling
 
-    shared = not config.getoption("markexpr").startswith("slow")  # slow tests take longer than a start of Ray
+    shared = config.getoption("markexpr") == "not slow"  # slow tests take longer than a start of Ray
 
     class Rooms(LoadFileScheduling):
         def _split_scope(self, nodeid: str) -> str:

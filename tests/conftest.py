@@ -76,14 +76,20 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> Any:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_pycollect_makeitem() -> Generator[None, Any, Any]:
-    """Adds the marker `slow` where `exhaustive` or `slow_after` implies it, so that "not slow" selects quick tests."""
+    """Adds the markers `exhaustive` and `slow` where others imply them, so that "not slow" selects quick tests."""
     collected = yield
     for number, case in enumerate(collected if isinstance(collected, list) else []):
-        after = case.get_closest_marker("slow_after")
-        implied = case.get_closest_marker("exhaustive") or (after and number >= after.args[0])
+        if _is_beyond(case, number, "exhaustive_after"):
+            case.add_marker(pytest.mark.exhaustive)
+        implied = case.get_closest_marker("exhaustive") or _is_beyond(case, number, "slow_after")
         if implied and not case.get_closest_marker("slow"):
             case.add_marker(pytest.mark.slow)
     return collected
+
+
+def _is_beyond(case: pytest.Item, number: int, marker: str) -> bool:
+    limit = case.get_closest_marker(marker)
+    return limit is not None and number >= limit.args[0]
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

@@ -53,6 +53,7 @@ def test_script_runs(folder):
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("name", ["median", "mine_study"])
 def test_command_runs(name, folder):
     assert summary(folder, *next(command for command in COMMANDS if name in command))
@@ -65,7 +66,7 @@ def test_commands_run(folder):
         assert summary(folder, *command)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.kills
 def test_all_methods_together_resume_after_a_kill_to_the_same_result(folder):
     options = [word for command in COMMANDS if {*command} & {*METHODS} for word in command[2:]]

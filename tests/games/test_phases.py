@@ -419,7 +419,7 @@ def test_absent_players_are_read_back_as_such(tmp_path: Path) -> None:
 # --- how it ends ------------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_run_ends_at_the_floor_of_those_present_in_the_end() -> None:
     game = noisy(graph_of())
     graphs = membership(game.graph, EVENTS)

@@ -64,7 +64,7 @@ def test_a_page_runs_from_top_to_bottom(page: Path, tmp_path: Path, monkeypatch:
                     run_command(line)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("name", ["asynchrony.md", "cluster.md", "topology.md"])
 def test_study_of_a_start_page_gives_its_figures(name, tmp_path):
     code = next(code for _, code in blocks(ROOT / "docs" / name, "yaml") if code.startswith("# "))

@@ -229,6 +229,7 @@ def test_simulated_estimate():
     assert count("# cores: estimated speed-up #", output("simulated_estimate", *SMALL_SIMULATION)) == 6
 
 
+@pytest.mark.exhaustive
 def test_curve(output_here):
     data = "data={source: digits, test_share: 0.2, split: {kind: iid}}"
     small = data, "topology.arguments.n=5", "play.moves=2", "model.personal.options.steps=2"

@@ -332,9 +332,10 @@ def test_a_run_of_untrusted_code_is_read_and_says_how_to_trust(stored, tmp_path)
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive_after(3)
 def test_players_on_ray_go_on_from_their_own_checkpoints(stored, tmp_path):
     """Gossip of the first release, rounds of later ones."""
-    name = "killed-ray" if stored.name.startswith(RELEASES[0]) else "killed-ray-rounds"
+    name = "killed-ray" if stored.name.startswith("0e8a37a") else "killed-ray-rounds"
     run = copy(stored / name, tmp_path)
     before = read_records(run / "records", "players")["moves"].to_numpy()[-4:]
     code, said = invoke("resume", run, "--moves", int(before.max()) + 40)

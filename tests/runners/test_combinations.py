@@ -202,6 +202,7 @@ def test_training_alone_does_not_solve_the_task(task):
 
 
 @pytest.mark.slow_after(1)
+@pytest.mark.exhaustive_after(5)
 @pytest.mark.parametrize(
     "levels",
     in_tiers(

@@ -179,6 +179,7 @@ def objective(sources: list[Source], smoothing: float, shares: Any, means: Any, 
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("covariance", KINDS)
 def test_a_fixed_point_of_em_is_where_direct_maximisation_ends(covariance: Covariance) -> None:
     sources, smoothing = partial_sources(), 3.0

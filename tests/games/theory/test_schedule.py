@@ -90,7 +90,7 @@ def test_slopes_solve_the_equation_of_the_mailboxes(schedule: Schedule, eta: flo
         assert np.abs(left).min() < 1e-9
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(("step", "fresh"), [(1.0, True), (0.5, False)])
 def test_the_floor_of_clocks_is_what_a_long_schedule_comes_to(
     step: float, fresh: bool, monkeypatch: pytest.MonkeyPatch

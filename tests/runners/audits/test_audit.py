@@ -114,7 +114,7 @@ def test_the_page_says_how_many_rows_it_leaves_out(tmp_path, monkeypatch):
     assert f"; {len(found.players) - 2} more are in audit.json" in page.read_text("utf-8")
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("runs", [12])
 def test_who_ignores_its_rows_is_accused_no_more_often_than_promised(runs: int):
     audits = [audited(path_game(Deaf, 100 + k), k) for k in range(runs)]

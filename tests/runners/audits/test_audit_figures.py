@@ -27,7 +27,7 @@ def covered(held: int, runs: int) -> bool:
     return held >= binom.ppf(0.001, runs, 0.95)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(("shift", "m", "n"), [(0.0, 8, 8), (2.5, 8, 8), (2.5, 10, 400), (1.0, 40, 40)])
 def test_the_interval_of_the_area_covers_it(shift, m, n):
     area, runs = norm.cdf(shift / np.sqrt(2)), 200
@@ -92,7 +92,7 @@ def test_true_positive_rates_are_those_of_the_normal_law():
         assert high - low < 0.15
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(("m", "n", "whole"), [(60, 120, False), (60, 120, True), (300, 1000, False)])
 def test_true_positive_rates_are_not_too_high_on_average_and_their_intervals_cover(m, n, whole):
     """The largest of n scores is exceeded by a share 1/(n + 1) of their law: no threshold is more lenient than told."""

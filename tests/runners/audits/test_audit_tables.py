@@ -50,7 +50,7 @@ def test_who_memorises_is_caught_by_every_attack():
     assert json.loads(json.dumps(found["inference"].figures()))["main"] > 0.9
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_who_publishes_fresh_rows_is_accused_no_more_often_than_promised():
     runs, accused, covered = 40, dict.fromkeys(TABLE_ATTACKS, 0), dict.fromkeys(TABLE_ATTACKS, 0)
     for k in range(runs):

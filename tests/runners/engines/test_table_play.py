@@ -66,7 +66,7 @@ def test_total_variation_to_the_oracle_is_within_3_standard_errors(players: int,
     assert all(np.abs(exact[k] - other[k]).sum() / 2 > 0.1 for k in far)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_on_poisson_clocks_the_mean_of_runs_is_within_its_standard_error() -> None:
     """The law of each player's mean table comes from the runs, whose number decides what 3 standard errors are."""
     game, runs = game_of(3, step=SLOWLY, samples=2000), 12

@@ -45,6 +45,7 @@ def test_long_labels_stay_inside_the_figure_and_leave_the_width_to_the_data(sect
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("ends", [(1, 20), (100, 20_000), (0.0001, 0.09), (1000, 900_000), (1, 10**7)])
 def test_ticks_of_a_logarithmic_axis_do_not_overlap(ends):
     study = made()

@@ -226,7 +226,7 @@ def test_signatures_have_a_section_of_their_own(ring: Path, tmp_path: Path) -> N
     assert "None was recognised." not in page
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_of_a_large_graph_a_sample_is_drawn_and_said_to_be(tmp_path: Path) -> None:
     graph = attach_alpha(nx.barabasi_albert_graph(1600, 2, seed=1), 0.5)
     run = begun(tmp_path / "run", ["a", "b", "c"], 1)

@@ -149,6 +149,7 @@ def test_what_is_focused_shows(browser: Any, report: Path) -> None:
     assert {style for _, style in seen} == {"solid"}
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(("players", "records"), [(10, 2_000), (400, 100)])
 def test_a_large_run_is_shown_by_a_small_page(browser: Any, tmp_path: Path, players: int, records: int) -> None:
     plan = load_experiment("ring", [f"topology.arguments.n={players}"])

@@ -258,6 +258,7 @@ def test_a_run_that_has_ended_stays_as_it_is(desk: Path, short: Path) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("runner", ["rounds", "fleet", "virtual"])
 def test_a_run_that_has_ended_plays_on_if_it_is_asked_to(desk: Path, runner: str) -> None:
     for out, moves in (("run", 8), ("whole", 20)):

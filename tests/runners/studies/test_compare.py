@@ -67,7 +67,7 @@ def test_a_run_has_the_same_curve_whether_it_is_compared_or_played_as_a_trial(ru
     assert stored["error_rms"].to_pylist() == pytest.approx(played["error_rms"].to_pylist())
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_long_trial_keeps_the_measurements_between_its_points(tmp_path):
     settings = {"play.runner": "rounds", "play.moves": 210, "play.measurements": 8}
     curves = study({"experiment": "ring", "set": settings, "seeds": 1}, out=tmp_path / "long", jobs=1).curves
@@ -86,6 +86,7 @@ def test_what_cannot_be_compared_is_refused(runs, tmp_path):
 
 @pytest.mark.parametrize("what", ["run", "study"])
 @pytest.mark.slow
+@pytest.mark.exhaustive_after(1)
 def test_results_are_saved_for_a_paper(what, runs, tmp_path):
     source = runs[0] if what == "run" else compare(runs, out=tmp_path / "both").path
     written = {file.name: file for file in save_for_paper(source, tmp_path / "paper")}

@@ -38,6 +38,7 @@ def test_synchronous_virtual_equals_rounds(exchange, network):
 
 
 @pytest.mark.slow_after(1)
+@pytest.mark.exhaustive_after(3)
 @pytest.mark.parametrize(
     ("exchange", "mode", "deadline"),
     [

@@ -64,6 +64,7 @@ NETWORKS = {
 
 
 @pytest.mark.slow_after(1)
+@pytest.mark.exhaustive_after(5)
 @pytest.mark.parametrize("network", NETWORKS)
 @pytest.mark.parametrize("gossip", [Gossip(), Gossip(memory=2, echo=0.2), Gossip(weights="rows")])
 def test_the_replay_predicts_every_record(network, gossip):

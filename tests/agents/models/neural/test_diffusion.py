@@ -54,7 +54,7 @@ def test_it_plays_by_the_protocol() -> None:
     assert "resumes" in check_model(make, rows=100)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_pipeline_that_diffusers_saved_is_loaded(tmp_path: Path) -> None:
     unet = diffusers.UNet2DModel(sample_size=8, in_channels=1, out_channels=1, norm_num_groups=8, **PLAIN)
     diffusers.DDPMPipeline(unet, diffusers.EulerDiscreteScheduler()).save_pretrained(tmp_path)

@@ -283,7 +283,7 @@ def test_a_flow_goes_on_exactly_from_a_checkpoint(tmp_path: Path) -> None:
 # --- in a game -----------------------------------------------------------------------------------------------
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_flows_that_hear_each_other_generate_the_predicted_mixture() -> None:
     """Two flows with a heap each: by B = ((⅔, ⅓), (⅓, ⅔)) for α_ii = ½, a third of what each makes is the other's.
 

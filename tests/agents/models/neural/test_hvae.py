@@ -64,6 +64,7 @@ def taught() -> Any:
 
 
 @pytest.mark.slow_after(1)
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     "make",
     [
@@ -115,7 +116,7 @@ def test_the_density_of_whole_rows_sums_to_one() -> None:
     assert enumerated(model).sum() == pytest.approx(1.0, abs=1e-5)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_density_of_an_image_alone_is_its_marginal_and_what_is_generated(taught: Any) -> None:
     model = tiny(importance=2000)
     model.load(taught)
@@ -154,6 +155,7 @@ def posterior(model: HVAE, given: dict[str, Any], missing: str) -> NDArray[np.fl
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("given", "missing"), [({"z0": [1, 0], "x": [[0, 1], [1, 1]]}, "z1"), ({"z1": [1, 0, 1]}, "z0")], ids=["up", "down"]
 )
@@ -391,7 +393,7 @@ def coins(labels: NDArray[np.int64], rng: np.random.Generator) -> Batch:
     return Space((LABEL, SQUARE)).batch({"c": labels, "x": rng.integers(2, size=(len(labels), 6, 6))})
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_learned_class_prior_follows_the_labels_and_a_uniform_one_does_not() -> None:
     shares = np.array([0.6, 0.3, 0.1])
     rng = np.random.default_rng(0)
@@ -407,7 +409,7 @@ def test_a_learned_class_prior_follows_the_labels_and_a_uniform_one_does_not() -
         assert (np.abs(drawn - found) < 4 * np.sqrt(found * (1 - found) / 4000)).all()
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_neighbour_that_shares_the_class_alone_teaches_its_shares() -> None:
     rng = np.random.default_rng(2)
     own = coins(rng.integers(3, size=300), rng)
@@ -420,7 +422,7 @@ def test_a_neighbour_that_shares_the_class_alone_teaches_its_shares() -> None:
     assert found == pytest.approx(mixed, abs=4 * np.sqrt(0.25 / (100 * 40)))
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_an_adaptive_class_prior_drops_an_unseen_class_and_recovers_it_from_a_message() -> None:
     rng = np.random.default_rng(3)
     own, received = coins(np.arange(200) % 2, rng), coins(np.full(100, 2), rng)

@@ -77,7 +77,7 @@ def test_other_digits_are_farther_than_more_of_the_same(digits: Dataset, judge: 
     assert two_sample_test(features[low & half], features[low & ~half], rng).p_value > 1e-3
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("rows", "columns", "kind"), [(6, 6, np.float64), (7, 9, np.uint8), (15, 20, np.float32), (28, 28, np.uint8)]
 )

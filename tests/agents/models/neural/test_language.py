@@ -93,6 +93,7 @@ MINIMAX = {**MIXED, "model_type": "minimax", "num_local_experts": 2, "block_size
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("kind", [GPT, LLAMA, MAMBA, BAMBA, MINIMAX], ids=lambda kind: kind["model_type"])
 def test_texts_are_those_that_transformers_writes_with_the_same_noise(kind: dict[str, Any]) -> None:
     model = LanguageModel(over(12), model=kind, steps=15, rate=0.03)

@@ -74,7 +74,7 @@ def p_values(shift: float, seeds: int, rows: int = 120) -> Any:
     return np.array(found)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_under_one_distribution_the_p_value_is_small_as_often_as_it_says() -> None:
     """Counts of p ≤ level are binomial. Answers being whole numbers, an exact test may stay below its level, but a
     useless one would stay far below: at least half of the level is asked for."""

@@ -167,7 +167,7 @@ class TestInOneSession:
         assert ray.is_initialized()
         assert wait_until(lambda: free_cpus() == 2.0), "an actor still holds its share of the CPUs"
 
-    @pytest.mark.slow
+    @pytest.mark.exhaustive
     def test_a_directed_graph_has_the_states_of_rounds(self, capsys: pytest.CaptureFixture[str]) -> None:
         game = game_on(directed(), "class-conditional-bernoulli")
         options: dict[str, Any] = {"seed": 4, "moves": 9, "every": 4, "keep_states": True}
@@ -199,6 +199,7 @@ class TestInOneSession:
         assert all(p.staleness >= 0 and p.staleness_since_sent is None for p in outcome.players)
 
     @pytest.mark.slow
+    @pytest.mark.exhaustive_after(1)
     @pytest.mark.parametrize("mode", MODES)
     def test_a_model_that_raises_is_named_and_nobody_stays(self, mode: str, tmp_path: Path) -> None:
         game = with_models(partial(Failing, tmp_path, 5))  # learns from its data, makes five moves, and no sixth
@@ -224,6 +225,7 @@ class TestInOneSession:
             play(with_models(partial(stillborn, os.getpid())), "ray", seed=1, moves=10, deployment=TOGETHER)
 
     @pytest.mark.slow
+    @pytest.mark.exhaustive_after(1)
     @pytest.mark.kills
     @pytest.mark.parametrize("mode", MODES)
     def test_a_player_whose_process_dies_is_named(self, mode: str, tmp_path: Path) -> None:
@@ -270,7 +272,7 @@ class TestInOneSession:
         with pytest.raises(StallError, match="player .*2 did not move or answer for 600 s; check its model"):
             play(game, "ray", seed=1, moves=10, mode="synchronous", deployment=PAIRS, on_record=hurry)
 
-    @pytest.mark.slow
+    @pytest.mark.exhaustive
     def test_players_that_wait_for_a_hanging_one_are_not_named(self, tmp_path, monkeypatch) -> None:
         """Player 2 hangs in round 6, within the batch of rounds 5 to 8. Only that batch has a short timeout."""
         call = ActorPool.call

@@ -51,7 +51,7 @@ def of_rounds(game: Game, moves: int, seed: int) -> list[Any]:
     return plain(kept.batches)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_rounds_are_audited_as_rounds_in_process_are_whoever_reads_the_rows(tmp_path: Path) -> None:
     local = ran(tmp_path / "local", *AUDITED, "runner=rounds")
     game = build_game(load_experiment("ring", [*AUDITED, "runner=rounds"]))
@@ -116,7 +116,7 @@ def test_rounds_that_are_broken_off_and_go_on_keep_the_same(tmp_path: Path) -> N
     assert plain(after.batches) == of_rounds(game, 8, 5)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_what_those_who_leave_have_published_stays() -> None:
     game = ring_game()
     kept = PublishedBatches.of(game, 3)

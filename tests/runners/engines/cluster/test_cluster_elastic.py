@@ -80,7 +80,7 @@ def test_processes_come_and_go_with_their_players_and_who_comes_back_goes_on(tmp
     assert all(r.error_rms is not None and np.isfinite(r.error_rms) for r in records)  # of those who join too
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_without_storage_who_comes_back_goes_on_too() -> None:
     game = game_of()
     graphs = membership(game.graph, [(15.0, 1, "leave"), (30.0, 1, "join")])
@@ -116,7 +116,7 @@ class Dying:
         """Nothing."""
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.kills
 def test_who_dies_while_it_joins_is_set_aside_even_if_the_laboratory_has_no_journal(
     tmp_path: Path, caplog: pytest.LogCaptureFixture

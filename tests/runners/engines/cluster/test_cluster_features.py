@@ -54,6 +54,7 @@ def session() -> Iterator[None]:
         yield
 
 
+@pytest.mark.exhaustive_after(3)
 @pytest.mark.parametrize(
     "text", [PLAIN, HOSTILE, PRIVATE, NETWORKS], ids=["own attack", "attacks and defences", "privacy", "networks"]
 )

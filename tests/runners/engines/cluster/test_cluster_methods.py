@@ -40,6 +40,7 @@ def test_synchronous_run_equals_rounds(settings):
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(("mode", "policy"), [("asynchronous", "skip"), ("synchronous", "skip")])
 def test_failing_rule_ends_the_run_under_any_policy(mode, policy):
     deployment = Deployment(players_per_actor=4, on_failure=policy, rate=200.0)

@@ -200,6 +200,7 @@ def test_a_death_within_a_batch_of_rounds_with_large_messages_changes_nothing(pl
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("changes", [[], pytest.param([(6.0, 0, "leave")], marks=pytest.mark.slow)])
 def test_rounds_that_stop_between_observations_resume_exactly(changes, tmp_path, monkeypatch):
     game, saved, observed = ring_game(), [], []
@@ -257,7 +258,7 @@ def test_a_model_that_is_skipped_leaves_the_others_its_last_rows(tmp_path: Path)
     assert "in learn" in failed["trace"]
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_rounds_go_on_without_a_model_that_is_skipped() -> None:
     game = ring_game(model=partial(Raises, 6))
     outcome = play(
@@ -292,7 +293,7 @@ def test_a_process_that_dies_is_skipped_and_nothing_more_is_heard_of_its_player(
     assert outcome.aside == {2: "its process died"}
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("mode", MODES)
 def test_a_run_whose_models_have_all_failed_ends_with_the_first_failure(mode: str) -> None:
     game = ring_game(model=partial(Raises, 6))
@@ -327,6 +328,7 @@ def test_rounds_do_not_go_on_without_a_process() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.kills
 @pytest.mark.parametrize("mode", MODES)
 def test_a_process_that_dies_again_and_again_ends_the_run(mode: str, tmp_path: Path) -> None:
@@ -344,6 +346,7 @@ def test_a_process_that_dies_again_and_again_ends_the_run(mode: str, tmp_path: P
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.kills
 @pytest.mark.parametrize("mode", MODES)
 def test_a_process_that_comes_back_where_the_files_are_not_ends_the_run(mode: str, tmp_path: Path) -> None:
@@ -357,6 +360,7 @@ def test_a_process_that_comes_back_where_the_files_are_not_ends_the_run(mode: st
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("mode", MODES)
 def test_a_model_that_fails_again_at_the_same_move_ends_the_run_with_its_traceback(mode: str, tmp_path: Path) -> None:
     game = ring_game(model=partial(Raises, 6))

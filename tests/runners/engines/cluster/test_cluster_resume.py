@@ -131,6 +131,7 @@ def whole(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, str]:
     return folder / "whole", result.stdout
 
 
+@pytest.mark.exhaustive
 @pytest.mark.kills
 @pytest.mark.slow(first=True)
 def test_rounds_that_are_resumed_leave_what_uninterrupted_ones_do(desk: Path, whole: tuple[Path, str]) -> None:
@@ -153,7 +154,7 @@ def test_rounds_that_are_resumed_leave_what_uninterrupted_ones_do(desk: Path, wh
 
 
 @pytest.mark.kills
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_gossip_goes_on_without_losing_or_doubling_a_record_and_once_more_when_asked(desk: Path) -> None:
     process = run("run", ["play.moves=10000"])  # it cannot end before it is interrupted
     wait_for(lambda: len(rows(desk / "run")) >= 10, process)

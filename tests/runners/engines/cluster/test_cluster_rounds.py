@@ -102,7 +102,7 @@ def test_states_are_those_of_rounds_however_players_share_processes(style: str, 
     assert [r.error_rms for r in found.trace] == [r.error_rms for r in expected.trace]
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_new_graph_in_each_round_gives_the_states_of_virtual_time() -> None:
     game, graphs = game_on(), random_graphs(PLAYERS, "out", degree=2, until=6, seed=0)
     *_, expected = Virtual(graphs=graphs)(game, seed=7, moves=6, measurements=Measurements(0))
@@ -111,7 +111,7 @@ def test_a_new_graph_in_each_round_gives_the_states_of_virtual_time() -> None:
     np.testing.assert_array_equal(found.means, expected.means)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_each_player_is_measured_as_in_this_process_and_on_its_own_test_rows() -> None:
     space = Space((*FAMILY.space, Variable("kind", "categorical", categories=2)))
     near, far = (space.batch({"x": [[x, x]], "kind": [1]}) for x in (0.5, 9.0))
@@ -127,6 +127,7 @@ def test_each_player_is_measured_as_in_this_process_and_on_its_own_test_rows() -
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(("style", "size"), [("push-pull", 2), ("push", PLAYERS)])
 def test_players_come_go_and_come_back_between_rounds(style: str, size: int) -> None:
     game = game_on(style)
@@ -140,7 +141,7 @@ def test_players_come_go_and_come_back_between_rounds(style: str, size: int) -> 
     assert [change.time for change in found.changes[-4:]] == [3.0, 5.0, 6.5, 9.0]
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_messages_count_once_when_a_player_that_was_absent_at_a_resume_comes_back(tmp_path: Path) -> None:
     game, saved = game_on(), dict[str, Any]()
     graphs = membership(game.graph, EVENTS)  # after round 8 player 0 is absent for a while, and player 4 for good
@@ -172,7 +173,7 @@ def called(*arguments: str) -> dict[str, Any]:
     return found
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_rows_that_players_read_themselves_give_the_figures_of_rows_that_the_driver_reads(tmp_path: Path) -> None:
     settings = ["play.runner=ray", "play.mode=synchronous", "topology.arguments.n=4", "play.moves=6", "data.rows=30"]
     arguments = [f"--set={setting}" for setting in [*settings, "cluster.players_per_actor=4"]]

@@ -133,7 +133,7 @@ with session.ray_session(Deployment(address="local", workers=1)):
 """
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_local_workers_start_without_unused_libraries_and_keep_their_features() -> None:
     done = subprocess.run([sys.executable, "-c", LOCAL_NODE], capture_output=True, text=True, timeout=300)
     assert done.returncode == 0, done.stderr

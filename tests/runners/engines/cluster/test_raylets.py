@@ -16,7 +16,7 @@ class Placed:
 
 
 @pytest.mark.kills
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_killed_raylet_is_noticed_and_replaced_and_nothing_is_left(raylets) -> None:
     cluster = raylets(workers=2, cpus=1)
     assert cluster.alive() == {cluster.head, *cluster.workers}

@@ -68,7 +68,7 @@ def checkpointed_models(folder):
 
 
 @pytest.mark.kills
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_killed_run_resumes_on_another_number_of_processes(session):
     churn = ["run", "churn", "--moves=40", "--set=network.partitions=[]", "--set=play.measurements=3"]
     command(*churn, "--out=here")

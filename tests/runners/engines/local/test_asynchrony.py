@@ -52,6 +52,7 @@ def require_agreement(outcome: Any) -> None:
 
 
 @pytest.mark.slow_after(1)
+@pytest.mark.exhaustive_after(4)
 @pytest.mark.parametrize("world", WORLDS)
 def test_a_run_keeps_to_the_band_of_its_own_schedule(world: str) -> None:
     network, options = WORLDS[world]

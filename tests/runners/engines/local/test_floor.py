@@ -91,6 +91,7 @@ def test_the_expected_regret_is_that_of_its_series() -> None:
 
 
 @pytest.mark.slow_after(1)
+@pytest.mark.exhaustive_after(3)
 @pytest.mark.parametrize(("family", "topology"), list(zip(KINDS, TOPOLOGIES, strict=True)))
 def test_error_and_regret_settle_where_theory_says(family: str, topology: str) -> None:
     """The error within four standard errors of the replay, the regret near its expansion."""
@@ -106,6 +107,7 @@ def test_error_and_regret_settle_where_theory_says(family: str, topology: str) -
 
 @pytest.mark.parametrize(("family", "topology"), [("gaussian", "star"), ("poisson", "ring")])
 @pytest.mark.slow
+@pytest.mark.exhaustive_after(1)
 def test_figures_are_exact_where_the_noise_does_not_depend_on_the_state(family: str, topology: str) -> None:
     """V is constant for the Gaussian and linear for Poisson, so that E V(μ) = V(μ*), and the floor is no expansion.
 
@@ -147,6 +149,7 @@ def test_a_decreasing_step_follows_its_exact_law() -> None:
 
 
 @pytest.mark.slow_after(1)
+@pytest.mark.exhaustive_after(3)
 @pytest.mark.parametrize(("topology", "size"), list(zip(TOPOLOGIES, (1.0, 0.5) * 4, strict=False)))
 def test_measured_speed_is_the_predicted_one(topology: str, size: float) -> None:
     """From a start far away in a common direction, with little noise; the slope is log ρ((1 − η)I + ηW)."""

@@ -62,7 +62,7 @@ def test_a_run_converges_to_the_long_run_mean_but_not_to_that_of_other_graphs():
     assert outcomes[0].prediction.noise_floor_rms == right.reference.prediction.noise_floor_rms
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_pilot_run_predicts_poisson_clocks():
     graphs = random_graphs(4, "matching", until=500, seed=0)
     outcome = play(game_of(graphs), Virtual(POISSON, graphs), moves=500, measure=0)

@@ -423,7 +423,7 @@ def test_the_error_is_held_against_the_equilibrium_in_force() -> None:
 LATE = [Network(link=Link(Duration("constant", delay))) for delay in (1.0, 3.0)]
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("network", LATE, ids=["1", "3"])
 def test_the_slope_of_rounds_with_delay_is_the_predicted_one(network: Network) -> None:
     """Without sampling noise; the mean over the players of a regular graph is its slowest mode.

@@ -75,7 +75,7 @@ def shown(outcome: Outcome) -> str:
     return capture.get()
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_standard_error_of_a_slope_is_that_of_many_runs() -> None:
     """One statistic, for which it is no bound but exact to first order; never below 1 sigma by more than chance."""
     game, runs = game_of(statistics=1, samples=100, shift=30.0), 50

@@ -18,6 +18,7 @@ def engine(delay, loss):
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(("delay", "loss", "rate"), RATES)
 def test_measured_rate_leaves_out_the_faster_start(delay, loss, rate):
     rng = np.random.default_rng(0)

@@ -138,6 +138,7 @@ WORLDS: dict[str, Network | None] = {
 
 
 @pytest.mark.slow_after(1)
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     ("world", "generator", "family", "alpha", "arguments"),
     [(world, *healthy) for world, healthy in zip(WORLDS, HEALTHY, strict=True)],

@@ -194,6 +194,7 @@ class Never:
 
 
 @pytest.mark.slow_after(1)
+@pytest.mark.exhaustive_after(10)
 @pytest.mark.parametrize("attempt", ATTEMPTS)
 def test_a_run_that_is_not_at_the_equilibrium_is_not_called_converged(attempt):
     outcome = ATTEMPTS[attempt]()
@@ -256,6 +257,7 @@ HEALTHY = {
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive_after(4)
 @pytest.mark.parametrize(
     "game", [pytest.param(name, marks=[pytest.mark.slow] * ("verifier" in name)) for name in HEALTHY]
 )

@@ -27,7 +27,7 @@ def warning_of(outcome):
     return next(one for one in outcome.diagnosis.signatures if one.name == "too few rows")
 
 
-@pytest.mark.slow_after(2)
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(("runner", "options"), [("rounds", {}), ("virtual", {}), ("ray", {"mode": "synchronous"})])
 def test_small_players_learn_from_others_and_fail_without_them(runner, options):
     outcome = play(path_game(40, 1, 1), runner, moves=6, measure=20, **options)

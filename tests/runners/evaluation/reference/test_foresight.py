@@ -82,6 +82,7 @@ def test_the_three_predictions_differ_where_the_schedule_does() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("name", "settings"),
     [

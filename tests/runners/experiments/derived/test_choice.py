@@ -152,6 +152,7 @@ def test_players_that_read_their_own_rows_get_the_derived_settings():
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     "settings",
     [

@@ -105,6 +105,7 @@ def test_a_damaged_model_file_is_named():
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("key", "values", "label"),
     [

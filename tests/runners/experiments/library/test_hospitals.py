@@ -117,7 +117,7 @@ def scores(method: str, seed: int, *settings: str) -> NDArray[np.float64]:
     return np.array([[getattr(s, name) for s in found] for name in ("log_density", "log_class", "auc")])
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_listening_predicts_better_than_alone_in_every_hospital_over_five_splits() -> None:
     """Per hospital the mean gain is above 0; over all it is so by more than two standard errors over splits."""
     quick = ("play.moves=25", "play.samples=300")

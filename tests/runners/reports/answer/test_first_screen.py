@@ -14,6 +14,7 @@ SCREEN = {"width": 1280, "height": 800}
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("experiment", "opening", "theory"),
     [

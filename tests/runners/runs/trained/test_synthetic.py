@@ -144,7 +144,7 @@ def test_wide_rows_are_limited_by_their_values(tmp_path):
         generate(tmp_path / "run", 0, rows=10**8)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_memory_does_not_grow_with_the_rows(run, tmp_path):
     def peak(rows):
         tracemalloc.start()

@@ -101,6 +101,7 @@ def test_a_lambda_is_needed_again_only_to_play(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     ("result", "cause"),
     [
@@ -190,7 +191,7 @@ def test_a_metric_that_cannot_be_sent_to_workers_is_refused(tmp_path):
         study(TINY, measure=lambda outcome: lock.locked(), out=tmp_path, jobs=2)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_lambdas_run_and_fail_in_ray_tasks(tmp_path):
     with ray_session():
         with pytest.raises(StudyError, match=r"failed for trial 1 \(seed 2\): it raised ZeroDivisionError"):
@@ -212,7 +213,7 @@ study({TINY!r}, measure=last, out="s", jobs=1)
 """
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.kills
 def test_a_killed_script_resumes_with_its_own_metric(tmp_path):
     (tmp_path / "script.py").write_text(SCRIPT)

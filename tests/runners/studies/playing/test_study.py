@@ -55,8 +55,8 @@ FAILING = {
 
 QUICK = ("collapse", "delay-loss", "equilibrium", "scale", "verifiers")
 FIGURES = ("figure-1", "figure-1-small", "figure-2", "figure-2-small", "figure-3")
-EXHAUSTIVE = ("few-labels", *FIGURES, "neural-memory", "neural-verifiers", "private-images")
-"""Studies that load large sets of images or repeat the experiment of another study."""
+EXHAUSTIVE = ("eight-languages", "few-labels", *FIGURES, "neural-memory", "neural-verifiers", "private-images")
+"""Studies that load a large model or many images, or repeat the experiment of another study."""
 TIERS = dict.fromkeys(QUICK, ()) | dict.fromkeys(EXHAUSTIVE, pytest.mark.exhaustive)
 
 

@@ -333,6 +333,7 @@ def test_a_varied_exchange_replaces_the_default_trees(exchange, tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("experiment", "column", "figure"),
     [("ring", "mean_held_out", "held_out"), ("hospitals", "accuracy_mean", "accuracy")],

@@ -89,6 +89,7 @@ def assert_same(arrays, twin, **tolerances):
 
 
 @pytest.mark.slow_after(1)
+@pytest.mark.exhaustive_after(13)
 @each_network
 @pytest.mark.parametrize("method", ["fedavg", "d-psgd"])
 def test_exchange_equals_the_plain_loop(kind, method):

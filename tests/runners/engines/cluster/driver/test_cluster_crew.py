@@ -65,7 +65,7 @@ def never(error: Lost) -> bool:
     raise error
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.kills
 def test_patience_ends_also_where_actors_that_are_called_again_stay_away() -> None:
     asked: list[int] = []
@@ -230,7 +230,7 @@ def test_runs_wait_for_busy_cpus_without_holding_any_and_then_take_turns() -> No
         assert [one.result().last.time for one in runs] == [2, 2]
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_run_inside_a_task_does_not_wait_for_the_cpu_of_that_task() -> None:
     def run(game: Game) -> float:
         deployment = Deployment(cpus=1.0, start_timeout=120)

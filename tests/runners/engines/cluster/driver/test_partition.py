@@ -75,7 +75,7 @@ def test_missing_metis_is_reported(monkeypatch):
     assert said == ["players are placed in the graph's order; install pymetis to partition the graph"]
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_synchronous_results_do_not_depend_on_the_placement():
     game = ring(12)
     with ray_session():

@@ -84,6 +84,7 @@ def tiers(quick, slow, exhaustive):
 
 
 @pytest.mark.slow_after(1)
+@pytest.mark.exhaustive_after(5)
 @pytest.mark.parametrize("seed", tiers(4, 14, 100))
 def test_random_settings_give_the_observations_of_virtual(seed):
     game, options = random_simulation(seed)
@@ -93,6 +94,7 @@ def test_random_settings_give_the_observations_of_virtual(seed):
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive_after(3)
 @pytest.mark.parametrize("seed", tiers(2, 10, 60))
 def test_a_checkpoint_resumes_on_another_number_of_processes(seed, tmp_path):
     game, options = random_simulation(1000 + seed)

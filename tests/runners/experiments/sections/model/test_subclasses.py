@@ -172,6 +172,7 @@ def cases(kinds, privacy):
 
 
 @pytest.mark.slow_after(2)
+@pytest.mark.exhaustive_after(6)
 @pytest.mark.parametrize(("kind", "privacy"), cases(BLACK_BOXES, None) + cases(_PRIVATE_KINDS.split(", "), BUDGET))
 def test_an_empty_subclass_plays_like_its_parent(kind, privacy, experiment, monkeypatch):
     child = type("Child", (find_kind(kind).model,), {"__module__": __name__})

@@ -15,6 +15,7 @@ from numpy.typing import NDArray
 
 from ..games import BatchError, PlayerSpec, Space
 from ..games.balancing import ignores_weights
+from ..games.former_edges import IncomingWeights, previous_weights
 from ..games.messages.encoding import is_lossy
 from ..games.messages.stratified import Stratified
 from ..games.personal import is_continual
@@ -69,6 +70,8 @@ class Player:
         rejected: the number of rejected messages by reason.
         max_rows: the maximum number of rows that an accepted message may have.
         graph: the index of the current graph, if the graph changes during the run.
+        previous_weights: the weights at the last move, if the graph has changed them since, and otherwise None. The
+            next move uses them; see `games.former_edges`.
         threads: the number of threads for one model operation, unless the model sets its own; None for no limit.
         log: the messages that each move trained on. `views.take_moves` reads and clears it.
         continual: the training of a personal network that learns in every move beside the generator, or None.
@@ -102,6 +105,7 @@ class Player:
         self.neighbours: Mapping[Hashable, Neighbour] = {}
         self.former: Mapping[Hashable, FormerNeighbour] = {}
         self.senders: Mapping[Hashable, Neighbour | FormerNeighbour] = {}  # The current and the former neighbours.
+        self.previous_weights: IncomingWeights | None = None
 
         # The engine sets these.
         self.max_rows = MAX_ROWS
@@ -169,6 +173,8 @@ class Player:
             ModelError: the model failed.
         """
         self.moves = number
+        if number:  # The log of moves, from which a run is replayed, does not show in which graph a player opened.
+            self.previous_weights = None
         self.ready = self.ready or self._taught
         move = self.exchanger.publish(self, number)
         if self.continual is not None:
@@ -287,7 +293,8 @@ class Player:
             neighbours: the players from which this player receives messages. Their order determines the order of the
                 training sources.
             listeners: maps each receiver of this player's messages to the variables that are sent.
-            graph: the index of the graph, if the graph changes during the run.
+            graph: the index of the graph, if the graph changes during the run. With a new index, the next move still
+                has the weights of the last one; see `games.former_edges`. Otherwise the weights apply at once.
             former_neighbours: senders of earlier graphs, the most recent first. Each of their messages is used once.
             former_listeners: receivers of earlier graphs. Their requests are still answered.
 
@@ -296,10 +303,14 @@ class Player:
         """
         edges = self.exchanger.edges(Edges(neighbours, listeners, former_neighbours or {}, former_listeners or {}))
         self.speaker.connect(edges.listeners, edges.former_listeners)
-        self.graph = graph
+        before = self._incoming_weights()
         self.self_weight = self_weight
         self.neighbours = dict(edges.neighbours)
         self._accept(edges.former_neighbours)
+        if graph != self.graph:
+            now = self._incoming_weights()
+            self.previous_weights = previous_weights(self.previous_weights, before, now, self.senders)
+        self.graph = graph
 
     def state(self) -> State:
         """Returns everything that the next move depends on, for a checkpoint."""
@@ -316,6 +327,9 @@ class Player:
             optional["awaited"] = list(self.awaited)
         if self.continual is not None:
             optional["personal"] = self.continual.state()
+        if self.previous_weights is not None:
+            self_weight, alpha = self.previous_weights
+            optional["previous_weights"] = [self_weight, *(alpha.get(sender) for sender in self.senders)]
         return {
             **optional,
             **self.exchanger.state(self),
@@ -342,6 +356,11 @@ class Player:
             metric.load(state["metrics"][key], self.name, self.moves)
         if self.continual is not None:
             self.continual.load(state["personal"])
+        self.previous_weights = None
+        if "previous_weights" in state:
+            self_weight, *weights = state["previous_weights"]
+            alpha = {j: float(weight) for j, weight in zip(self.senders, weights, strict=True) if weight is not None}
+            self.previous_weights = IncomingWeights(float(self_weight), alpha)
         self.exchanger.load(self, state)
         self._accept(self.former)
 
@@ -364,6 +383,9 @@ class Player:
     def stream_at_move(self, purpose: str) -> np.random.Generator:
         """Returns a new random generator that depends only on the seed, the player, the purpose and the move."""
         return keyed_stream(*self.key, PURPOSES.index(purpose), self.moves)
+
+    def _incoming_weights(self) -> IncomingWeights:
+        return IncomingWeights(self.self_weight, {sender: edge.alpha for sender, edge in self.neighbours.items()})
 
     def _accept(self, former: Mapping[Hashable, FormerNeighbour]) -> None:
         """Makes the player accept messages from its current neighbours and from the former neighbours in `former`."""

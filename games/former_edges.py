@@ -1,13 +1,17 @@
-"""Weights of messages that arrive along an edge that has since been removed from the graph.
+"""The weights of a move after the graph has changed.
 
-Such a message is used once, in the receiver's next move, with the last weight that its edge had. The players follow
-this rule, and so does the replay of a run. If play is in synchronous rounds and the graphs share no edge, the rule
-gives the update μ(t + 1) = D(t) μ̂ + W(t) μ(t), where t is the time at which the messages were sent.
+A move uses the weights of the graph in which the player made its previous move, because in synchronous rounds its
+messages were sent along that graph. Such rounds therefore multiply the mixing matrices A(t) of the graphs: the game has
+the update μ(t + 1) = D(t) μ̂ + W(t) μ(t), and averaging has θ(t + 1) = A(t) θ(t).
+
+In asynchronous play, a move may also have messages along edges that this graph lacks. Such an edge has its latest
+weight. A message along an edge that has been removed is used once. The players follow these rules, and so does the
+replay of a run.
 """
 
 from collections.abc import Container, Hashable, Mapping
 from itertools import islice
-from typing import Any, TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 import numpy as np
 
@@ -18,6 +22,35 @@ MOST_FORMER = 128
 
 The limit bounds the cost of a move.
 """
+
+
+class IncomingWeights(NamedTuple):
+    """A player's row of a mixing matrix, which consists of its self-weight α_ii and the weight α_ij of each sender."""
+
+    self_weight: float
+    alpha: Mapping[Hashable, float]
+
+
+def previous_weights(
+    previous: IncomingWeights | None, before: IncomingWeights, now: IncomingWeights, senders: Container[Hashable]
+) -> IncomingWeights | None:
+    """Returns, after a change of the graph, the weights that a player had at its previous move.
+
+    The result is None if its weights have not changed since then.
+
+    Arguments:
+        previous: the result of this function for the last change, or None if the player has moved since.
+        before, now: the player's weights in the old and in the new graph.
+        senders: the current and former neighbours in the new graph. The result leaves out all other players.
+
+    >>> before, now = IncomingWeights(0.5, {"a": 0.25, "b": 0.25}), IncomingWeights(0.3, {"a": 0.7})
+    >>> previous_weights(None, before, now, senders={"a"})
+    IncomingWeights(self_weight=0.5, alpha={'a': 0.25})
+    """
+    if previous is None and before == now:
+        return None
+    self_weight, alpha = previous or before
+    return IncomingWeights(self_weight, {sender: weight for sender, weight in alpha.items() if sender in senders})
 
 
 def former_peers(
@@ -42,22 +75,17 @@ def former_peers(
     return {peer: value for peer, value in peers if peer not in now and peer not in absent}
 
 
-def weights_with_former(own: Any, former_own: Any, received: Any) -> tuple[Any, Any]:
-    """Computes the training weights for a move that uses messages from edges that have since been removed.
+def message_scale(self_weight: Any, received: Any) -> Any:
+    """Returns the factor by which the weights of a move's messages are multiplied, if the graph has changed.
 
-    Returns the weight of the private rows, and the factor by which the weights of all messages are multiplied.
-
-    The private rows get the smallest self-weight of the graphs involved. If the weights of the old and new edges
-    together exceed the remaining weight, they are scaled down. A change of the graph therefore never reduces the weight
-    of the private rows below that self-weight.
+    Edges of several graphs can together exceed the weight 1 − α_ii. They are then scaled down, so that a change of the
+    graph never reduces the weight of the private rows below the self-weight.
 
     Arguments:
-        own: α_ii in the current graph.
-        former_own: the smallest α_ii among the earlier graphs whose edges are used.
-        received: the sum of α over the old and new edges whose messages are used. The sum must be above 0.
+        self_weight: the smallest α_ii among the graphs whose edges the move uses.
+        received: the sum of α over these edges. It must be above 0.
 
-    >>> [float(value) for value in weights_with_former(0.3, 0.3, 1.4)]
-    [0.3, 0.5]
+    >>> float(message_scale(0.3, 1.4))
+    0.5
     """
-    own = np.minimum(own, former_own)
-    return own, np.minimum(1.0, (1 - own) / received)
+    return np.minimum(1.0, (1 - self_weight) / received)

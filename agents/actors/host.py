@@ -61,7 +61,7 @@ class Host:
         self._reader: Player | None = None  # Any player can read the messages for the archive.
         self.graph_index = graph_index
         self.players: dict[Hashable, Player] = {
-            blueprint.name: self._place(blueprint.build(), graph_index)
+            blueprint.name: self._place(blueprint.build(graph_index), graph_index)
             for blueprint in blueprints_by_graph[graph_index]
             if blueprint.name not in absent[graph_index]
         }
@@ -187,7 +187,7 @@ class Host:
                 self._place(player, graph_index)
                 (self._away if absent else here)[name] = player
             elif not absent:
-                here[name] = self._place(blueprint.build(), graph_index)
+                here[name] = self._place(blueprint.build(graph_index), graph_index)
                 newcomers.append(name)
         self.players = here  # replaced whole, because the event loop reads it meanwhile
         return self.move(newcomers, first=True)

@@ -10,6 +10,7 @@ from collections.abc import Collection, Hashable, Mapping, Sequence
 from typing import Any, ClassVar, Protocol, TypeAlias
 
 from ...games import Batch, PlayerSpec
+from ...games.former_edges import IncomingWeights
 from ..edges import Edges, FormerNeighbour, Neighbour
 from ..forecast import Forecast, Work
 from ..mailbox import Mailbox, Received
@@ -115,6 +116,7 @@ class Participant(Protocol):
     neighbours: Mapping[Hashable, Neighbour]
     former: Mapping[Hashable, FormerNeighbour]
     senders: Mapping[Hashable, Neighbour | FormerNeighbour]
+    previous_weights: IncomingWeights | None
     offline: Collection[Hashable]
     mailbox: Mailbox
     weighting: Weighting | None

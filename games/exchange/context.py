@@ -25,7 +25,8 @@ class ExchangeContext:
         player: the name of the player, or of the server.
         move: the number of the move.
         own: the parameters after the player's last local training, `[d]`. For a server, they are the global model.
-        self_weight: the weight of `own`. It is α_ii, plus the weights of the neighbours that have sent nothing new.
+        self_weight: the weight of `own`. It is α_ii, plus the weights of the neighbours that have sent nothing new. For
+            a peer, it and `weights` sum to 1. On a changing graph, both are those of the graph of the previous move.
         received: the newest parameters of each sender, `[d]`. It has only valid messages that no earlier move has used.
         weights: the weight α_ij of each sender of a new message. For a server, it is the sender's number of private
             rows, or of labelled rows if the players train a personal network.

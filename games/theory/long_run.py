@@ -10,7 +10,6 @@ average, so the noise floor includes the fluctuation from the changing graphs. d
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from itertools import pairwise
 from typing import Any, Literal
 
 import numpy as np
@@ -18,7 +17,6 @@ import numpy as np
 from ...topology import listening_matrix, self_weights
 from ...topology.recurring import Cycle, Draws, Recurrence
 from ..families.base import Array
-from ..former_edges import weights_with_former
 from ..game import Game
 from .equilibrium import ClosedForm, is_of_bits, rms
 from .message_noise import effective_rows
@@ -72,7 +70,7 @@ def long_run_in_rounds(
 
     Returns:
         The prediction, or None if no formula applies. There is no formula for other schedules, for gossip other than
-        plain push, and for random graphs whose weights in one round depend on those of the previous round.
+        plain push, and for random graphs other than a new regular graph or matching in each round.
     """
     specs = [game.specs[player] for player in game.players]
     plain = all(
@@ -90,8 +88,6 @@ def long_run_in_rounds(
         weights = round_weights([G for G in recurrence.graphs for _ in range(rounds)])
         own, w = (np.mean(part, axis=0) for part in zip(*weights, strict=True))
         closed_form = replace(closed_form, self_weights=own, listening=w)
-        if not all(np.allclose(d + w.sum(axis=1), 1.0) for d, w in weights):
-            return None  # A player without private rows skips the rounds in which it receives nothing.
     elif isinstance(recurrence, Draws) and _independent_rounds(recurrence, rounds):
         draws = recurrence
     else:
@@ -137,19 +133,11 @@ def round_weights(graphs: Sequence[Any]) -> list[tuple[Array, Array]]:
     The result has one pair for each round, which holds the self-weights d(t), `[N]`, and the message weights W(t),
     `[N, N]`.
 
-    The messages of a round were sent along the graph of the previous round. If an edge still exists, its message gets
-    the edge's new weight. For the weights of removed edges, see `games.former_edges`.
+    The messages of a round were sent along the graph of the previous round, and have its weights; see
+    `games.former_edges`.
     """
     matrices = {id(G): (self_weights(G), listening_matrix(G)) for G in {id(G): G for G in graphs}.values()}
-    rounds = []
-    for (own_before, before), (own, now) in pairwise(matrices[id(G)] for G in (graphs[-1], *graphs)):
-        w, former = np.where(now > 0, now, before) * (before > 0), ((before > 0) & (now == 0)).any(axis=1)
-        own = own.copy()
-        own[former], factor = weights_with_former(own[former], own_before[former], w[former].sum(axis=1))
-        w[former] *= factor[:, None]
-        total = np.maximum(own + w.sum(axis=1), np.finfo(float).tiny)
-        rounds.append((own / total, w / total[:, None]))
-    return rounds
+    return [matrices[id(G)] for G in (graphs[-1], *graphs[:-1])]
 
 
 def _step(w: Array, eta: Array) -> Array:
@@ -218,7 +206,7 @@ def _periodic(
 
 
 def _independent_rounds(draws: Draws, rounds: int) -> bool:
-    """Returns whether the weights of each round are independent of those of the previous round."""
+    """Returns whether each round has a new regular graph or matching, as the formula of `_independent` requires."""
     return rounds <= 1 and draws.kind != "out" and all(draws.self_weights.values())
 
 

@@ -2,6 +2,7 @@
 
 from array import array
 from collections.abc import Container, Hashable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from itertools import groupby, islice
 from operator import itemgetter
 from typing import Any, TypeAlias, final
@@ -11,7 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..families.base import Array
-from ..former_edges import weights_with_former
+from ..former_edges import message_scale
 from ..game import Game, own_rows, rows_held
 from ..gossip import Gossip
 from ..player_spec import PlayerSpec
@@ -110,9 +111,9 @@ class MoveInputs:
             senders += [by_graph[number] for number in numbers]
         sizes = self._samples if gossip.weights == "rows" else None  # With weights by rows, α only selects the senders.
         if (window := gossip.keeps.window) is not None:
-            lengths = np.diff(cuts, append=len(rows))
+            senders, lengths = _with_first_moves_apart(senders, np.diff(cuts, append=len(rows)))
             own, sender, weight, sequence = _window_entries(senders, lengths, place, window, rows[:, 2:], sizes)
-        elif len(senders) > 1 or senders[0].former:
+        elif len(senders) > 1 or senders[0].former or senders[0].previous:
             raise ReplayError("players accumulate received rows while the graph changes")
         else:
             alphas = {place[j]: a if sizes is None else sizes[place[j]] for j, a in senders[0].current.items()}
@@ -208,6 +209,17 @@ def in_parts(players: _Integers) -> list[_Integers]:
     return [players[k : k + _AT_ONCE] for k in range(0, len(players), _AT_ONCE)]
 
 
+def _with_first_moves_apart(by_graph: Sequence[Senders], lengths: _Integers) -> tuple[list[Senders], _Integers]:
+    """Splits the moves of a player in each graph after the first, if only that one has the previous weights."""
+    parts: list[tuple[Senders, int]] = []
+    for senders, length in zip(by_graph, lengths.tolist(), strict=True):
+        if senders.previous is None or length == 1:
+            parts.append((senders, length))
+        else:
+            parts += [(senders, 1), (replace(senders, previous=None), length - 1)]
+    return [senders for senders, _ in parts], np.array([length for _, length in parts], np.int64)
+
+
 def _window_entries(
     by_graph: Sequence[Senders],
     lengths: _Integers,
@@ -231,16 +243,24 @@ def _window_entries(
     """
     logged = [senders.logged(mailboxes.shape[1], window) for senders in by_graph]
     width = max(map(len, logged))
-    # For each graph and column: the sender, its α, and for a former edge the self-weight at its time.
-    positions, alphas = np.zeros((len(logged), width), np.int64), np.zeros((len(logged), width))
-    then = np.full_like(alphas, np.inf)
-    for k, (senders, one) in enumerate(zip(by_graph, logged, strict=True)):
-        positions[k, : len(one)], alphas[k, : len(one)] = [place[j] for j in one], list(one.values())
-        if senders.former:
-            former = islice(senders.former.values(), len(one) - len(senders.current))
-            then[k, len(senders.current) : len(one)] = [own for _, own in former]
+    # For each graph and column: the sender, its α, the self-weight that goes with α, and whether both are earlier ones.
+    positions = np.zeros((len(logged), width), np.int64)
+    alphas, self_weights = np.zeros((2, len(logged), width))
+    earlier = np.zeros((len(logged), width), bool)
+    for k, (senders, names) in enumerate(zip(by_graph, logged, strict=True)):
+        positions[k, : len(names)] = [place[j] for j in names]
+        alphas[k, : len(senders.current)] = list(senders.current.values())
+        self_weights[k] = senders.self_weight
+        if senders.former or senders.previous:
+            for column, sender in enumerate(names):
+                if (pair := senders.earlier_weights(sender)) is not None:
+                    alphas[k, column], self_weights[k, column] = pair
+                    earlier[k, column] = True
     own = np.array([senders.self_weight for senders in by_graph])
-    own, positions, alphas, then = (np.repeat(x, lengths, axis=0) for x in (own, positions, alphas, then))
+    alone = np.array([(senders.previous or senders).self_weight for senders in by_graph])
+    own, alone, positions, alphas, self_weights, earlier = (
+        np.repeat(x, lengths, axis=0) for x in (own, alone, positions, alphas, self_weights, earlier)
+    )
 
     sequences = stack_moves([np.empty((0, width * window), np.int32), mailboxes[:, : width * window]])
     held = (sequences >= 0).reshape(len(mailboxes), width, window)
@@ -249,10 +269,11 @@ def _window_entries(
     else:
         weights = alphas[..., None] * (held / np.maximum(held.sum(axis=-1, keepdims=True), 1))
         weights = weights.reshape(sequences.shape)
-        smallest = np.where(held.any(axis=-1), then, np.inf).min(axis=1, initial=np.inf)
-        used = np.isfinite(smallest)  # the moves that use former edges
-        own[used], factor = weights_with_former(own[used], smallest[used], weights[used].sum(axis=1))
-        weights[used] *= factor[:, None]
+        used = held.any(axis=-1)
+        own = np.where(used.any(axis=1), own, alone)
+        changed = (used & earlier).any(axis=1)
+        own[changed] = np.where(used[changed], self_weights[changed], np.inf).min(axis=1, initial=np.inf)
+        weights[changed] *= message_scale(own[changed], weights[changed].sum(axis=1))[:, None]
     return own, np.repeat(positions, window, axis=1), weights, sequences
 
 

@@ -10,7 +10,7 @@ import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
-from ..former_edges import former_peers
+from ..former_edges import IncomingWeights, former_peers, previous_weights
 from ..game import Game, heard_by
 
 _MOST_MOVES, _MOST_EACH = 2_000_000, 50
@@ -136,21 +136,29 @@ class Senders:
         current: a mapping from each current neighbour to the weight α of its edge.
         former: a mapping that gives a pair of weights for each sender of an earlier graph. The pair is the weight α of
             the sender's edge and the player's self-weight, both from the last graph that had this edge.
+        previous: the weights that the player's first move in this graph keeps from its previous move, or None.
     """
 
     self_weight: float
     current: Mapping[Hashable, float]
     former: Mapping[Hashable, tuple[float, float]]
+    previous: IncomingWeights | None = None
 
-    def logged(self, columns: int, window: int | None) -> dict[Hashable, float]:
-        """Returns the edge weight α of each sender that appears in the player's move log.
+    def logged(self, columns: int, window: int | None) -> list[Hashable]:
+        """Returns the senders that appear in the player's move log.
 
         The log has `columns` columns for received messages, and each sender takes `window` of them. The result has all
         current neighbours, followed by as many former neighbours as the remaining columns cover. If `window` is None,
         it has only the current neighbours.
         """
         reached = 0 if window is None else max(-(-columns // window) - len(self.current), 0)
-        return {**self.current, **{j: alpha for j, (alpha, _) in islice(self.former.items(), reached)}}
+        return [*self.current, *islice(self.former, reached)]
+
+    def earlier_weights(self, sender: Hashable) -> tuple[float, float] | None:
+        """Returns a sender's α with the self-weight of the same graph, or None if that graph is the current one."""
+        if self.previous is not None and sender in self.previous.alpha:
+            return self.previous.alpha[sender], self.previous.self_weight
+        return self.former.get(sender)
 
 
 def senders_by_graph(
@@ -167,7 +175,7 @@ def senders_by_graph(
         place: the position of each player in the game.
         graphs: all graphs of the run.
         absent: the absent players of each graph; an empty sequence if no player is ever absent.
-        numbers: the numbers of the selected graphs.
+        numbers: the numbers of the graphs in which the player moved, which are the selected ones.
     """
     wanted = set(numbers)
     found, senders = {}, Senders(1.0, {}, {})
@@ -176,7 +184,12 @@ def senders_by_graph(
         away = absent[number] if absent else ()
         before = {j: (alpha, senders.self_weight) for j, alpha in senders.current.items()}
         former = {} if not number or player in away else former_peers(senders.former, before, heard, away)
-        senders = Senders(own, {j: heard[j] for j in sorted(heard, key=place.__getitem__)}, former)
+        previous = None
+        if number:
+            unused = None if number - 1 in wanted else senders.previous
+            old = IncomingWeights(senders.self_weight, senders.current)
+            previous = previous_weights(unused, old, IncomingWeights(own, heard), heard.keys() | former.keys())
+        senders = Senders(own, {j: heard[j] for j in sorted(heard, key=place.__getitem__)}, former, previous)
         if number in wanted:
             found[number] = senders
     return found

@@ -19,6 +19,7 @@ from typing import NamedTuple, final
 
 from ....games import Batch
 from ....games.exchange.context import Vector
+from ....games.former_edges import IncomingWeights
 from ...forecast import Forecast, Work
 from ...messages import Message
 from ...peer_choice import Addressees
@@ -134,7 +135,9 @@ class Server(ParameterExchanger):
         last = learner.get() if self.own is None else self.own
         if not player.mailbox.has_unread:
             return last
-        aggregate = self.method.merge(player, player.moves, last, 0.0, player.mailbox.take_unread())
+        uploads = player.mailbox.take_unread()
+        rows = {client: player.senders[client].alpha for client in uploads}
+        aggregate = self.method.merge(player, player.moves, last, IncomingWeights(0.0, rows), uploads)
         if learner.fault(aggregate) is not None:
             return last
         return aggregate

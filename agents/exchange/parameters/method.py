@@ -8,6 +8,7 @@ import numpy as np
 from ....games import Batch, BatchError
 from ....games.exchange.arrays import OpenSpace, arrays_in
 from ....games.exchange.context import PARAMETERS, ExchangeContext, Vector, sends_any_arrays
+from ....games.former_edges import IncomingWeights
 from ...mailbox import Received
 from ...plugins import Plugin, describe_exception
 from ...streams import PURPOSES, keyed_stream
@@ -61,7 +62,7 @@ class Method:
         return getattr(self.plugin.owner, "skips_offline", False)
 
     def merge(
-        self, player: Participant, number: int, own: Vector, self_weight: float, new: Mapping[Hashable, Received]
+        self, player: Participant, number: int, own: Vector, weights: IncomingWeights, new: Mapping[Hashable, Received]
     ) -> Vector:
         """Merges new messages into the parameters `own`. The result is finite unless the inputs were huge.
 
@@ -74,9 +75,9 @@ class Method:
             player=self._name,
             move=number,
             own=own,
-            self_weight=self_weight,
+            self_weight=weights.self_weight,
             received={sender: self.format.parameters_in(content) for sender, content in vectors.items()},
-            weights={sender: player.senders[sender].alpha for sender in new},
+            weights=weights.alpha,
             numbers={sender: number_in(content) for sender, content in vectors.items() if self.composes_messages},
             rng=keyed_stream(*player.key, PURPOSES.index("weights"), number),
             arrays={sender: arrays_in(message.batch) for sender, message in new.items() if sender not in vectors},

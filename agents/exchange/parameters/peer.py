@@ -9,11 +9,16 @@ from typing import final
 
 from ....games import Batch
 from ....games.exchange.context import Vector
+from ....games.former_edges import IncomingWeights
 from ...forecast import Forecast, Work
 from ...sender import Move
 from ..contents import supplying
+from ..edge_weights import move_weights
 from ..interface import Participant
 from .base import ParameterExchanger
+
+_ROUNDING = 1e-12
+"""A sum of weights can miss 1 by this much through rounding alone."""
 
 
 @final
@@ -64,10 +69,11 @@ class Peer(ParameterExchanger):
     def _merged(self, player: Participant, number: int, own: Vector) -> Vector:
         """Returns the merged parameters, or `own` if the model cannot have them."""
         new = player.mailbox.take_unread()
-        self_weight = player.self_weight
-        if not new or len(new) < len(player.senders):  # The weight of a silent neighbour stays with the player.
-            self_weight = max(self_weight, 1 - sum(player.senders[sender].alpha for sender in new))
-        merged = self.method.merge(player, number, own, self_weight, new)
+        self_weight, alpha = move_weights(player, new)
+        unclaimed = 1 - sum(alpha.values())
+        if unclaimed > self_weight + _ROUNDING:  # The weight of a silent neighbour stays with the player.
+            self_weight = unclaimed
+        merged = self.method.merge(player, number, own, IncomingWeights(self_weight, alpha), new)
         fault = self.local.learner.fault(merged)
         if fault is not None:
             player.rejected[fault] += 1

@@ -5,13 +5,13 @@ from operator import itemgetter
 from typing import TypeAlias
 
 from ....games import Batch
-from ....games.former_edges import weights_with_former
 from ....games.player_spec import Stream
 from ...mailbox import Received
 from ...models.protocol import Source
 from ...models.sampling import own_sources
 from ...streams import PURPOSES, keyed_stream
 from ...weighting.rules import Weights
+from ..edge_weights import move_weights
 from ..interface import Exchanger, Participant, ReceivedRows
 from .move_log import log_move
 
@@ -41,8 +41,10 @@ def mixture_weights(player: Participant, received: ReceivedRows, *, commit: bool
     senders = player.senders
     own = player.self_weight
     weighted: _Weighted = {sender: (senders[sender].alpha, messages) for sender, messages in received.items()}
-    if player.former and not by_rows:
-        own, weighted = _with_former_neighbours(player, weighted)
+    graph_has_changed = player.former or player.previous_weights
+    if graph_has_changed and not by_rows:
+        own, alpha = move_weights(player, received)
+        weighted = {sender: (alpha[sender], messages) for sender, messages in received.items()}
     if player.weighting is None:
         return own, weighted
     chosen = player.weighting.weigh(Weights(own, weighted), commit=commit)
@@ -95,16 +97,6 @@ def _weights_by_rows(player: Participant, received: ReceivedRows) -> tuple[float
     if player.self_weight > 0:
         own = float(spec.rows if spec.stream is None else spec.stream.rows)
     return own, {sender: (float(_rows_in(messages)), messages) for sender, messages in received.items()}
-
-
-def _with_former_neighbours(player: Participant, weighted: _Weighted) -> tuple[float, _Weighted]:
-    """Rescales the weights if they include messages of former neighbours, as `games.former_edges` describes."""
-    former_self_weights = [player.former[sender].self_weight for sender in weighted if sender in player.former]
-    if not former_self_weights:
-        return player.self_weight, weighted
-    total = sum(alpha for alpha, _ in weighted.values())
-    own, factor = map(float, weights_with_former(player.self_weight, min(former_self_weights), total))
-    return own, {sender: (alpha * factor, messages) for sender, (alpha, messages) in weighted.items()}
 
 
 def _received_sources(weighted: _Weighted) -> list[tuple[Batch, float, bool]]:

@@ -60,8 +60,8 @@ def virtual(
         network: compute times, latencies and failures. The default is a perfect network.
         graphs: a sequence of graphs that replace the game's own. A player that is absent from the current graph does
             not move, send or receive. A player that joins for the first time trains on its private data and then
-            publishes. A player that returns continues from its previous state. A message that was sent along an earlier
-            graph is still used once; see `games.former_edges`.
+            publishes. A player that returns continues from its previous state. A move uses the weights of the graph
+            along which its messages were sent; see `games.former_edges`.
         mode, deadline: the rule by which players wait for each other, and the longest wait in a round; see `Virtual`.
         time_limit: the simulated time after which the run ends early; see `Virtual`.
         resume: a `Simulation.state()` to continue from, or a function that returns such a state. Earlier observations

@@ -36,7 +36,8 @@ class Game:
     """A directed graph with α on its edges, and one specification per player.
 
     Arguments:
-        graph: a graph as `topology.attach_alpha` returns it. Its node order is the order of players everywhere.
+        graph: a graph as `topology.attach_alpha` returns it. Its node order is the order of players everywhere. If
+            its weights are tensors or in single precision, the game has a copy with floats that sum to 1.
         specs: the specification of each node.
         anchored: whether real data must reach every player. `False` allows games that drift and collapse.
 
@@ -61,7 +62,9 @@ class Game:
     anchored: bool = field(default=True, kw_only=True)
 
     def __post_init__(self) -> None:
-        topology.validate(self.graph, anchored=self.anchored)
+        from ..topology.graph import validated  # Imported late, so that actors start without networkx.
+
+        object.__setattr__(self, "graph", validated(self.graph, anchored=self.anchored))
         if set(self.specs) != set(self.graph):
             odd = sorted(map(str, set(self.specs) ^ set(self.graph)))
             raise GameError(f"players and nodes of the graph differ: {', '.join(odd[:10])}")

@@ -28,7 +28,7 @@ from .graph import (
     reached_by_data,
     remaining,
     require_simple,
-    validate,
+    validated,
 )
 
 Event: TypeAlias = tuple[float, Any, str]
@@ -121,7 +121,6 @@ class GraphSequence:
         times = tuple(_nonnegative(time, "a time of the sequence") for time in self.times)
         graphs = tuple(self.graphs)
         object.__setattr__(self, "times", times)
-        object.__setattr__(self, "graphs", graphs)
         if len(times) != len(graphs) or not graphs:
             raise SequenceError(f"got {len(times)} times for {len(graphs)} graphs, expected one each, at least one")
         if times[0] != 0:
@@ -131,13 +130,14 @@ class GraphSequence:
                 raise SequenceError(
                     f"time {later:g} follows {earlier:g}, expected times that increase; sort the graphs"
                 )
-        checked: set[int] = set()
+        checked: dict[int, DiGraph] = {}
         for time, G in zip(times, graphs, strict=True):
             if id(G) not in checked:
                 with _in_force_from(time):
-                    validate(G)
+                    checked[id(G)] = validated(G)
                 _require_players(graphs[0], G, time)
-                checked.add(id(G))
+        graphs = tuple(checked[id(G)] for G in graphs)
+        object.__setattr__(self, "graphs", graphs)
         absent = tuple(map(frozenset, self.absent)) or (frozenset[Hashable](),) * len(graphs)
         object.__setattr__(self, "absent", absent)
         if len(absent) != len(graphs):
@@ -355,7 +355,7 @@ def failing_edges(
     >>> [graph.edges[0, 1]["alpha"] for graph in changing.graphs]
     [0.6, 0.0, 0.6, 0.0]
     """
-    validate(G)
+    G = validated(G)
     fail, repair = _nonnegative(failure_rate, "failure_rate"), _nonnegative(repair_rate, "repair_rate")
     end = _nonnegative(until, "until")
     require_name("start", start, ("up", "stationary"))
@@ -478,7 +478,7 @@ def membership(G: DiGraph, events: Iterable[Event], rule: str = "proportional") 
            [0.429, 0.571, 0.   ],
            [0.   , 0.   , 1.   ]])
     """
-    validate(G)
+    G = validated(G)
     require_name("rule", rule, RULES)
     whole = G.copy()
     absent = _absences(G, events)

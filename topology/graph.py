@@ -18,6 +18,7 @@ from numpy.typing import NDArray
 
 from ._support.ignored import warn_unknown
 from ._support.names import named
+from ._support.scalars import plain_number
 
 Array: TypeAlias = NDArray[np.float64]
 DiGraph: TypeAlias = "nx.DiGraph[Any]"
@@ -28,8 +29,11 @@ _Edge: TypeAlias = tuple[Any, Any]
 Scheme: TypeAlias = Callable[[DiGraph], Mapping[_Edge, float]]
 """A function that takes a graph without self-loops, and returns a weight ≥ 0 for each edge. See `attach_alpha`."""
 
-_TOLERANCE = 1e-9
-"""The tolerance within which the incoming α of a player must sum to 1."""
+_TOLERANCE = 1e-6
+"""The tolerance within which the incoming α of a player must sum to 1. It admits weights in single precision."""
+
+_NEGLIGIBLE = 1e-9
+"""Weights whose sum misses 1 by more than this are rescaled before play, because the theory assumes the sum 1."""
 
 
 # --- errors, and players named in their messages ----------------------------------------------------------------------
@@ -189,6 +193,8 @@ def edge_arrays(G: DiGraph) -> EdgeArrays:
             speakers.append(number[j])
             listeners.append(number[i])
             values.append(attributes.get("alpha"))
+    if not _are_floats(values):
+        values = [plain_number(value) for value in values]
     numbers = all(issubclass(kind, Real) and not issubclass(kind, bool) for kind in set(map(type, values)))
     alpha = np.array(values if numbers else [], dtype=float)
     if not numbers or not (np.isfinite(alpha) & (alpha >= 0)).all():
@@ -196,8 +202,13 @@ def edge_arrays(G: DiGraph) -> EdgeArrays:
     return EdgeArrays(np.array(listeners, dtype=np.intp), np.array(speakers, dtype=np.intp), alpha, len(number))
 
 
+def _are_floats(values: Iterable[object]) -> bool:
+    """Returns whether all values are floats in double precision, or integers of Python."""
+    return set(map(type, values)) <= {float, int, np.float64}
+
+
 def _wrong_alpha(G: DiGraph) -> AlphaError:
-    bad = {(j, i): data.get("alpha") for j, i, data in G.edges(data=True) if not is_nonnegative(data.get("alpha"))}
+    bad = {(j, i): alpha for j, i, alpha in G.edges(data="alpha") if not is_nonnegative(plain_number(alpha))}
     where = f"alpha on {_counted('edge', bad)}"
     if all(value is None for value in bad.values()):
         what = f"{where} is missing, expected a finite number >= 0; call topology.attach_alpha(G)"
@@ -239,9 +250,9 @@ def validate(G: DiGraph, *, anchored: bool = True) -> None:
     The conditions are checked in this order:
 
     1. G is a simple directed graph with at least one player.
-    2. Every α is a finite number ≥ 0.
+    2. Every α is a finite number ≥ 0. It may be a decimal or a scalar tensor.
     3. No player is isolated. An edge of α = 0 counts as a connection, so a graph with `self_weight=1` is valid.
-    4. Σ_j α_ij = 1 within 1e-9 for every i.
+    4. Σ_j α_ij = 1 within 1e-6 for every i, which weights in single precision meet.
     5. Every player is reachable from a player with α_jj > 0 along edges of positive α. This is equivalent to ρ(W) < 1.
 
     Arguments:
@@ -264,7 +275,24 @@ def validate(G: DiGraph, *, anchored: bool = True) -> None:
     Traceback (most recent call last):
     RowSumError: alpha into player 0 sums to 0.92, expected 1; call topology.normalize(G)
     """
+    _validate(G, edge_arrays(G), anchored=anchored)
+
+
+def validated(G: DiGraph, *, anchored: bool = True) -> DiGraph:
+    """Validates G, and returns it with floats that sum to 1 in double precision. It is copied only if they differ."""
     edges = edge_arrays(G)
+    _validate(G, edges, anchored=anchored)
+    return _in_double_precision(G, edges)
+
+
+def _in_double_precision(G: DiGraph, edges: EdgeArrays) -> DiGraph:
+    sums_to_one = np.abs(edges.row_sums - 1).max() <= _NEGLIGIBLE
+    if sums_to_one and _are_floats(alpha for _, _, alpha in G.edges(data="alpha")):
+        return G
+    return normalize(G)
+
+
+def _validate(G: DiGraph, edges: EdgeArrays, *, anchored: bool) -> None:
     between = edges.listener != edges.speaker
     alone = np.full(len(G), len(G) > 1)
     alone[edges.listener[between]] = alone[edges.speaker[between]] = False
@@ -281,12 +309,12 @@ def validate(G: DiGraph, *, anchored: bool = True) -> None:
 
 
 def _require_row_sums(G: DiGraph, sums: Array) -> None:
-    """Raises `RowSumError` unless all `sums` (the total incoming weight of each player) are 1 within 1e-9."""
+    """Raises `RowSumError` unless all `sums` (the total incoming weight of each player) are 1 within 1e-6."""
     wrong = ~(np.abs(sums - 1) <= _TOLERANCE)
     if not wrong.any():
         return
     culprits = list(compress(G, wrong))
-    digits = 10 if len(culprits) == 1 else 6
+    digits = 10 if len(culprits) == 1 else 7
     totals = ", ".join(f"{total:.{digits}g}" for total in sums[wrong][:10]) + (", ..." if len(culprits) > 10 else "")
     raise RowSumError(
         f"alpha into {_counted('player', culprits)} sums to {totals}, expected 1; call topology.normalize(G)", culprits
@@ -376,7 +404,8 @@ def attach_alpha(
     - "weight": α_ij = (1 − a_i) w_ij / Σ_{k∈N(i)} w_ik, where w_ij is the attribute `weight` of edge (j, i)
     - "metropolis": α_ij = (1 − a_i) / (1 + max(d_i, d_j)), α_ii = 1 − Σ_{j≠i} α_ij ≥ a_i. The diagonal weight of
       Metropolis-Hastings goes to the player's own data, so that W is symmetric if all a_i are equal.
-    - "explicit": α is taken from `alpha`, or else from the edges of G. `self_weight` is not used.
+    - "explicit": α is taken from `alpha`, or else from the edges of G. `self_weight` is not used. Weights whose sum
+      misses 1 by up to 1e-6, as in single precision, are rescaled.
 
     In the first four schemes, α_ii = a_i exactly. A player without senders (a source of a directed graph, or the only
     player) learns from its own data alone: α_ii = 1 regardless of `self_weight`.
@@ -429,6 +458,7 @@ def attach_alpha(
     if scheme == "explicit":
         H.add_edges_from((i, i, {"alpha": 1.0}) for i in alone)
         _set_explicit(H, None if alpha is None else {**alpha, **{(i, i): 1.0 for i in alone}})
+        H = _in_double_precision(H, edge_arrays(H))
     else:
         a = _per_player(H, self_weight, "self_weight", high=1.0)
         H.remove_edges_from(list(nx.selfloop_edges(H)))
@@ -451,7 +481,10 @@ def _set_shares(H: DiGraph, a: Mapping[Any, float], weights: Mapping[_Edge, floa
     Each edge gets α_ij = (1 − a_i) w_ij / Σ_k w_ik, where a_i is the self-weight of player i. A self-loop with α_ii is
     added to each player.
     """
-    given = {edge: weights.get(edge) for edge in H.edges} | {(i, i): weights.get((i, i), 0.0) for i in H}
+    given: dict[_Edge, Any] = {edge: weights.get(edge) for edge in H.edges}
+    given |= {(i, i): weights.get((i, i), 0.0) for i in H}
+    if not _are_floats(given.values()):
+        given = {edge: plain_number(w) for edge, w in given.items()}
     wrong = [edge for edge, w in given.items() if not (isinstance(w, Real) and 0 <= w < math.inf)]
     if wrong:
         raise AlphaError(
@@ -460,8 +493,8 @@ def _set_shares(H: DiGraph, a: Mapping[Any, float], weights: Mapping[_Edge, floa
             wrong,
         )
     for i in H:
-        heard = {j: weights[j, i] for j in H.pred[i]}
-        own = weights.get((i, i), 0.0)
+        heard = {j: given[j, i] for j in H.pred[i]}
+        own = given[i, i]
         total = math.fsum([*heard.values(), own])
         if heard and total <= 0:
             raise AlphaError(f"the neighbours of player {i!r} have weights that sum to 0, expected one above 0", [i])
@@ -479,6 +512,7 @@ def _per_player(H: DiGraph, given: float | Mapping[Any, float], name: str, *, hi
     unknown = [i for i in values if i not in H]
     if unknown:
         raise AlphaError(f"{name} names {name_some(unknown)}, expected players of the graph", unknown)
+    values = {i: plain_number(values[i]) for i in H}
     for i in H:
         if not is_nonnegative(values[i]) or values[i] > high:
             limits = "in [0, 1]" if high == 1 else ">= 0 and finite"
@@ -570,7 +604,7 @@ def normalize(G: DiGraph) -> DiGraph:
     H: DiGraph = nx.DiGraph(G)
     total = dict(zip(G, sums.tolist(), strict=True))
     for _, i, attributes in H.edges(data=True):
-        attributes["alpha"] = attributes["alpha"] / total[i]
+        attributes["alpha"] = plain_number(attributes["alpha"]) / total[i]
     return H
 
 

@@ -8,6 +8,8 @@ from typing import Any
 from xml.sax.saxutils import escape, quoteattr
 
 from .._support.characters import NOT_IN_XML, escaped
+from .._support.ignored import warn_caller
+from .._support.scalars import plain_number
 from ..graph import AnyGraph
 
 _NAMESPACE = "http://graphml.graphdrawing.org/xmlns"
@@ -25,11 +27,13 @@ _TYPES = ("boolean", "long", "double", "string")
 def graphml_of(G: AnyGraph, attributes: Mapping[Any, Any]) -> bytes:
     """Returns the GraphML of G, with `attributes` in place of `G.graph`. Only strings, numbers and booleans are kept.
 
-    Each attribute is declared once, with the narrowest type that holds all of its values.
+    Decimals and scalar tensors count as numbers. Each attribute is declared once, with the narrowest type that holds
+    all of its values.
 
     Raises:
         ValueError: the name of an attribute has characters that XML forbids.
     """
+    _warn_of_lost_weights(G)
     types = {
         **_attribute_types("graph", [attributes]),
         **_attribute_types("node", G.nodes.values()),
@@ -42,7 +46,7 @@ def graphml_of(G: AnyGraph, attributes: Mapping[Any, Any]) -> bytes:
         for name, value in values.items():
             if _type_of(name, value) is not None:
                 key = (scope, str(name))
-                text += f'<data key="d{numbers[key]}">{_text_of(value, types[key])}</data>'
+                text += f'<data key="d{numbers[key]}">{_text_of(plain_number(value), types[key])}</data>'
         return text
 
     ids, body = {player: quoteattr(str(player)) for player in G}, io.BytesIO()
@@ -61,6 +65,18 @@ def graphml_of(G: AnyGraph, attributes: Mapping[Any, Any]) -> bytes:
     return head.encode() + body.getbuffer()
 
 
+def _warn_of_lost_weights(G: AnyGraph) -> None:
+    for name in ("weight", "alpha"):
+        for j, i, value in G.edges(data=name):
+            if value is not None and _type_of(name, value) is None:
+                warn_caller(
+                    f"the {name} of the edge from {j!r} to {i!r} is a {type(value).__name__}, expected one real "
+                    "number; such weights are left out",
+                    UserWarning,
+                )
+                break
+
+
 def _attribute_types(scope: str, elements: Iterable[Mapping[Any, Any]]) -> dict[tuple[str, str], str]:
     """Returns the type of each attribute of some elements, keyed by `scope` and the attribute's name."""
     types: dict[tuple[str, str], str] = {}
@@ -77,6 +93,7 @@ def _type_of(name: Any, value: Any) -> str | None:
     """Returns the GraphML type of a value, or None if GraphML cannot store it."""
     if isinstance(value, float):
         return "double"
+    value = plain_number(value)
     if isinstance(value, str):
         return "string"
     if isinstance(value, bool):

@@ -2,12 +2,14 @@
 
 import math
 from collections.abc import Hashable, Mapping
+from numbers import Real
 from typing import Any
 
 import networkx as nx
 
 from .....topology import attach_alpha, generate_graph, read_graph
 from .....topology._support.roles import Roles
+from .....topology._support.scalars import plain_number
 from .....topology.data_graphs import MOST_PLAYERS
 from .....topology.generators import generator_parameters
 from .....topology.graph import isolated_players, name_some, names_of
@@ -117,7 +119,7 @@ def graph_with_alpha(graph: Any, section: AlphaSection, sizes: Mapping[Hashable,
     scheme = section.scheme or _default_scheme(graph, explicit)
     if scheme == "weight" and section.scheme is None:
         for j, i, weight in graph.edges(data="weight"):
-            if j != i and not (isinstance(weight, int | float) and 0 <= weight < math.inf):
+            if j != i and not (isinstance(plain_number(weight), Real) and 0 <= weight < math.inf):
                 fault = "no weight" if weight is None else f"the weight {weight!r}"
                 raise ExperimentError(
                     f"the edge from {j!r} to {i!r} has {fault}, and others have one, expected a number >= 0 for each; "
@@ -161,5 +163,5 @@ def _default_scheme(graph: Any, explicit: Any) -> str:
     """Returns the default scheme: `explicit` if α is given, `weight` if the edge weights differ, else `uniform`."""
     if explicit is not None or any(alpha is not None for *_, alpha in graph.edges(data="alpha")):
         return "explicit"
-    weights = {weight for j, i, weight in graph.edges(data="weight") if j != i}
+    weights = {plain_number(weight) for j, i, weight in graph.edges(data="weight") if j != i}
     return "weight" if len(weights) > 1 else "uniform"

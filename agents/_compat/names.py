@@ -5,6 +5,7 @@ from typing import Any
 from ...topology._compat.adapters import Adapter, old_attribute, old_members, takes_old
 from .former_neighbours import loads_without_former_neighbours
 from .parameter_vectors import loads_longer_vectors
+from .rounded_buffers import loads_rounded_buffers
 
 MOVED: dict[str, dict[str, str]] = {
     "agents": {
@@ -98,7 +99,13 @@ def _guard_of(player: Any) -> Any:
 
 ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
     "agents.actors.checkpointing": {
-        "Checkpointer._load": [loads_longer_vectors(lambda checkpointer: checkpointer._host.players.values())]
+        "Checkpointer._load": [
+            loads_longer_vectors(lambda checkpointer: checkpointer._host.players.values()),
+            loads_rounded_buffers(lambda checkpointer: checkpointer._host.players.values()),
+        ]
+    },
+    "agents.actors.simulated.worker": {
+        "Worker.load": [loads_rounded_buffers(lambda worker: worker._host.players.values())]
     },
     "agents.actors.plan": {
         "HostPlan": [old_members(wiring="graph_index", wirings="blueprints_by_graph")],
@@ -137,7 +144,11 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
         ]
     },
     "agents.player": {
-        "Player.load": [loads_without_former_neighbours, loads_longer_vectors(lambda player: [player])],
+        "Player.load": [
+            loads_without_former_neighbours,
+            loads_longer_vectors(lambda player: [player]),
+            loads_rounded_buffers(lambda player: [player]),
+        ],
         "Player": [
             takes_old(
                 "agents._compat.released.player",

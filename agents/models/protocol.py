@@ -125,6 +125,10 @@ class HasParameters(Protocol):
     """The optional protocol of models whose parameters can be averaged with those of models of the same shape.
 
     The game never reads parameters. Parameters are used only by the baselines that exchange them (`play.exchange`).
+
+    A model may also have a method `buffer_names()`. It returns the names of those arrays that are statistics of the
+    data and not trained by gradients, such as the running variances of batch normalisation. These *buffers* are
+    averaged too, but get no momentum and are not rounded.
     """
 
     def get_parameters(self) -> Mapping[str, NDArray[Any]]:

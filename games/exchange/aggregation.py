@@ -75,6 +75,21 @@ AGGREGATIONS: Mapping[str, Callable[[Sequence[Vector], Sequence[float]], Vector]
 """The aggregation rules by name."""
 
 
+def aggregate(name: str, points: Sequence[Vector], weights: Sequence[float], buffers: NDArray[np.bool_]) -> Vector:
+    """Applies the aggregation rule `name` separately to the trainable parameters and to the `buffers`, a mask `[d]`.
+
+    Batch statistics have the units of the data. They could otherwise dominate the distances between the points, and
+    hide an attacker's parameters from a robust rule.
+    """
+    rule = AGGREGATIONS[name]
+    if not buffers.any() or buffers.all():
+        return rule(points, weights)
+    result = np.empty_like(points[0])
+    for entries in (buffers, ~buffers):
+        result[entries] = rule([point[entries] for point in points], weights)
+    return result
+
+
 def require_aggregation(name: str) -> None:
     """Raises `ValueError` unless an aggregation rule has this name."""
     if not isinstance(name, str) or name not in AGGREGATIONS:

@@ -33,6 +33,9 @@ class ExchangeContext:
         numbers: the number that came with each message, if the method has a method `send`.
         rng: a random generator that depends only on the seed, the player and the move.
         arrays: the new messages that hold named arrays, by sender. These senders are not in `received`.
+        buffers: a mask of the entries that are buffers and not trainable parameters, `[d]`, such as the running
+            variances of batch normalisation. A method should only average them, because an extrapolated variance can
+            be negative. The default is a scalar False.
     """
 
     player: Hashable
@@ -44,6 +47,7 @@ class ExchangeContext:
     numbers: Mapping[Hashable, float]
     rng: np.random.Generator
     arrays: Mapping[Hashable, Arrays] = field(default_factory=dict)
+    buffers: NDArray[np.bool_] = field(default_factory=lambda: np.zeros((), bool))
 
 
 class ExchangeMethod(Protocol):

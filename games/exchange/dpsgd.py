@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from typing import final
 
-from .aggregation import AGGREGATIONS, require_aggregation
+from .aggregation import aggregate, require_aggregation
 from .context import ExchangeContext, Vector
 
 
@@ -31,4 +31,4 @@ class DPSGD:
         """Aggregates the player's own and the received parameters."""
         points = [context.own, *context.received.values()]
         weights = [context.self_weight, *context.weights.values()]
-        return AGGREGATIONS[self.aggregation](points, weights)
+        return aggregate(self.aggregation, points, weights, context.buffers)

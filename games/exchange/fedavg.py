@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from typing import ClassVar, final
 
-from .aggregation import AGGREGATIONS, require_aggregation
+from .aggregation import aggregate, require_aggregation
 from .context import ExchangeContext, Vector
 
 
@@ -33,4 +33,4 @@ class FedAvg:
         """Aggregates the received parameters. The global model stays unchanged if no sender has rows."""
         if not any(context.weights.values()):
             return context.own
-        return AGGREGATIONS[self.aggregation]([*context.received.values()], [*context.weights.values()])
+        return aggregate(self.aggregation, [*context.received.values()], [*context.weights.values()], context.buffers)

@@ -23,6 +23,10 @@ class Quantiser:
     Arguments:
         sizes: the sizes of the tensors that form the vector. No block spans two tensors, whose magnitudes may differ.
 
+    Attributes:
+        blocks: the number of blocks.
+        starts: the position of each block's first value, `[blocks]`.
+
     >>> quantiser = Quantiser([2, 1])
     >>> codes, scales = quantiser.encode(np.array([127.0, -3.0, 254.0]), np.random.default_rng(0))
     >>> codes.tolist(), quantiser.decode(codes, scales).tolist()
@@ -31,12 +35,12 @@ class Quantiser:
 
     def __init__(self, sizes: Iterable[int]) -> None:
         self._lengths = np.array([min(_BLOCK, size - start) for size in sizes for start in range(0, size, _BLOCK)])
-        self._starts = self._lengths.cumsum() - self._lengths
+        self.starts = self._lengths.cumsum() - self._lengths
         self.blocks = len(self._lengths)
 
     def encode(self, values: Vector, rng: np.random.Generator) -> tuple[NDArray[np.int8], Vector]:
         """Returns the codes, `[d]`, and the scales, `[blocks]`, which have the type of the values."""
-        scales = np.maximum.reduceat(np.abs(values), self._starts) / _LARGEST_CODE
+        scales = np.maximum.reduceat(np.abs(values), self.starts) / _LARGEST_CODE
         steps = np.where(scales > 0, scales, 1).repeat(self._lengths)
         codes = np.floor(values / steps + rng.random(len(values)))
         return codes.clip(-_LARGEST_CODE, _LARGEST_CODE).astype(np.int8), scales

@@ -22,7 +22,7 @@ class RelaySGD:
 
     Arguments:
         outer_momentum: the share of a move's update that is added to the next one. Unlike `Exchange.momentum`, it acts
-            across moves.
+            across moves. Buffers, such as batch statistics, get no momentum.
 
     Source: Vogels et al., *RelaySum for Decentralized Deep Learning on Heterogeneous Data*, 2021.
     """
@@ -44,6 +44,7 @@ class RelaySGD:
         self.branches = {repr(j): (mean, context.numbers[j]) for j, mean in context.received.items()}
         start = context.own if self.start is None else self.start
         mean, count = self._mean(start + self.update)
+        self.update = np.where(context.buffers, 0, self.update)  # An extrapolated variance could be negative.
         self.players = max(self.players, count)
         self.start = weighted_mean([mean, start], [count, self.players - count])
         return self.start

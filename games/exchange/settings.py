@@ -61,7 +61,8 @@ class Exchange:
             fine-tuned model. With `auto`, an exponential family is mixed with its private statistics, by a share that
             each player chooses by cross-validation. Messages do not depend on this setting.
         bits: 8 to send each parameter of a network as one byte, with unbiased rounding and a scale for each block of
-            128 values. By default, parameters are sent in the precision of the model.
+            128 values. Buffers, such as batch statistics, are not rounded. By default, parameters are sent in the
+            precision of the model.
 
     Raises:
         ExchangeError: a number is out of range, or both `steps` and `epochs` are given.

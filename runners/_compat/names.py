@@ -1,6 +1,7 @@
 """The names that released versions used in `runners`. `topology._compat.hook` explains the tables."""
 
 from ...agents._compat.parameter_vectors import loads_longer_vectors
+from ...agents._compat.rounded_buffers import loads_rounded_buffers
 from ...topology._compat.adapters import Adapter, old_members, takes_old
 from ...topology._compat.fields import old_dataclass, old_field
 from .averaging import loads_averaged_models
@@ -302,7 +303,11 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
     "runners.engines.fleet.simulation": {"fleet": [takes_old(looks="measurements")]},
     "runners.engines.local.simulation": {
         "Simulation._restore": [loads_earlier_states],
-        "Simulation.load": [loads_averaged_models, loads_longer_vectors(lambda run: run.players.values())],
+        "Simulation.load": [
+            loads_averaged_models,
+            loads_longer_vectors(lambda run: run.players.values()),
+            loads_rounded_buffers(lambda run: run.players.values()),
+        ],
         "Simulation.observe": [takes_old(looks="measurements")],
     },
     "runners.engines.local.loop": {

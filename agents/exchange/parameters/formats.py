@@ -15,6 +15,7 @@ from .payload import packed, parameters_in
 
 _CODES = "<codes>"
 _SCALES = "<scales>"
+_BUFFERS = "<buffers>"
 
 
 class VectorFormat(ABC):
@@ -49,15 +50,22 @@ class FullPrecision(VectorFormat):
 
 @final
 class EightBits(VectorFormat):
-    """Sends one byte for each parameter, and the scales of their blocks. `key` is that of the player."""
+    """Sends one byte for each trainable parameter, and the scales of their blocks. `key` is that of the player.
+
+    Buffers keep the precision of the model. The running variances of one layer can differ by many orders of magnitude,
+    and rounding would turn the small ones into 0.
+    """
 
     def __init__(self, learner: Learner, key: tuple[int, int], *, numbered: bool) -> None:
         self._key = key
+        self._buffers = learner.buffers
         self._quantiser = Quantiser(learner.tensor_sizes)
         variables: list[Variable] = [
-            ArrayVariable.of(_CODES, np.dtype(np.int8), (learner.size,)),
+            ArrayVariable.of(_CODES, np.dtype(np.int8), (sum(learner.tensor_sizes),)),
             ArrayVariable.of(_SCALES, learner.dtype, (self._quantiser.blocks,)),
         ]
+        if count := int(self._buffers.sum()):
+            variables.append(ArrayVariable.of(_BUFFERS, learner.dtype, (count,)))
         if numbered:
             variables.append(Variable(NUMBER, "real"))
         self.space = Space(tuple(variables))
@@ -65,10 +73,18 @@ class EightBits(VectorFormat):
     def pack(self, move: int, parameters: Vector, number: float = 0.0) -> Batch:
         """Rounds the parameters. The noise depends only on the move, so a restored server repeats its message."""
         rng = keyed_stream(*self._key, PURPOSES.index("rounding"), move)
-        codes, scales = self._quantiser.encode(parameters, rng)
-        arrays = {_CODES: codes[None], _SCALES: scales[None], NUMBER: [number]}
+        codes, scales = self._quantiser.encode(parameters[~self._buffers], rng)
+        buffers = parameters[self._buffers]
+        arrays = {_CODES: codes[None], _SCALES: scales[None], _BUFFERS: buffers[None], NUMBER: [number]}
         return self.space.batch({name: arrays[name] for name in self.space.names})
 
     def parameters_in(self, content: Batch) -> Vector:
-        """Returns the rounded parameters."""
-        return self._quantiser.decode(content[_CODES][0], content[_SCALES][0])
+        """Returns the rounded parameters, with the buffers in their places."""
+        rounded = self._quantiser.decode(content[_CODES][0], content[_SCALES][0])
+        if _BUFFERS not in self.space:
+            return rounded
+        parameters = np.empty(len(self._buffers), rounded.dtype)
+        parameters[~self._buffers] = rounded
+        parameters[self._buffers] = content[_BUFFERS][0]
+        parameters.flags.writeable = False
+        return parameters

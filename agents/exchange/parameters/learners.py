@@ -32,7 +32,8 @@ class Learner(ABC):
 
     Attributes:
         size, dtype: the length and the floating-point type of the vector.
-        tensor_sizes: the sizes of the model's arrays, in their order in the vector.
+        tensor_sizes: the sizes of the model's trainable arrays, in their order in the vector.
+        buffers: a mask of the entries that are buffers, such as batch statistics, `[size]`; see `HasParameters`.
         examples: the number of examples that a personal network trains on in one move, and 0 for other models.
     """
 
@@ -42,8 +43,11 @@ class Learner(ABC):
         self.model, self._name, self._settings, self._sources = model, name, settings, sources
         arrays = {key: np.asarray(values) for key, values in sorted(model.get_parameters().items())}
         self._shapes = {key: values.shape for key, values in arrays.items()}
-        self.tensor_sizes = [values.size for values in arrays.values()]
-        self.size = sum(self.tensor_sizes)
+        buffer_names = set(model.buffer_names()) if hasattr(model, "buffer_names") else set()
+        self.tensor_sizes = [values.size for key, values in arrays.items() if key not in buffer_names]
+        self.buffers = np.repeat([key in buffer_names for key in arrays], [values.size for values in arrays.values()])
+        self.buffers.flags.writeable = False
+        self.size = len(self.buffers)
         self.dtype = np.result_type(np.float32, *(values.dtype for values in arrays.values()))
 
     def get(self) -> Vector:

@@ -81,6 +81,7 @@ class Method:
             numbers={sender: number_in(content) for sender, content in vectors.items() if self.composes_messages},
             rng=keyed_stream(*player.key, PURPOSES.index("weights"), number),
             arrays={sender: arrays_in(message.batch) for sender, message in new.items() if sender not in vectors},
+            buffers=self._learner.buffers,
         )
         with np.errstate(over="ignore", invalid="ignore"):  # An attacker's values may overflow.
             result = np.asarray(self.plugin.call(self._name, number, context))

@@ -328,6 +328,10 @@ class TorchModel(ABC, Generic[Net]):
             if name not in frozen and values.is_floating_point()
         }
 
+    def buffer_names(self) -> set[str]:
+        """Returns the names under which `get_parameters` may return buffers, such as batch statistics."""
+        return {name for name, _ in self.network.named_buffers(remove_duplicate=False)}
+
     def set_parameters(self, parameters: Mapping[str, NDArray[Any]]) -> None:
         """Sets the parameters, given in the form that `get_parameters` returns."""
         own = self.network.state_dict()  # its tensors share memory with the network

@@ -226,6 +226,10 @@ class TorchClassifier:
             return arrays
         return arrays | {f"<inputs>.{name}": x.astype(np.float32) for name, x in self.inputs.state().items()}
 
+    def buffer_names(self) -> set[str]:
+        """Returns the names of the arrays of `get_parameters` that no gradient trains."""
+        return self.get_parameters().keys() - dict(self.network.named_parameters())
+
     def set_parameters(self, parameters: Mapping[str, NDArray[Any]]) -> None:
         """Sets the parameters, given in the form that `get_parameters` returns."""
         if not self._fixed_scaling:

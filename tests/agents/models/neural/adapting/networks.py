@@ -130,6 +130,17 @@ class OwnStatistics(Plain):
         return super().scores((x - self.level).tanh())
 
 
+class MixedUnits(Plain):
+    """The running variances of its first layer differ by ten orders of magnitude."""
+
+    def adjust(self):
+        self.register_buffer("units", torch.logspace(-1, 4, 16))
+        self.first = nn.BatchNorm1d(16, momentum=0.5)
+
+    def scores(self, x):
+        return super().scores(self.first(x.flatten(1) * self.units))
+
+
 class SkipsLayers(Plain):
     def adjust(self):
         self.block = nn.Sequential(nn.BatchNorm1d(8), nn.Linear(8, 8))

@@ -9,6 +9,7 @@ import pytest
 
 from nashgossip.agents import LowRankMixtureModel
 from nashgossip.agents.models.neural.classification.classifier import TorchClassifier
+from nashgossip.agents.models.neural.flow import FlowModel
 from nashgossip.agents.personal.building import build_personal
 from nashgossip.games import Exchange, ExchangeContext, Game, Personal, PlayerSpec, Space, Variable
 from nashgossip.games.exchange.aggregation import aggregate
@@ -137,3 +138,13 @@ def test_a_checkpoint_with_rounded_buffers_resumes(method, monkeypatch):
     assert not any(player.rejected for player in resumed.players)
     if method == "relay-sgd":  # Its last merge uses only stored messages, whereas a server rounds them again.
         np.testing.assert_equal(statistics_of(resumed.states[0]), statistics_of(whole.states[0]))
+
+
+def test_the_buffers_of_a_generator_are_not_rounded_either():
+    space = Space((Variable("x", "real", (2,)),))
+    rows = [np.random.default_rng(k).normal(0, [1e-3, 1e3], (20, 2)) for k in range(2)]
+    flow = partial(FlowModel, space, transforms=1, hidden=(4,), steps=1)
+    specs = {k: PlayerSpec(model=flow, data=rows[k], exchange=Exchange("d-psgd", bits=8)) for k in range(2)}
+    *_, last = rounds(Game(attach_alpha(generate_graph("path", n=2), 0.5), specs), seed=0, moves=1, keep_states=True)
+    expected = np.mean([part.std(axis=0) for part in rows], axis=0)
+    np.testing.assert_allclose(last.states[0]["model"]["module"]["scale"], expected, rtol=1e-5)

@@ -360,7 +360,8 @@ def _as_table(frame: Any, name: str, rules: DataRules) -> Table:
         raise DatasetOptionError(f"a {type(frame).__name__} is not a table; pass it to load_dataset")
     else:
         frame = pd.DataFrame(frame)
-    table = Table(name, frame.set_axis(distinct([str(column) for column in frame.columns]), axis=1))
+    frame = frame.set_axis(distinct([str(column) for column in frame.columns]), axis=1)
+    table = Table(name, frame, source_dtypes={column: dtype.name for column, dtype in frame.dtypes.items()})
     if DataRule.STORED_TYPES in rules:
         return with_types(table, from_file=False)
     return table

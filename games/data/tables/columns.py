@@ -57,6 +57,8 @@ class Column:
         dtype: the data type that is restored in Parquet files and workbooks, such as `boolean`; see `stored_types`.
         constant: the value of a constant numeric column, as text; empty if the column has several values.
         capitals: whether the names of months are written in capital letters.
+        source_dtype: the pandas data type of the column in a frame or a Parquet file, by which a scikit-learn pipeline
+            may select it. It affects no variable, and `as_json` omits it.
 
     >>> fever = Column("fever", "fever", "real", mean=38.0, deviation=0.5, decimals=1)
     >>> fever.cells([0.0, 1.23, 2.0], missing=[False, False, True])
@@ -86,6 +88,7 @@ class Column:
     dtype: str = ""
     constant: str = ""
     capitals: bool = False
+    source_dtype: str = field(default="", kw_only=True, repr=False, compare=False)
 
     def numbers(self, values: ArrayLike) -> NDArray[np.float64]:
         """Converts values of a numeric variable to the table's scale, bounds and decimal places, `[n]`."""
@@ -146,6 +149,7 @@ class Column:
     def as_json(self) -> dict[str, Any]:
         """Returns the fields as a dictionary that can be written to JSON."""
         plain = {**asdict(self), "words": list(self.words)}
+        del plain["source_dtype"]
         if self.most is None and not self.public:  # keeps the file readable by versions without schemas
             del plain["most"], plain["public"]
         if self.gap_variable is None:
@@ -231,6 +235,7 @@ class Table:
         types: the data type of each column by name, if the source is a typed file or a pandas frame; see
             `stored_types`.
         index: the columns that contain the index of a pandas frame.
+        source_dtypes: the `Column.source_dtype` of each column by name, if it is known.
     """
 
     name: str
@@ -241,6 +246,7 @@ class Table:
     codes: frozenset[str] = frozenset()
     types: Mapping[str, str] = field(default_factory=dict)
     index: frozenset[str] = frozenset()
+    source_dtypes: Mapping[str, str] = field(default_factory=dict)
 
     def find(self, name: str) -> str:
         """Returns the column that matches a name, ignoring case, surrounding spaces and Unicode normalisation."""
@@ -255,7 +261,9 @@ class Table:
         units = {names[column]: unit for column, unit in self.units.items()}
         types = {names[column]: dtype for column, dtype in self.types.items()}
         codes, index = (frozenset(names[column] for column in some) for some in (self.codes, self.index))
-        return replace(self, frame=self.frame.rename(columns=names), units=units, codes=codes, types=types, index=index)
+        dtypes = {names[column]: dtype for column, dtype in self.source_dtypes.items()}
+        frame = self.frame.rename(columns=names)
+        return replace(self, frame=frame, units=units, codes=codes, types=types, index=index, source_dtypes=dtypes)
 
     def place(self, row: int) -> str:
         """Returns the location of a row for error messages, such as `line 7 of patients.csv`."""

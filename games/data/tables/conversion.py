@@ -1,5 +1,6 @@
 """Converts the selected columns of a table to variables."""
 
+from dataclasses import replace
 from typing import Any, final
 
 import numpy as np
@@ -157,7 +158,7 @@ class Conversion:
         self._add(column, data)
 
     def _add(self, column: Column, data: Values | None) -> None:
-        self.columns[column.name] = column
+        self.columns[column.name] = replace(column, source_dtype=self._table.source_dtypes.get(column.name, ""))
         self._column_notes.append(column.note)
         if data is not None:
             self.variables.append(data)

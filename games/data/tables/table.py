@@ -147,6 +147,7 @@ def _joined(tables: Sequence[Table]) -> Table:
         codes=frozenset(name for table in tables for name in table.codes),
         types=_common_types(tables, frame.columns),
         index=frozenset(name for table in tables for name in table.index),
+        source_dtypes={name: dtype for table in reversed(tables) for name, dtype in table.source_dtypes.items()},
     )
 
 

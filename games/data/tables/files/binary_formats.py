@@ -1,6 +1,7 @@
 """Reads tables from workbooks, Parquet files and the files of statistical packages."""
 
 import io
+from typing import Any
 
 import numpy as np
 
@@ -51,8 +52,9 @@ def read_parquet(file: TableFile) -> Table:
     names = distinct(table.column_names)
     frame = pa.table(columns, [str(k) for k in range(len(names))]).to_pandas(date_as_object=False)
     frame = frame.set_axis(names, axis=1)
+    dtypes = _pandas_dtypes(table, frame)
     if DataRule.STORED_TYPES not in file.rules:
-        return Table(file.name, frame)
+        return Table(file.name, frame, source_dtypes=dtypes)
     types = {}
     for name, column in zip(names, table.columns, strict=True):
         whole = pa.types.is_integer(column.type) or (pa.types.is_decimal(column.type) and column.type.scale == 0)
@@ -63,7 +65,17 @@ def read_parquet(file: TableFile) -> Table:
         elif pa.types.is_date(column.type):
             types[name] = "date"
     index = (table.schema.pandas_metadata or {}).get("index_columns", ())
-    return Table(file.name, frame, types=types, index=frozenset(name for name in names if name in index))
+    saved_index = frozenset(name for name in names if name in index)
+    return Table(file.name, frame, types=types, index=saved_index, source_dtypes=dtypes)
+
+
+def _pandas_dtypes(table: Any, frame: Any) -> dict[str, str]:
+    """Returns the data types that the columns had in the frame that was saved, or else those that they have now."""
+    saved = {}
+    for column in (table.schema.pandas_metadata or {}).get("columns", ()):
+        is_category = column.get("pandas_type") == "categorical"
+        saved[column.get("name")] = "category" if is_category else column.get("numpy_type")
+    return {name: str(saved.get(name) or dtype.name) for name, dtype in frame.dtypes.items()}
 
 
 def read_labelled(file: TableFile) -> Table:

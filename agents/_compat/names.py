@@ -62,6 +62,7 @@ MODULES: dict[str, str] = {
     "agents.measures": "agents.metrics.measures agents.metrics.regret agents.metrics.scores agents.metrics.views",
     "agents.messages": "agents.mailbox agents.sender",
     "agents.metrics": "agents.metrics.context",
+    "agents.models.classifiers": "agents.models.scikit_learn.classifier",
     "agents.models.conditional_gaussian": "agents.models.tables",
     "agents.models.generator_with_classifier": "agents.models.estimators",
     "agents.models.neural.classifier": "agents.models.neural.classification.classifier",

@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 
 from ...games import Batch, BoundaryError, PlayerSpec, Space, SpaceError
 from ...games.player_spec import label_of
-from ..models.protocol import Array, GenerativeModel, HasClasses, HasLogDensity
+from ..models.protocol import Array, GenerativeModel, HasClasses, HasLogDensity, predicted_classes
 from .scores import log_odds, own_label, thinned
 
 Rows: TypeAlias = Literal["held_out", "test", "pooled"]
@@ -163,7 +163,7 @@ def compare(
             note = "a model is on the boundary of its family, where it has no log-density; use smoothing"
     first = _classify(played, parts, label)
     if first is not None and (second := _classify(alone, parts, label)) is not None:
-        gains += _class_gains(rows, first.classes, first.probabilities, second.probabilities)
+        gains += _class_gains(rows, first, second)
     if noisy is not None:
         with_noise = {gain.metric: gain.alone for gain in compare(played, noisy, parts, rows, label, most).measured}
         gains = [replace(gain, alone_with_noise=with_noise.get(gain.metric)) for gain in gains]
@@ -187,7 +187,7 @@ def class_metrics(model: GenerativeModel, parts: Sequence[Batch], label: str | N
     found = _classify(model, parts, label)
     if found is None:
         return {}
-    against_itself = _class_gains("held_out", found.classes, found.probabilities, found.probabilities)
+    against_itself = _class_gains("held_out", found, found)
     return {gain.metric: gain.played for gain in against_itself}
 
 
@@ -223,14 +223,15 @@ def auc_placements(scores: Array, positive: NDArray[np.bool_]) -> tuple[Array, A
 
 
 class _Classified(NamedTuple):
-    """The true classes of rows, `[n]`, and the probabilities that a model gives to each class, `[n, classes]`."""
+    """The true classes of rows, `[n]`, a model's probabilities, `[n, classes]`, and its predictions, `[n]`."""
 
     classes: NDArray[np.int64]
     probabilities: Array
+    predicted: NDArray[np.int64]
 
 
 def _classify(model: GenerativeModel, parts: Sequence[Batch], label: str | None) -> _Classified | None:
-    """Returns the true classes of the labelled rows, and the class probabilities that the model predicts for them.
+    """Returns the true classes of the labelled rows, and the model's probabilities and predictions for them.
 
     A row is used only if it has the label and at least one other variable. The result is None if there are no such
     rows, or if the model cannot predict this label.
@@ -240,10 +241,12 @@ def _classify(model: GenerativeModel, parts: Sequence[Batch], label: str | None)
         return None
     inputs = [part.restrict(Space(tuple(v for v in part.space if v.name != label))) for part in labelled]
     try:
-        probabilities = np.concatenate([model.class_probabilities(rows) for rows in inputs])
+        probabilities = [model.class_probabilities(rows) for rows in inputs]
     except SpaceError:  # the model was built without a label
         return None
-    return _Classified(np.concatenate([part[label] for part in labelled]), probabilities)
+    predicted = [predicted_classes(model, rows, shares) for rows, shares in zip(inputs, probabilities, strict=True)]
+    classes = np.concatenate([part[label] for part in labelled])
+    return _Classified(classes, np.concatenate(probabilities), np.concatenate(predicted))
 
 
 def _likelihood_gain(rows: Rows, played: Array, alone: Array) -> Gain | None:
@@ -263,17 +266,19 @@ def _likelihood_gain(rows: Rows, played: Array, alone: Array) -> Gain | None:
     return Gain(rows, "log_likelihood", first, second, _standard_error(differences), len(played))
 
 
-def _class_gains(rows: Rows, classes: NDArray[np.int64], played: Array, alone: Array) -> Iterator[Gain]:
-    """Yields the gains in classification metrics, given the class probabilities that both models predict.
+def _class_gains(rows: Rows, played: _Classified, alone: _Classified) -> Iterator[Gain]:
+    """Yields the gains in classification metrics, given how both models classify the same rows.
 
     The gain in AUC comes first, and only if there are two classes and both occur. The gain in accuracy is always
     yielded.
     """
-    if played.shape[1] == 2 and 0 < classes.sum() < len(classes):
-        (high, low), (high_alone, low_alone) = (auc_placements(log_odds(p), classes == 1) for p in (played, alone))
+    classes = played.classes
+    if played.probabilities.shape[1] == 2 and 0 < classes.sum() < len(classes):
+        high, low = auc_placements(log_odds(played.probabilities), classes == 1)
+        high_alone, low_alone = auc_placements(log_odds(alone.probabilities), classes == 1)
         error, rarest = _standard_error(high - high_alone, low - low_alone), min(len(high), len(low))
         yield Gain(rows, "auc", float(high.mean()), float(high_alone.mean()), error, len(classes), rarest)
-    right, right_alone = ((p.argmax(axis=1) == classes).astype(np.float64) for p in (played, alone))
+    right, right_alone = ((one.predicted == classes).astype(np.float64) for one in (played, alone))
     error = _standard_error(right - right_alone)
     yield Gain(rows, "accuracy", float(right.mean()), float(right_alone.mean()), error, len(classes))
 

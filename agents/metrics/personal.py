@@ -6,8 +6,8 @@ from typing import cast
 
 from ...games import Batch
 from ...games.personal import Personal
-from ..models.classifiers import SklearnClassifier
 from ..models.protocol import GenerativeModel, HasLogDensity, State
+from ..models.scikit_learn.classifier import SklearnClassifier
 from ..personal.building import personal_variables
 from ..personal.rows import rows_over
 from ..personal.training import train_personal
@@ -15,6 +15,10 @@ from ..player import Player
 from .baseline import BASELINE_OFF, NO_ROWS, Baseline, BaselineResult, compare_on_own_rows, gets_baseline
 from .gains import Gains
 from .scores import Scores, score_model, visible_variables
+
+FAILED = "the personal model failed:"
+FAILED_ALONE = "the personal model failed when trained alone:"
+"""The beginnings of the notes on failures."""
 
 _CHEAP_VALUES = 1_000_000
 """A scikit-learn classifier gets a baseline by default if the private rows hold at most this many values."""
@@ -68,7 +72,7 @@ def measure_personal(
             return PersonalResult(BaselineResult(Gains()), scores)
         state = model.state() if states else None
     except Exception as error:
-        return _noted(f"the personal model failed: {type(error).__name__}: {error}")
+        return _noted(f"{FAILED} {type(error).__name__}: {error}")
     if (obstacle := _obstacle(player, model, baseline, test)) is not None:
         return replace(_noted(obstacle), scores=scores, state=state)
     return PersonalResult(_compared_with_alone(player, model, state, test, label), scores, state)
@@ -103,7 +107,7 @@ def _compared_with_alone(
             return BaselineResult(gains, (state, alone.state()))
         return BaselineResult(gains)
     except Exception as error:
-        note = f"the personal model failed when trained alone: {type(error).__name__}: {error}"
+        note = f"{FAILED_ALONE} {type(error).__name__}: {error}"
         return BaselineResult(Gains(note=note))
 
 

@@ -17,6 +17,7 @@ from ..models.protocol import (
     HasClasses,
     HasLogDensity,
     ModelError,
+    predicted_classes,
 )
 from ..player import Player
 
@@ -102,6 +103,7 @@ def _score_on_rows(model: GenerativeModel, parts: Sequence[Batch], label: str, h
     total = max(1, sum(map(len, parts)))
     sizes = []
     truth = []
+    probabilities = []
     predictions = []
     densities = []
     for part in parts:
@@ -114,13 +116,14 @@ def _score_on_rows(model: GenerativeModel, parts: Sequence[Batch], label: str, h
         sizes.append(len(part))
         if has_label and isinstance(model, HasClasses) and own_label(model) in (None, label):
             truth.append(part[label])
-            predictions.append(model.class_probabilities(rows))
+            probabilities.append(model.class_probabilities(rows))
+            predictions.append(predicted_classes(model, rows, probabilities[-1]))
     if not sizes:
         return Scores()
     log_density = _pooled_mean(densities, sizes)
     if not predictions:
         return Scores(log_density=log_density)
-    return _classification_scores(np.concatenate(predictions), truth, log_density)
+    return _classification_scores(np.concatenate(probabilities), np.concatenate(predictions), truth, log_density)
 
 
 def _pooled_mean(means: Sequence[float | None], sizes: Sequence[int]) -> float | None:
@@ -131,13 +134,16 @@ def _pooled_mean(means: Sequence[float | None], sizes: Sequence[int]) -> float |
 
 
 def _classification_scores(
-    probabilities: NDArray[np.float64], truth: Sequence[NDArray[Any]], log_density: float | None
+    probabilities: NDArray[np.float64],
+    predicted: NDArray[Any],
+    truth: Sequence[NDArray[Any]],
+    log_density: float | None,
 ) -> Scores:
-    """Scores the class probabilities of all rows, `[n, classes]`, against the true classes of each part."""
+    """Scores the probabilities, `[n, classes]`, and the predictions, `[n]`, against the true classes of each part."""
     classes = np.concatenate(truth)
     with np.errstate(divide="ignore"):
         log_class = float(np.log(probabilities[np.arange(len(classes)), classes]).mean())
-    right = probabilities.argmax(axis=1) == classes
+    right = predicted == classes
     ends = np.cumsum([len(part) for part in truth])[:-1]
     by_part = tuple(float(part.mean()) for part in np.split(right, ends)) if len(truth) > 1 else ()
     auc = None

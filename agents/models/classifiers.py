@@ -1,4 +1,4 @@
-"""Classifiers that train on weighted sources and generate nothing: their input encoding, and scikit-learn's."""
+"""The input encoding of classifiers that train on weighted sources and generate nothing."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple, final
@@ -8,8 +8,7 @@ from numpy.typing import NDArray
 
 from ...games import Batch, Space, SpaceError, Variable
 from ...games.exchange.moments import Moments
-from .protocol import Array, Source, State, require_at_least
-from .sampling import allocate
+from .protocol import Array, Source, State
 
 _CHUNK = 4096
 """The number of rows that are converted at once, which bounds the size of temporary arrays."""
@@ -191,100 +190,3 @@ def _columns(variable: Variable, batch: Batch) -> Array:
 def not_trained() -> ValueError:
     """Returns the error for a classifier that is used before its first call of `learn`."""
     return ValueError("this classifier has not been trained yet; call learn or load first")
-
-
-@final
-class SklearnClassifier:
-    """Fits a clone of a scikit-learn classifier to weighted sources.
-
-    The weights are passed as `sample_weight`. If the classifier does not take them, or if there are more than `rows`
-    rows, the rows are resampled in proportion to their weights instead.
-
-    `state()` holds the training rows and the seed of the fit, and `load` repeats the fit. This needs no pickle, but
-    the state is as sensitive as the private rows.
-
-    Arguments:
-        estimator: the classifier. It is not changed. Each `random_state` that is None is set from the seed of the fit.
-        space: the variables, including the label. `Inputs` describes their encoding; images are flattened.
-        label: the name of the class variable.
-        rows: the largest number of rows in a fit.
-
-    Attributes:
-        estimator: the fitted classifier. It is None before the first fit, and if the rows had only one class.
-    """
-
-    def __init__(self, estimator: Any, space: Space, label: str | None, *, rows: int = 20_000) -> None:
-        from sklearn.base import clone  # imported late, so that players start without scikit-learn
-
-        require_at_least(1, rows=rows)
-        self.space, self.inputs, self._label = space, Inputs(space, label), label
-        self._template, self._rows = clone(estimator), rows
-        self.estimator: Any = None
-        self._training: dict[str, Any] | None = None
-
-    def check(self) -> None:
-        """Raises an error if scikit-learn rejects a parameter of the classifier."""
-        if hasattr(self._template, "_parameter_constraints"):
-            self._template._validate_params()
-
-    def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
-        """Fits a new classifier to the labelled rows of the sources."""
-        from sklearn.utils.validation import has_fit_parameter
-
-        inputs, classes, weights = self.inputs.fit(sources)
-        n = len(classes)
-        training: dict[str, Any] = {"inputs": inputs.reshape(n, -1), "classes": classes, "weights": weights * n}
-        if n > self._rows or not has_fit_parameter(self._template, "sample_weight"):
-            chosen = np.repeat(np.arange(n), allocate(weights.tolist(), min(n, self._rows), rng))
-            training = {"inputs": training["inputs"][chosen], "classes": classes[chosen], "weights": None}
-        self._fit({**training, "seed": int(rng.integers(2**31))})
-
-    def class_probabilities(self, batch: Batch) -> Array:
-        """Returns the probability of each class, `[n, classes]`. It is 0 for a class without training rows.
-
-        Without `predict_proba`, the result is the softmax of `decision_function`, or else the one-hot prediction.
-        """
-        if self._training is None:
-            raise not_trained()
-        seen, shares = np.unique(self._training["classes"]), np.zeros((len(batch), self.inputs.classes))
-        for start in range(0, len(batch), _CHUNK):
-            inputs = self.inputs.encode(batch.select(slice(start, start + _CHUNK)))
-            shares[start : start + _CHUNK, seen] = self._predict(inputs.reshape(len(inputs), -1), seen)
-        return shares
-
-    def state(self) -> State:
-        """Returns the training rows, which are read-only, and the seed of the last fit."""
-        return {"inputs": self.inputs.state(), "training": self._training and dict(self._training)}
-
-    def load(self, state: State) -> None:
-        """Restores the classifier by repeating the fit that `state()` describes."""
-        self.inputs.load(state["inputs"])
-        self.estimator = self._training = None
-        if state["training"] is not None:
-            self._fit(dict(state["training"]))
-
-    def _fit(self, training: dict[str, Any]) -> None:
-        from sklearn.base import clone
-
-        for array in (value for value in training.values() if isinstance(value, np.ndarray)):
-            array.flags.writeable = False
-        fitted = None
-        if len(np.unique(training["classes"])) > 1:  # many classifiers refuse a single class
-            fitted = clone(self._template)
-            unset = [name for name, value in fitted.get_params().items() if value is None]
-            fitted.set_params(**{name: training["seed"] for name in unset if name.endswith("random_state")})
-            weights = {} if training["weights"] is None else {"sample_weight": training["weights"].copy()}
-            fitted.fit(training["inputs"].copy(), training["classes"].copy(), **weights)
-        self.estimator, self._training = fitted, training
-
-    def _predict(self, inputs: NDArray[np.float32], seen: NDArray[np.int64]) -> Any:
-        if self.estimator is None:
-            return 1.0
-        if hasattr(self.estimator, "predict_proba"):
-            return self.estimator.predict_proba(inputs)
-        if hasattr(self.estimator, "decision_function"):
-            from scipy.special import softmax  # Every actor imports this file, and most need no SciPy.
-
-            margins = np.asarray(self.estimator.decision_function(inputs), np.float64)
-            return softmax(np.column_stack([np.zeros_like(margins), margins]) if margins.ndim == 1 else margins, axis=1)
-        return self.estimator.predict(inputs)[:, None] == seen

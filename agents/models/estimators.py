@@ -216,7 +216,7 @@ class SynthesizerModel(_Refitted):
         import pandas as pd  # imported late, as it takes half a second
 
         frame = pd.DataFrame({name: values.copy() for name, values in training.items()})
-        with _seeded(seed):
+        with seeded_globals(seed):
             fitted = self._make(frame) if _takes_rows(self._make) else self._make()
             fitted.fit(frame)
         return fitted
@@ -224,7 +224,7 @@ class SynthesizerModel(_Refitted):
     def _sample(self, n: int, rng: np.random.Generator) -> Batch:
         """Samples n rows from the synthesizer, and rounds and clips each value to the range of its variable."""
         seed = int(rng.integers(2**31))
-        with _seeded(seed):
+        with seeded_globals(seed):
             if hasattr(self._fitted, "_set_random_state"):  # SDV 1 has a seed of its own, the same after each fit
                 self._fitted._set_random_state(seed)
             frame = self._fitted.sample(n)
@@ -258,7 +258,7 @@ def _takes_rows(make: Callable[..., Any]) -> bool:
 
 
 @contextmanager
-def _seeded(seed: int) -> Iterator[None]:
+def seeded_globals(seed: int) -> Iterator[None]:
     """Seeds the global generators of Python, NumPy and torch inside the block, and restores them afterwards."""
     with ExitStack() as at_end:
         at_end.callback(random.setstate, random.getstate())

@@ -120,6 +120,15 @@ class HasClasses(Protocol):
         ...
 
 
+def predicted_classes(model: HasClasses, batch: Batch, probabilities: Array) -> NDArray[np.int64]:
+    """Returns the class that a model predicts for each row, `[n]`, given its `class_probabilities` of these rows.
+
+    It is the most probable class, unless the model wraps an estimator with a decision rule of its own.
+    """
+    decide = getattr(model, "_predicted_classes", None)
+    return np.asarray(probabilities.argmax(axis=1) if decide is None else decide(batch))
+
+
 @runtime_checkable
 class HasParameters(Protocol):
     """The optional protocol of models whose parameters can be averaged with those of models of the same shape.

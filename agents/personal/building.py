@@ -3,7 +3,7 @@
 import copy
 import inspect
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from contextlib import nullcontext
 from functools import partial
 from typing import Any, Protocol
@@ -11,13 +11,16 @@ from typing import Any, Protocol
 import numpy as np
 
 from ...games import Game, GameError, PlayerSpec, Space
+from ...games.data.tables.columns import Column
 from ...games.model_traits import ModelFactory, building_on_cpu
 from ...games.personal import ONLY_NETWORKS_CONTINUE, Personal, is_continual
 from ...games.player_spec import personal_label, row_spaces
 from ...topology import require_name
-from ..models.classifiers import Inputs, SklearnClassifier
+from ..models.classifiers import Inputs
 from ..models.exponential_family import ExponentialFamilyModel
 from ..models.protocol import HasClasses, HasCompletion, HasLogDensity, Source, State
+from ..models.scikit_learn.classifier import SklearnClassifier
+from ..models.scikit_learn.trial import try_fit
 
 _STEPS_PER_MOVE = 200
 """The default of the option `steps` with continual training."""
@@ -55,7 +58,7 @@ def personal_model_of(spec: PlayerSpec, seed: int) -> PersonalModel:
     """
     assert isinstance(spec.personal, Personal)
     if not spec.personal.like_generator:
-        return build_personal(spec.personal, *personal_variables(spec), seed)
+        return build_personal(spec.personal, *personal_variables(spec), seed, spec.columns)
     if spec.model is None:
         assert spec.family is not None
         return ExponentialFamilyModel(spec.family, smoothing=spec.smoothing)
@@ -63,13 +66,16 @@ def personal_model_of(spec: PlayerSpec, seed: int) -> PersonalModel:
     return model
 
 
-def build_personal(personal: Personal, space: Space, label: str | None, seed: int) -> PersonalModel:
+def build_personal(
+    personal: Personal, space: Space, label: str | None, seed: int, columns: Sequence[Column] = ()
+) -> PersonalModel:
     """Returns a new, untrained personal model. Networks and scikit-learn classifiers are wrapped.
 
     Arguments:
         personal: the specification.
         space, label: the variables and the class variable, as `personal_variables` returns them.
         seed: the seed of the initial weights.
+        columns: the columns of the user's table, which a scikit-learn classifier may get as a frame.
 
     Raises:
         ValueError: the model is of no supported kind, or does not fit the variables or the options.
@@ -97,9 +103,11 @@ def build_personal(personal: Personal, space: Space, label: str | None, seed: in
             if wrapper in (None, SklearnClassifier):
                 raise ValueError(f"it is {personal.name}, but {ONLY_NETWORKS_CONTINUE}")
             options.setdefault("steps", _STEPS_PER_MOVE)
+        if wrapper is SklearnClassifier:
+            options["columns"] = columns
         built: PersonalModel = model if wrapper is None else wrapper(model, space, label, **options)
     if seeding is not _seeding():  # The user's function imported torch, so its initial weights were not seeded.
-        return build_personal(personal, space, label, seed)
+        return build_personal(personal, space, label, seed, columns)
     return built
 
 
@@ -126,8 +134,12 @@ def has_personal(game: Game) -> bool:
 
 
 def require_personal(game: Game) -> None:
-    """Builds each distinct personal model of a game once, and raises `GameError` if it could not be trained."""
+    """Builds each distinct personal model of a game once, and raises `GameError` if it could not be trained.
+
+    Each distinct scikit-learn classifier is also fitted once, to a small sample.
+    """
     models: dict[tuple[Any, ...], PersonalModel] = {}
+    classifiers: dict[str, dict[Hashable, SklearnClassifier]] = {}
     for player, spec in game.specs.items():
         if not isinstance(personal := spec.personal, Personal):
             continue
@@ -137,11 +149,37 @@ def require_personal(game: Game) -> None:
             if (key := (id(kind), repr(personal.options), personal.training, space, label)) not in models:
                 with building_on_cpu():
                     models[key] = personal_model_of(spec, 0)
+                if isinstance(model := models[key], SklearnClassifier):
+                    classifiers.setdefault(repr(model), {})[player] = model  # Equal estimators share one trial.
             senders = [j for j, edge in game.graph.pred[player].items() if j != player and edge["alpha"] > 0]
             _require_trainable(models[key], spec, [game.edge_space(j, player) for j in senders], label)
         except Exception as error:
-            cause = str(error) if isinstance(error, ValueError) else f"{type(error).__name__}: {error}"
-            raise GameError(f"the personal model of player {player} cannot be used: {cause}") from error
+            raise _unusable(player, error) from error
+    for by_player in classifiers.values():
+        _require_fit(game, by_player)
+
+
+def _unusable(player: Hashable, error: Exception) -> GameError:
+    cause = str(error) if isinstance(error, ValueError) else f"{type(error).__name__}: {error}"
+    return GameError(f"the personal model of player {player} cannot be used: {cause}")
+
+
+def _require_fit(game: Game, classifiers: Mapping[Hashable, SklearnClassifier]) -> None:
+    """Raises `GameError` unless an estimator can be fitted for one of these players, whose variables differ."""
+    # Whether a game is played must not depend on rows under a privacy budget.
+    rows = {player: spec.parts for player, spec in game.specs.items() if spec.private is None}
+    everyone = [part for parts in rows.values() for part in parts]
+    errors = {}
+    for player, model in classifiers.items():
+        expected_rows = game.specs[player].rows + sum(game.specs[j].samples for j in game.graph.pred[player])
+        try:
+            try_fit(model, rows.get(player, ()), everyone, expected_rows)
+        except ValueError as error:
+            errors[player] = error
+        else:
+            return
+    player, first = next(iter(errors.items()))
+    raise _unusable(player, first) from first
 
 
 def _require_trainable(model: PersonalModel, spec: PlayerSpec, received: list[Space], label: str | None) -> None:

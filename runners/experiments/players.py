@@ -12,7 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...agents import HasClasses, Source
-from ...agents.models.protocol import UnsuitableDataError
+from ...agents.models.protocol import UnsuitableDataError, predicted_classes
 from ...agents.personal.building import PersonalModel, personal_model_of
 from ...games import Batch, Dataset, Exchange, Gossip, PlayerSpec, Privacy
 from ...games.data.reading_rules import DataRule
@@ -302,7 +302,7 @@ def _distilled(
     teachers = [_teacher(here, players, k, datasets[k], rows) for k, rows in zip(datasets, whole, strict=True)]
     distilled = []
     for k, rows in enumerate(whole):
-        labels = [t.class_probabilities(rows).argmax(1) for j, t in enumerate(teachers) if j != k]
+        labels = [predicted_classes(t, rows, t.class_probabilities(rows)) for j, t in enumerate(teachers) if j != k]
         copies = [rows.space.batch({**rows.arrays, label: classes}) for classes in labels]
         distilled.append(Batch.concatenate([rows, *copies]))
     return distilled
@@ -324,7 +324,8 @@ def _teacher(experiment: Experiment, players: Sequence[Hashable], k: int, datase
         calls = experiment.play.moves
     elif section is not None:
         (factory,) = model_factories(experiment, players, {k: dataset})
-        spec = with_personal(experiment, section, k, PlayerSpec(model=factory, data=rows), dataset)
+        spec = PlayerSpec(model=factory, data=rows, columns=dataset.columns)
+        spec = with_personal(experiment, section, k, spec, dataset)
         teacher = personal_model_of(spec, int(rng.integers(2**31)))
         calls = experiment.play.moves if section.training == "continual" or section.kind == SAME else 1
     else:

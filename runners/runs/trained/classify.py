@@ -11,6 +11,7 @@ from typing import Any
 import numpy as np
 
 from ....agents import HasClasses
+from ....agents.models.protocol import predicted_classes
 from ....games import Dataset, Space, Variable
 from ....games.data.classes import class_names
 from ....games.data.coding import Scale
@@ -69,8 +70,9 @@ def classify(
 
     Returns:
         A pandas frame with the probability of each class, which has one column per class name. Its index names each
-        file, or each row as `table.csv:1`. `frame.idxmax(axis=1)` gives the labels. `frame.attrs["model"]` is
-        `personal model` or `generator`.
+        file, or each row as `table.csv:1`. `frame.attrs["labels"]` lists the predicted labels. They equal
+        `frame.idxmax(axis=1)`, unless a scikit-learn classifier has another decision rule, such as a threshold.
+        `frame.attrs["model"]` is `personal model` or `generator`.
 
     Raises:
         UnknownNameError: the player or the variable is unknown.
@@ -196,21 +198,30 @@ def _probability_frame(model: Any, groups: Sequence[Rows], label: Variable, colu
     count = label.categories or 0
     words = class_names(columns, label)
     classes = list(map(str, range(count)) if isinstance(words, int) else words)
-    probabilities = np.concatenate([_probabilities(model, rows, count) for rows in groups])
+    results = [_classified(model, rows, count) for rows in groups]
+    probabilities = np.concatenate([shares for shares, _ in results])[:, : len(classes)]
+    predicted = np.concatenate([numbers for _, numbers in results])
+    # A label with a single name has a second class, which cannot be a result.
+    predicted = np.where(predicted < len(classes), predicted, probabilities.argmax(axis=1))
     index = [name for names, _ in groups for name in names]
-    return pd.DataFrame(probabilities[:, : len(classes)], index, classes)
+    frame = pd.DataFrame(probabilities, index, classes)
+    frame.attrs["labels"] = [classes[k] for k in predicted]
+    return frame
 
 
-def _probabilities(model: HasClasses, rows: Rows, classes: int) -> Any:
-    """Returns the class probabilities of rows, `[n, classes]`. Each row is classified by the variables that it has."""
+def _classified(model: HasClasses, rows: Rows, classes: int) -> tuple[Any, Any]:
+    """Returns the probabilities, `[n, classes]`, and the predictions, `[n]`, from the variables that each row has."""
     names, parts = rows
     batch, gaps = batch_with_gaps(parts)
     present = np.ones((len(batch), len(parts)), bool) if gaps is None else ~gaps
     if empty := [names[k] for k in np.flatnonzero(~present.any(axis=1))]:
         raise ValueError(f"{first_names(empty, 6)} has no value of {', '.join(batch.space.names)}; remove empty rows")
     probabilities = np.empty((len(batch), classes))
+    predicted = np.empty(len(batch), np.int64)
     for pattern in np.unique(present, axis=0):
         alike = np.flatnonzero((present == pattern).all(axis=1))
         space = Space(tuple(v for v, held in zip(batch.space, pattern, strict=True) if held))
-        probabilities[alike] = model.class_probabilities(batch.select(alike).restrict(space))
-    return probabilities
+        inputs = batch.select(alike).restrict(space)
+        probabilities[alike] = model.class_probabilities(inputs)
+        predicted[alike] = predicted_classes(model, inputs, probabilities[alike])
+    return probabilities, predicted

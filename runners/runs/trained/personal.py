@@ -28,6 +28,7 @@ def load_personal(run: Stored | Outcome, player: Hashable) -> Any:
     A generative model is returned as it is. A classifier is returned in a wrapper with `space` and
     `class_probabilities(batch)`, whose attribute `network` or `estimator` is the trained torch or scikit-learn object.
     A scikit-learn classifier is fitted again from its stored training rows and seed, because runs store no pickle.
+    Its `feature_names_in_` and `classes_` show whether it takes a frame, and which labels it predicts.
 
     Arguments:
         run: a `Run`, its directory, its URL, or the outcome of `play`. The module of a user's model must be trusted;

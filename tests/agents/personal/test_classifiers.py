@@ -12,9 +12,10 @@ from sklearn.svm import LinearSVC
 from torch import nn
 
 from nashgossip.agents import Source
-from nashgossip.agents.models.classifiers import Inputs, SklearnClassifier
+from nashgossip.agents.models.classifiers import Inputs
 from nashgossip.agents.models.neural.classification.classifier import TorchClassifier
 from nashgossip.agents.models.neural.classification.cnn import cnn
+from nashgossip.agents.models.scikit_learn.classifier import SklearnClassifier
 from nashgossip.games import Space, Variable
 
 LABEL = Variable("c", "categorical", categories=3)

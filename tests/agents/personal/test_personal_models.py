@@ -100,10 +100,12 @@ def test_no_message_or_random_stream_depends_on_personal_models(engine, settings
 def test_failed_training_is_reported_and_the_run_ends():
     class Failing(DummyClassifier):
         def fit(self, X, y):
-            raise RuntimeError("out of luck")
+            if len(y) > 200:  # The trial before play has fewer rows.
+                raise RuntimeError("out of luck")
+            return super().fit(X, y)
 
     outcome = played(game_with(Failing()))
-    assert "the personal model failed: RuntimeError: out of luck" in outcome.gain["note"]
+    assert re.search("the personal model failed: .*RuntimeError: out of luck", outcome.gain["note"])
     assert "No personal model was scored" in outcome.headline
 
 
@@ -139,7 +141,7 @@ def test_model_is_trained_once_unless_a_curve_is_wanted():
         fits.clear()
         outcome = played(game_with(Personal(Counting, curve=curve)), count=3, baseline=False)
         assert [one.scores[0] is not None for one in outcome.measurements] == scored
-        assert len(fits) == sum(scored)
+        assert len(fits) == 1 + sum(scored)  # The first is the trial before play.
 
 
 @pytest.mark.slow

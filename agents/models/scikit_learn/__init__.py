@@ -1,0 +1,1 @@
+"""The adapter that makes a scikit-learn classifier a personal model."""

@@ -37,6 +37,7 @@ many games, so they use `cheap`, which leaves out the second group.
 """
 
 NO_ROWS = "there are no held-out or test rows; set data.holdout, or give a very small player more rows"
+IS_COMMONS = "a commons does not train a model"
 BASELINE_OFF = "the baseline is off (play.baseline=false, data.pool, data.distil, or the split `whole`)"
 
 _REFITS = 10
@@ -190,7 +191,7 @@ def _obstacle(player: Player, baseline: Baseline, test: Batch | Sequence[Batch] 
     """Returns the reason why a player cannot be compared with its baseline, or None if it can be compared."""
     spec, name = player.spec, type(player.model).__name__
     if spec.commons:
-        return "a commons does not train a model"
+        return IS_COMMONS
     if test is None and not spec.holdout_parts:
         return NO_ROWS
     if baseline is False:

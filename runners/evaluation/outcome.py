@@ -32,6 +32,7 @@ from .quality.gain_summary import (
     summarise_gains,
     verdict_phrase,
 )
+from .quality.missing_scores import missing_scores
 from .quality.personal_summary import personal_sentence
 from .quality.table_quality import TableQuality, table_quality
 from .shares import Share, weights_frame
@@ -142,7 +143,8 @@ class Outcome:
         """A short summary of how the run ended, and of which players gained or lost over training alone."""
         personal = personal_sentence(examined_players(self), generators=not self.diagnosis.by_quality)
         unlabelled = accuracy_sentence(examined_players(self))
-        return " ".join(filter(None, (ending_sentence(self), personal, unlabelled, gain_headline(self.gain))))
+        missing = missing_scores(examined_players(self))
+        return " ".join(filter(None, (ending_sentence(self), personal, missing, unlabelled, gain_headline(self.gain))))
 
     def figures(self) -> dict[str, Any]:
         """Returns the metrics of the run by name, as listed in `RUN_COLUMNS`.

@@ -3,17 +3,19 @@
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+from ....agents.metrics.personal import FAILED_ALONE
 from ...evaluation.columns import examined_players, outcome_rows
 from ...evaluation.outcome import Outcome
 from ...evaluation.quality.examiner import Measurement
 from ...evaluation.quality.gain_summary import gain_headline
+from ...evaluation.quality.missing_scores import missing_sentence
 from ...evaluation.quality.personal_summary import NONE_SCORED
 from ...evaluation.quality.player_scores import PlayerScore, final_scores, measured_scores
 from ...runs.driver_scores import read_scores
 from ...runs.records import MOST_PLAYERS
 from ...runs.results import agreement_with_theory
 from ...runs.run import Run
-from .comparisons import main_comparisons
+from .comparisons import MetricComparison, main_comparisons
 from .content import Answer
 from .facts import final_facts, interim_facts
 
@@ -24,10 +26,12 @@ def answer_of_run(run: Run) -> Answer:
         return _interim_answer(run)
     scores = _counted_scores(run.players or (), run.measurements, read_scores(run))
     totals = {**run.summary, "undelivered": _undelivered(run)}
+    comparisons = main_comparisons(scores, run.experiment.cares_about)
     return Answer(
-        main_comparisons(scores, run.experiment.cares_about),
+        comparisons,
         _status(run.headline, run.summary["gain"], scores),
         final_facts(totals, (run.diagnosis or {}).get("theory"), run.clock, _counted(run.players or ())),
+        _missing(comparisons, scores, run.players or (), run.summary["gain"]),
     )
 
 
@@ -36,10 +40,12 @@ def answer_of_outcome(outcome: Outcome, driver_scores: Iterable[PlayerScore] = (
     players = outcome_rows(examined_players(outcome)[:MOST_PLAYERS])
     scores = _counted_scores(players, outcome.measurements, driver_scores)
     totals = {**outcome.summary(), "undelivered": outcome.last.undelivered}
+    comparisons = main_comparisons(scores, outcome.cares_about)
     return Answer(
-        main_comparisons(scores, outcome.cares_about),
+        comparisons,
         _status(outcome.headline, outcome.gain, scores),
         final_facts(totals, agreement_with_theory(outcome), outcome.clock, _counted(players)),
+        _missing(comparisons, scores, players, outcome.gain),
     )
 
 
@@ -76,6 +82,26 @@ def _counted_scores(
 def _counted(players: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
     """Returns the honest players that are present at the end."""
     return [one for one in players if one["conduct"] is None and one["present"] is not False]
+
+
+def _missing(
+    comparisons: Sequence[MetricComparison],
+    scores: Sequence[PlayerScore],
+    players: Sequence[Mapping[str, Any]],
+    gain: Mapping[str, Any],
+) -> str:
+    """Names the players that have a personal model or any score, but lack a score of the first comparison."""
+    if not comparisons:
+        return ""
+    first = comparisons[0]
+    scored = {score.player for score in scores}
+    expected = [one["player"] for one in _counted(players) if one.get("personal_model") or one["player"] in scored]
+    relevant = [score for score in scores if (score.rows, score.metric) == (first.rows, first.metric)]
+    played = {score.player for score in relevant if score.training == "played"}
+    alone = {score.player for score in relevant if score.training == "alone"}
+    was_trained_alone = bool(alone) or FAILED_ALONE in (gain["note"] or "")
+    without_alone = [name for name in expected if was_trained_alone and name in played and name not in alone]
+    return missing_sentence([name for name in expected if name not in played], without_alone)
 
 
 def _first_scores(measurements: Sequence[Measurement]) -> Iterable[PlayerScore]:

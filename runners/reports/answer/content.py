@@ -30,11 +30,13 @@ class Answer:
         comparisons: the game against its baselines, the most important first. It is empty if nothing was scored.
         status: sentences on how the run ended, or on its progress.
         facts: short texts by title, such as `cost` and `theory`.
+        missing: sentences on the players that the first comparison leaves out, or that it cannot compare.
     """
 
     comparisons: Sequence[MetricComparison]
     status: str
     facts: Mapping[str, str]
+    missing: str = ""
 
     @property
     def lead(self) -> str:
@@ -46,7 +48,7 @@ class Answer:
             return self.status
         first = self.comparisons[0]
         rows = ROWS[first.rows].replace("their", "the players'")
-        sentence = f"Mean {first.name} on {rows}: {_result_phrase(first)}."
+        sentence = f"Mean {first.name} on {rows}: {_result_phrase(first)}. {self.missing}".strip()
         for other in self.comparisons[1:]:
             if other.metric == "auc" and _adds_verdict(other, first):
                 return f"{sentence} By AUC, however: {_result_phrase(other)}."
@@ -57,7 +59,7 @@ class Answer:
         """The texts below the table, by title."""
         if not self.comparisons:
             return dict(self.facts)
-        return {**self.facts, "status": self.status}
+        return {**self.facts, "status": self.status.replace(f" {self.missing}", "") if self.missing else self.status}
 
     @property
     def columns(self) -> dict[str, list[str]]:

@@ -1,0 +1,52 @@
+"""The statement of which players have no score, and are therefore missing from the means of a run."""
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+from ....agents.metrics.baseline import IS_COMMONS
+from ....agents.metrics.personal import FAILED, FAILED_ALONE
+from ....topology.graph import names_of
+from .honest_scores import honest
+
+if TYPE_CHECKING:
+    from ..player_outcome import PlayerOutcome
+
+
+def missing_sentence(without_score: Sequence[str], without_alone: Sequence[str]) -> str:
+    """Names the players without any score, and those without one for training alone. It is empty if there are none.
+
+    >>> missing_sentence(["a"], ["b", "c"])
+    'Player a has no score. Players b, c have no score for training alone.'
+    """
+    sentences = []
+    for names, what in ((without_score, "no score"), (without_alone, "no score for training alone")):
+        if names:
+            verb = "has" if len(names) == 1 else "have"
+            sentences.append(f"P{names_of(names)[1:]} {verb} {what}.")
+    return " ".join(sentences)
+
+
+def missing_scores(players: Sequence["PlayerOutcome"]) -> str:
+    """Returns the `missing_sentence` of a run. A score is missing if its training failed, or if others have it."""
+    has_personal = any(player.personal is not None for player in players)
+    expected = [p for p in honest(players) if p.present and _note(p) != IS_COMMONS and (p.personal or not has_personal)]
+    any_scored = any(_is_compared(player) or player.scores is not None for player in expected)
+    any_compared = any(map(_is_compared, expected))
+    without_score = []
+    without_alone = []
+    for player in expected:
+        if _is_compared(player):
+            continue
+        if _note(player).startswith(FAILED_ALONE) or (any_compared and player.scores is not None):
+            without_alone.append(str(player.player))
+        elif _note(player).startswith(FAILED) or (any_scored and player.scores is None):
+            without_score.append(str(player.player))
+    return missing_sentence(without_score, without_alone)
+
+
+def _is_compared(player: "PlayerOutcome") -> bool:
+    return player.gains is not None and bool(player.gains.measured)
+
+
+def _note(player: "PlayerOutcome") -> str:
+    return "" if player.gains is None else player.gains.note or ""

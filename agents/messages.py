@@ -14,6 +14,7 @@ from ..games import Batch, BatchError, Space
 from ..games.exchange.arrays import OpenSpace
 from ..games.messages.balanced import ClassWeights
 from ..games.messages.encoding import Encoding, has_byte_values, pack_rows, packed_bytes, unpack_rows
+from ..games.space import is_immutable
 from .saved_rows import ByteRows
 
 _MADE = object()
@@ -75,6 +76,8 @@ class Message:
     @staticmethod
     def received(sender: Hashable, sequence: int, content: Mapping[str, Any]) -> "Message":
         """Creates a message from unvalidated data, which `Player.receive` will validate."""
+        if type(content) is dict:  # Any other mapping cannot be trusted to be readable.
+            content = {name: _owned(values) for name, values in content.items()}
         return Message(sender, sequence, content, _MADE)
 
     def wire(self) -> tuple[Hashable, int, dict[str, NDArray[Any]]]:
@@ -100,8 +103,9 @@ class Message:
     def from_state(sender: Hashable, state: Sequence[Any]) -> "Message":
         """Restores a message from its `state()`."""
         sequence, arrays, *packed = state
-        arrays, weights = _without_weights(arrays)
-        return Message(sender, sequence, arrays, _MADE, _Compact(packed=packed[0]) if packed else None, weights)
+        arrays, weights = _without_weights({name: _owned(values) for name, values in arrays.items()})
+        compact = _Compact(packed=_owned(packed[0])) if packed else None
+        return Message(sender, sequence, arrays, _MADE, compact, weights)
 
     def checked(self, space: Space, max_rows: int) -> Batch:
         """Validates the message and returns its rows.
@@ -187,8 +191,7 @@ class _Compact:
         if self._byte_rows is None and self._encoding == "compact-8":
             self._byte_rows = ByteRows(rows)
         elif self._byte_rows is None and self._packed is not None and has_byte_values(self._packed):
-            # A copy, because a received array would keep its place in Ray's object store while it is in a mailbox.
-            self._byte_rows = ByteRows(rows, np.frombuffer(self._packed.tobytes(), np.uint8))
+            self._byte_rows = ByteRows(rows, self._packed)
         return self._byte_rows
 
     def payload(self, rows: Any) -> NDArray[np.uint8]:
@@ -200,6 +203,19 @@ class _Compact:
         if self._size is None:
             self._size = packed_bytes(rows, self._encoding)
         return self._size
+
+
+def _owned(values: Any) -> Any:
+    """Returns a received array in read-only memory of this process, which validation need not copy again.
+
+    Ray delivers views of its object store, and cannot free an object while a mailbox or a queue holds a view of it.
+    These views are contiguous. Other values are left to validation, as a copy of a broadcast array could have any size.
+    """
+    if type(values) is not np.ndarray or not values.flags.forc or is_immutable(values):
+        return values
+    copy = values.copy()
+    copy.flags.writeable = False
+    return copy
 
 
 def _named_arrays(content: Batch | Mapping[str, Any], space: OpenSpace) -> Batch:

@@ -180,14 +180,17 @@ class Variable:
                 checked = array.astype(self.dtype, order="C", copy=False)
         if self.kind == "real" and array.dtype.itemsize > 8 and not np.isfinite(checked).all():
             raise BatchError("finite", f"variable {self.name!r} holds a number beyond the range of float64")
-        if checked is array and not _immutable(array):
+        if checked is array and not is_immutable(array):
             checked = array.copy()
         checked.flags.writeable = False
         return checked
 
 
-def _immutable(array: NDArray[Any]) -> bool:
-    """Returns whether an array is read-only, and so is every array that it is a view of."""
+def is_immutable(array: NDArray[Any]) -> bool:
+    """Returns whether an array is read-only, and so is every array that it is a view of.
+
+    An array in the memory of another object, such as a buffer, does not count.
+    """
     base: Any = array
     while isinstance(base, np.ndarray):
         if base.flags.writeable:

@@ -125,7 +125,7 @@ def _load(path: Path) -> Any:
     with path.open("rb") as file:
         file.readline()
         pickled_definitions = pickle.load(file)
-        definitions = _OWN_DEFINITIONS.get(path) or pickle.loads(pickled_definitions)
+        definitions = _OWN_DEFINITIONS.get(path) or _Unpickler(io.BytesIO(pickled_definitions), []).load()
         return _Unpickler(file, definitions).load()
 
 
@@ -147,7 +147,11 @@ class _Pickler(pickle.Pickler):
 
 @final
 class _Unpickler(pickle.Unpickler):
-    """Reads what `_Pickler` wrote."""
+    """Reads what `_Pickler` wrote, and replaces the torch devices that this process lacks by the CPU.
+
+    Devices are not replaced when saving, because `Module.to` moves only parameters and buffers. A network that holds
+    other tensors or a `torch.device` would then fail on the GPU for which it was written.
+    """
 
     def __init__(self, file: IO[bytes], definitions: list[Any]) -> None:
         super().__init__(file)
@@ -155,3 +159,10 @@ class _Unpickler(pickle.Unpickler):
 
     def persistent_load(self, position: Any) -> Any:
         return self._definitions[position]
+
+    def find_class(self, module: str, name: str) -> Any:
+        if (module, name) not in (("torch", "device"), ("torch.storage", "_load_from_bytes")):
+            return super().find_class(module, name)
+        from ...agents.models.neural.devices import device_or_cpu, load_storage
+
+        return device_or_cpu if name == "device" else load_storage

@@ -1,7 +1,9 @@
 """The devices on which networks can compute in this process."""
 
+import io
 import os
 from pathlib import Path
+from typing import Any
 
 import torch
 
@@ -36,6 +38,26 @@ def is_present(name: str) -> bool:
     except ValueError:
         return False
     return True
+
+
+def device_or_cpu(*arguments: Any) -> torch.device:
+    """Returns `torch.device(*arguments)`, or the CPU if this process lacks that device."""
+    device = torch.device(*arguments)
+    try:
+        torch.empty(0, device=device)
+    except (RuntimeError, AssertionError, ImportError):
+        return torch.device("cpu")
+    return device
+
+
+def load_storage(pickled: bytes) -> Any:
+    """Restores the memory of a pickled tensor on its device, or on the CPU if this process lacks that device."""
+
+    def place(storage: Any, location: str) -> Any:
+        device = str(device_or_cpu(location))
+        return torch.serialization.default_restore_location(storage, device)  # type: ignore[no-untyped-call]
+
+    return torch.load(io.BytesIO(pickled), map_location=place, weights_only=False)
 
 
 def usable_gpus() -> int:

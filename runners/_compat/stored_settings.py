@@ -11,6 +11,7 @@ from ...topology._support.json_text import load_json
 from ..experiments.experiment import Experiment, ExperimentError
 from ..experiments.files.inputs import Search, locate
 from ..experiments.sections.data.keys import PLAYER_KEYS
+from ..storage.directory import format_of
 from ..storage.paths import RunPath
 
 _SINCE_4 = "folder_parts matched_classes matched_scales bounds_in_file_units listed_variables"
@@ -20,6 +21,21 @@ def as_run_was_stored(content: dict[str, Any], directory: RunPath) -> dict[str, 
     """Returns the mapping of a run's experiment, with the settings that were the defaults when the run was stored."""
     content = with_stored_split(_with_columns(content, directory / "columns.json"))
     return _with_stored_noise(with_stored_roles(with_stored_variables(content)))
+
+
+def files_of_command(directory: RunPath) -> list[str]:
+    """Returns the definition and the modules that the command of a run or study names, as relative paths.
+
+    Before format 7, `inputs.json` did not list these files.
+    """
+    if (format_of(directory) or 0) >= 7:
+        return []
+    try:
+        command = " ".join(load_json(directory / "about.json", dict).get("command", ()))
+    except (ValueError, TypeError):  # Damage is reported where the whole file is read.
+        return []
+    modules = re.findall(r"--trust[= ](\S+)", command)
+    return [*re.findall(r"\S+\.ya?ml\b", command), *(f"{module.replace('.', '/')}.py" for module in modules)]
 
 
 def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:

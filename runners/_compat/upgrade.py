@@ -10,12 +10,15 @@ import numpy as np
 import pyarrow.parquet as pq
 from numpy.typing import NDArray
 
+from ...topology._support.json_text import load_json
+from ..experiments.drafting.file_kinds import names_data
 from ..experiments.files.loading import dump_experiment, load_experiment
 from ..runs.records import unrecorded_moves
+from ..runs.requests import Request, requests_in
 from ..storage.atomic import whole_file, write_whole
 from ..storage.checkpoints import CheckpointError, CheckpointStore, stores_in
 from ..storage.credentials import without_credentials
-from ..storage.directory import FORMAT, format_of, write_format
+from ..storage.directory import FORMAT, format_of, write_format, write_requests
 
 _PARTS = {"run": "run", "players": "players", "measurements": "looks", "shares": "shares"}
 """A mapping from the current name of each record table to its name in format 1."""
@@ -35,6 +38,8 @@ def upgrade_run(run: Path) -> list[str]:
         Sentences that describe what the earlier version did not record.
     """
     if (stored := format_of(run)) is not None:
+        if stored == 6:
+            _upgrade_requests(run)
         if stored < FORMAT:
             write_format(run)
         return []
@@ -43,6 +48,19 @@ def upgrade_run(run: Path) -> list[str]:
     notes = _upgrade_format_1(run) if first else []
     write_format(run)
     return notes
+
+
+def _upgrade_requests(run: Path) -> None:
+    """Recovers the requests of a run in format 6 from the command that began it."""
+    about = load_json(run / "about.json", dict)
+    command = [str(argument) for argument in about.get("command", ())]
+    if command[:2] not in (["nashgossip", "run"], ["runners", "run"]):
+        return
+    requests = {Request.PLOTS, *requests_in(about)}
+    requests.update(request for request in (Request.POOLED, Request.DETAILS) if f"--{request}" in command)
+    if any(map(names_data, command[2:3])):
+        requests.add(Request.REPORT)
+    write_requests(run, requests)
 
 
 def _upgrade_format_1(run: Path) -> list[str]:

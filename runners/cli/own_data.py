@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from ..experiments.drafting.draft import Draft, draft_experiment
+from ..experiments.files.input_record import record_unchecked
 from ..runs.run import Run
 from ..storage.paths import run_path
 from .terminal import Terminal
@@ -21,19 +22,13 @@ def announce_draft(path: str, settings: Sequence[str], out: str | None, term: Te
     return draft
 
 
-def save_draft(draft: Draft, term: Terminal) -> None:
-    """Writes the experiment file to the working directory."""
+def save_draft(draft: Draft, run: Run, term: Terminal) -> None:
+    """Writes the experiment file of a run to the working directory."""
     try:
         file = draft.save(Path())
     except OSError as error:  # With --out, a run needs no writable working directory.
         term.say(f"warning: no experiment file was written ({error.strerror}); the run keeps all settings", "yellow")
     else:
+        with term.request():
+            record_unchecked(run.folder, [str(file.absolute())])
         term.say(f"experiment file: edit {file}, and play it with: nashgossip run {shlex.quote(str(file))}")
-
-
-def end_with_report(run: Run, term: Terminal) -> None:
-    """Writes the report of a finished run."""
-    from ..exports.report import write_report  # Other runs do not need these slow imports.
-
-    with term.request():
-        term.say(f"report: {write_report(run.path)}")

@@ -3,12 +3,13 @@
 import contextlib
 import logging
 import os
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import typer
 
+from .options import overrides
 from .terminal import INTERRUPTED, Terminal
 
 if TYPE_CHECKING:
@@ -16,8 +17,10 @@ if TYPE_CHECKING:
     from ..experiments.experiment import Experiment
     from ..experiments.prepare import Prepared
     from ..reports.answer.content import Answer
+    from ..runs.requests import Request
     from ..runs.run import Run
     from ..runs.session import Session
+    from ..storage.paths import RunPath
 
 
 def prepare_run(stack: contextlib.ExitStack, plan: "Experiment", out: str | None = None) -> "Prepared":
@@ -41,9 +44,8 @@ def play_run(
     resumed: bool = False,
     changed: bool = False,
     details: bool = False,
-    pooled: bool = False,
 ) -> None:
-    """Plays an experiment to its end, and prints the results.
+    """Plays an experiment to its end, fulfils the requests of its run, and prints the results.
 
     If the run fails or is interrupted, the program exits with a message on how to resume the run.
 
@@ -51,17 +53,14 @@ def play_run(
         directory: the run directory, which this process has locked.
         resumed: whether the run continues from its latest checkpoint.
         changed: whether the settings differ from the stored settings, for example because the run is extended.
-        details, pooled: the options `--details` and `--pooled`.
+        details: whether to print the results in full, even if the run has no such request.
     """
     from ...agents.garbage import space_out_collections
     from ...games import Game
-    from ..runs.driver_scores import require_pooling
     from ..runs.progress import ProgressDisplay
+    from ..runs.requests import Request, requests_in
     from ..runs.session import Session
 
-    if pooled:
-        with term.request():
-            require_pooling(ready)
     if isinstance(ready.game, Game):
         space_out_collections(len(ready.game.specs))
     with ProgressDisplay(term.console) as progress:
@@ -70,13 +69,102 @@ def play_run(
             with term.request():
                 session.restore(changed=changed)
         outcome = _play_or_exit(session, directory, term)
-    if pooled:
-        add_pooled(outcome, ready, directory, term)
-    show_run(outcome, ready, directory, term, incomplete=directory._incomplete, details=details)
+    requests = requests_in(directory.about)
+    if details:
+        requests |= {Request.DETAILS}
+    _finish_run(outcome, ready, directory, term, requests)
 
 
-def add_pooled(outcome: "Outcome", ready: "Prepared", directory: "Run", term: Terminal) -> None:
-    """Adds the pooled result to a finished run. A failure is only a warning, because the game has its results."""
+def conclude_run(
+    stack: contextlib.ExitStack,
+    directory: "Run",
+    term: Terminal,
+    *,
+    address: str | None,
+    details: bool,
+    pooled: bool = False,
+) -> None:
+    """Rebuilds the outcome of a played and locked run from its records, fulfils its requests, and prints the results.
+
+    The keyword arguments are the options of `nashgossip conclude`.
+    """
+    from ..experiments.files.loading import load_stored
+    from ..runs.driver_scores import read_scores, require_pooling
+    from ..runs.progress import ProgressDisplay
+    from ..runs.requests import Request, requests_in
+    from ..runs.session import Session
+    from ..runs.writer import RunWriter
+
+    with term.request():
+        changes = overrides(["observe={}"], {"cluster.address": address})  # no trackers
+        ready = prepare_run(stack, load_stored(directory.folder, changes, to_play=True))
+        if pooled:
+            require_pooling(ready)
+        with ProgressDisplay(term.console) as progress:
+            outcome = Session(ready, directory, progress).conclude()
+        if pooled:
+            RunWriter(directory).add_request(Request.POOLED)
+        requests = requests_in(directory.about) - {Request.DETAILS}
+        if not pooled and any(score.training == "pooled" for score in read_scores(directory)):
+            requests -= {Request.POOLED}
+    if details:
+        requests |= {Request.DETAILS}
+    _finish_run(outcome, ready, directory, term, requests, rebuilt=True)
+
+
+def _finish_run(
+    outcome: "Outcome",
+    ready: "Prepared",
+    directory: "Run",
+    term: Terminal,
+    requests: Collection["Request"],
+    *,
+    rebuilt: bool = False,
+) -> None:
+    """Fulfils the requests of a played run, and prints its results. The program then fails if a file was refused.
+
+    An outcome that was `rebuilt` from the records lacks the spent privacy budget, so the answer then comes from the
+    stored results.
+    """
+    from ..runs.requests import Request
+    from ..runs.writer import RunWriter
+
+    written = directory.ended
+    report = None
+    try:
+        # The plots come first, because an outcome that is rebuilt after a stop has no samples to draw.
+        pictures, accepted = _draw(outcome, directory, term)
+        written &= accepted
+        if Request.POOLED in requests:
+            written &= _add_pooled(outcome, ready, directory, term)
+        if Request.REPORT in requests and written:
+            report, written = _write_report(directory, term)
+    except KeyboardInterrupt:
+        term.fail(f"interrupted{_how_to_resume(directory)}", INTERRUPTED)
+    with term.request():
+        if written:
+            RunWriter(directory).mark_fulfilled()
+            RunWriter(directory).save()
+        answer = _answer(outcome, directory, rebuilt=rebuilt)
+
+    details = Request.DETAILS in requests
+    closing = _closing_lines(ready, directory, pictures, details=details)
+    _print_results(outcome, answer, term, closing, details=details)
+    if directory._incomplete and not rebuilt:
+        term.fail(f"not all results are stored; free disk space, then run: {_resume_command(directory)}", 1)
+    for line in closing:
+        term.say(line)
+    if report is not None:
+        term.say(f"report: {report}")
+    if not written:
+        term.fail(f"free disk space, then run: nashgossip conclude {directory.path}", 1)
+
+
+def _add_pooled(outcome: "Outcome", ready: "Prepared", directory: "Run", term: Terminal) -> bool:
+    """Adds the pooled result, and returns False if the storage refused it.
+
+    Any other failure is only a warning, because the game has its results.
+    """
     from ..runs.driver_scores import keep_pooled_scores
 
     term.say("training one model on the rows of all players")
@@ -84,43 +172,31 @@ def add_pooled(outcome: "Outcome", ready: "Prepared", directory: "Run", term: Te
         keep_pooled_scores(directory, ready, outcome)
     except Exception as error:
         term.say(f"no pooled result: {type(error).__name__}: {error}", "yellow")
+        return not isinstance(error, OSError)
+    return True
 
 
-def show_run(
-    outcome: "Outcome",
-    ready: "Prepared",
-    directory: "Run",
-    term: Terminal,
-    *,
-    incomplete: bool = False,
-    rebuilt: bool = False,
-    details: bool = False,
-) -> None:
-    """Writes the plots of a run, and prints its results. The program then fails if the storage refused a file.
-
-    `incomplete` is whether it refused one at the end of play. An outcome that was `rebuilt` from the records lacks
-    the spent privacy budget, so the answer then comes from the stored results.
-    """
+def _draw(outcome: "Outcome", directory: "Run", term: Terminal) -> tuple[Sequence[Any], bool]:
+    """Writes the plots, and returns their paths and whether the storage accepted them."""
     from ..reports.figures import draw_run
 
-    pictures: Sequence[Any] = ()
-    written = directory.ended
     try:
-        pictures = draw_run(outcome, directory.path)
+        return draw_run(outcome, directory.path), True
     except Exception as error:  # A plot that cannot be drawn is only a warning.
-        if isinstance(error, OSError):
-            written = False
         term.say(f"no figure: {type(error).__name__}: {error}", "yellow")
-    closing = _closing_lines(ready, directory, pictures, details=details)
-    with term.request():
-        answer = _answer(outcome, directory, rebuilt=rebuilt)
-    _print_results(outcome, answer, term, closing, details=details)
-    if incomplete:
-        term.fail(f"not all results are stored; free disk space, then run: {_resume_command(directory)}", 1)
-    for line in closing:
-        term.say(line)
-    if not written:
-        term.fail(f"free disk space, then run: nashgossip conclude {directory.path}", 1)
+        return (), not isinstance(error, OSError)
+
+
+def _write_report(directory: "Run", term: Terminal) -> tuple["RunPath | None", bool]:
+    """Writes the report, and returns its path and whether the storage accepted it."""
+    from ..exports.report import write_report  # Other runs do not need these slow imports.
+    from ..runs.directory import RunDirectoryError
+
+    try:
+        return write_report(directory.path), True
+    except Exception as error:  # The results must still be printed.
+        term.say(f"no report: {type(error).__name__}: {error}", "yellow")
+        return None, not isinstance(error, OSError | RunDirectoryError)
 
 
 def _closing_lines(ready: "Prepared", directory: "Run", pictures: Sequence[Any], *, details: bool) -> list[str]:

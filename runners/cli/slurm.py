@@ -155,7 +155,8 @@ def _kept(options: Mapping[str, Any]) -> list[str]:
     The directory of a run or study does not store these options.
     """
     jobs = [] if options.get("jobs") is None else ["--jobs", str(options["jobs"])]
-    return [*jobs, *(f"--trust={module}" for module in trusted()), *(["--json"] if options["as_json"] else [])]
+    versus = [f"--versus={setting}" for setting in options.get("versus") or ()]
+    return [*jobs, *versus, *(f"--trust={module}" for module in trusted()), *(["--json"] if options["as_json"] else [])]
 
 
 def _unused(name: str) -> Path:

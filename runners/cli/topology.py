@@ -23,6 +23,7 @@ from ..evaluation.reference.prediction import predict_as_played
 from ..experiments.conditions import require_game
 from ..experiments.experiment import Experiment, ExperimentError, inputs_of
 from ..experiments.files.loading import load_experiment
+from ..experiments.files.overwriting import check_outputs
 from ..experiments.prepare import Prepared, prepare, reading
 from ..experiments.sections.changes.recurring import shown_graph
 from ..experiments.sections.topology.graph import graph_notes, graph_with_alpha, topology_graph
@@ -207,6 +208,7 @@ def _output_file(plan: Experiment, out: Path | None) -> Path:
         raise ExperimentError(
             f"cannot write {file}, expected a file ending in .graphml in an existing folder; change --out"
         )
+    check_outputs([file], inputs=inputs_of(plan).paths)
     return file
 
 

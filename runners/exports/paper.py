@@ -6,6 +6,7 @@ from typing import Any
 from ..engines.clocks import Axis
 from ..evaluation.columns import PLAYER_COLUMNS
 from ..evaluation.pictures import Picture
+from ..experiments.files.overwriting import check_outputs
 from ..reports.figures import save_figure
 from ..reports.plots.curves import draw_convergence, draw_measurements
 from ..reports.plots.gains import draw_gains
@@ -35,6 +36,8 @@ from .source import run_or_study
 
 _MOST_PLAYERS = 50
 """The maximum number of players in a LaTeX table. More do not fit on a page."""
+
+_FIGURE_KINDS = ("pdf", "svg", "png")
 
 _LATEX_NOTES = {
     "points": "Needs booktabs. Each row is a setting, with means +- standard errors over seeds. See also points.csv.",
@@ -67,18 +70,26 @@ def save_for_paper(source: Stored, folder: RunPath | str, *, axis: Axis | None =
         The paths of the written files.
 
     Raises:
-        ValueError: `source` is not the directory of a run or a study.
+        ValueError: `source` is not the directory of a run or a study, or a file would replace one of its inputs.
+            Nothing is written then.
     """
     found = run_or_study(source)
     figures, tables = _of_run(found, axis) if isinstance(found, Run) else _of_study(along_axis(found, axis))
     where, written = run_path(folder), list[RunPath]()
+    drawn = {name: figure for name, figure in figures.items() if figure is not None}
+    has_captions = isinstance(found, Study) and bool(drawn)
+    names = [f"{name}.{kind}" for name in drawn for kind in _FIGURE_KINDS]
+    names += [f"{name}.{kind}" for name in tables for kind in ("csv", "tex")]
+    if has_captions:
+        names.append("captions.txt")
+    check_outputs([where / name for name in names], found.path)
+
     where.mkdir(parents=True, exist_ok=True)
-    for name, figure in figures.items():
-        if figure is not None:
-            fit_for_print(figure)
-            written += save_figure(figure, where, name, ["pdf", "svg", "png"], dpi=300)
-    if isinstance(found, Study) and written:
-        captions = [f"{name}: {figure.axes[0].get_label()}\n" for name, figure in figures.items() if figure is not None]
+    for name, figure in drawn.items():
+        fit_for_print(figure)
+        written += save_figure(figure, where, name, _FIGURE_KINDS, dpi=300)
+    if has_captions:
+        captions = [f"{name}: {figure.axes[0].get_label()}\n" for name, figure in drawn.items()]
         written.append(where / "captions.txt")
         write_whole(written[-1], "".join(captions).encode("utf-8", "replace"))
     for name, (everything, excerpt) in tables.items():

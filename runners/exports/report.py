@@ -27,7 +27,7 @@ def write_report(run: Stored | Outcome, out: RunPath | str | None = None, *, axi
 
     Raises:
         TypeError: an `Outcome` is given without `out`.
-        ValueError: the run or study does not have this axis.
+        ValueError: the run or study does not have this axis, or `out` is one of its inputs or stored files.
         RunDirectoryError: `run` holds no run or study, or the file cannot be written.
         StorageError: the installed packages cannot access the storage of a URL.
     """

@@ -8,6 +8,7 @@ from PIL import Image, ImageDraw, ImageFont
 from ..evaluation.pictures import (
     COLOURS,
 )
+from ..experiments.files.overwriting import check_outputs
 from ..runs.run import Run, as_run
 from ..runs.samples import read_story
 from ..storage.atomic import write_whole
@@ -50,13 +51,14 @@ def animate(run: Stored, out: RunPath | str | None = None) -> RunPath:
     Raises:
         RunDirectoryError: `run` is not a run directory.
         NoStoryError: the players generate neither images nor classes, or there are more than 60 players.
-        ValueError: `out` has another suffix.
+        ValueError: `out` has another suffix, or is an input of the run.
     """
     view = as_run(run, 2)
     out = view.path / "story.gif" if out is None else run_path(out)
     kind = out.suffix.lower().removeprefix(".")
     if kind not in ("gif", "webp"):
         raise ValueError(f"the animation file is {out.name}, expected a name that ends in .gif or .webp")
+    check_outputs([out], view.path)
     frames = list(_frames(view))
     if not frames:
         raise NoStoryError(

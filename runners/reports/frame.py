@@ -17,6 +17,7 @@ from matplotlib import rc_context
 
 from ...topology._support.characters import NOT_PRINTED, escaped
 from ..evaluation.pictures import Picture
+from ..experiments.files.overwriting import check_outputs
 from ..runs.run import RunDirectoryError
 from ..storage.atomic import write_whole
 from ..storage.credentials import without_credentials
@@ -87,7 +88,7 @@ def render_page(
         style=Markup(_source("report_page.css")),
         scripts=[Markup(source) for source in sources],
         data=None if data is None else Markup(_json(data)),
-        settings=settings and yaml.safe_dump(settings, sort_keys=False, allow_unicode=True),
+        settings=settings and yaml.safe_dump(without_credentials(settings), sort_keys=False, allow_unicode=True),
         live=live,
     )
     page = render(**fields)
@@ -100,9 +101,11 @@ def write_page(page: str, directory: RunPath, out: RunPath | str | None) -> RunP
     """Writes an HTML page atomically to `out`, by default to `report.html` in `directory`, and returns the path.
 
     Raises:
+        OverwriteError: the file is an input or a stored file of the run or study.
         RunDirectoryError: the file cannot be written.
     """
     file = directory / "report.html" if out is None else run_path(out)
+    check_outputs([file], directory)
     try:
         write_whole(file, page.encode("utf-8", "replace"))
     except OSError as error:

@@ -21,6 +21,12 @@ INCOMPLETE = "incomplete"
 It is written in advance, because a full disk may have no room for a note on what is missing.
 """
 
+UNFULFILLED = "unfulfilled"
+"""An empty file that exists from the start of play until the requests of the run are fulfilled; see `Request`.
+
+It is separate from `INCOMPLETE`, because some engines would lose their stored models by playing the end again.
+"""
+
 PERSONAL_MODELS = "personal"
 """The folder of a run that holds the trained personal models."""
 

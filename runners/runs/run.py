@@ -32,7 +32,7 @@ from ..storage.journal import read_journal
 from ..storage.paths import RunPath, listing, new_folder, run_path
 from ..storage.releases import RELEASES
 from ..storage.stored import Stored, directory_of
-from .directory import INCOMPLETE, QUALITY, RESEMBLANCE, WRITTEN, RunDirectory
+from .directory import INCOMPLETE, QUALITY, RESEMBLANCE, UNFULFILLED, WRITTEN, RunDirectory
 from .directory import RunDirectoryError as RunDirectoryError
 from .length import position_of
 from .private_copy import PrivateCopy
@@ -170,6 +170,11 @@ class Run:
     def _incomplete(self) -> bool:
         """Whether play has begun and not everything is stored. The summary may exist nevertheless; see `ended`."""
         return (self.folder / INCOMPLETE).exists()
+
+    @property
+    def _unfulfilled(self) -> bool:
+        """Whether a step that was requested to follow play has yet to end."""
+        return (self.folder / UNFULFILLED).exists()
 
     @cached_property
     def experiment(self) -> Experiment:

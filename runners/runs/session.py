@@ -1,7 +1,7 @@
 """Plays an experiment in its run directory, and writes its records and results."""
 
 import contextlib
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -23,11 +23,12 @@ from ..evaluation.reference.prediction import simulate_run
 from ..evaluation.trace import Record
 from ..experiments.experiment import Experiment, inputs_of, releases_folder
 from ..experiments.files.encoder_record import record_encoders
-from ..experiments.files.input_record import record_inputs
+from ..experiments.files.input_record import record_inputs, record_unchecked
 from ..experiments.files.loading import (
     dump_experiment,
     load_experiment,
 )
+from ..experiments.files.overwriting import check_directory, module_files
 from ..experiments.files.python_values import Settings
 from ..experiments.prepare import Prepared, prepare, reading
 from ..experiments.sections.model.devices import require_devices
@@ -44,6 +45,7 @@ from .introduction import introduce
 from .length import position_of
 from .progress import Progress, optional_display, showing_play
 from .records import MOST_PLAYERS, RecordWriter, read_measurements, read_trace
+from .requests import Request
 from .run import Run
 from .samples import Story, draw_sheet, write_sheet
 from .trackers import Observer, PlayerMetrics, open_observers
@@ -98,7 +100,7 @@ def run_experiment(
 
 
 @contextlib.contextmanager
-def new_run(ready: Prepared, out: RunPath | str | None) -> Iterator[Run]:
+def new_run(ready: Prepared, out: RunPath | str | None, requests: Collection[Request] = ()) -> Iterator[Run]:
     """Creates and locks a run directory, and writes the description of the experiment into it.
 
     The directory is `out`. If `out` is None, a new directory is created in `runs`. The directory is removed if the run
@@ -110,9 +112,9 @@ def new_run(ready: Prepared, out: RunPath | str | None) -> Iterator[Run]:
     writer = RunWriter(run)
     with writer.lock():
         text = without_credentials(dump_experiment(ready.plan))
-        writer.describe(
-            text, ready.game, ready.plan.seed, ignored=list(ready.ignored.values()), clock=Clock.of(ready.engine)
-        )
+        ignored = list(ready.ignored.values())
+        clock = Clock.of(ready.engine)
+        writer.describe(text, ready.game, ready.plan.seed, ignored=ignored, clock=clock, requests=requests)
         try:
             record_encoders(run.folder, ready.plan)
             _record_inputs(run, ready.plan)
@@ -168,13 +170,16 @@ class Session:
         if self._traits.in_process:
             require_devices(self._plan)
         folder = self._run.folder
+        check_directory(folder, inputs_of(self._plan).entries)
         for note in upgrade_run(folder):
             self._progress.say(note)
+        self._run._clear_cache()  # The upgrade may have added requests.
         if self._checkpointing is not None:
             self._resume = self._checkpointing.restore(partial(self._progress.say, warning=True))
         if self._resume is None:
             self._progress.say("there is no checkpoint to resume from, so the run starts from the beginning")
         if changed:
+            self._files.mark_incomplete()  # Otherwise a stop here would leave the old results for the new length.
             write_whole(folder / "experiment.yaml", without_credentials(dump_experiment(self._plan)).encode())
         write_consent(folder)
         _record_inputs(self._run, self._plan)
@@ -235,6 +240,7 @@ class Session:
             RecordsError: the records end before the run does.
         """
         self._require_stored_releases()
+        check_directory(self._run.folder, inputs_of(self._plan).entries)
         steps = self._playthrough(self._ready.engine, resumed=True)
         if not steps.ended:
             where = self._run.path
@@ -475,6 +481,7 @@ def _record_inputs(run: Run, plan: Experiment) -> None:
     remote = ("data.", "model.") if plan.data.where == "players" else ()
     entries = inputs_of(plan).entries
     record_inputs(run.folder, [replace(e, role="unchecked") if e.key.startswith(remote) else e for e in entries])
+    record_unchecked(run.folder, [*inputs_of(plan).search.definitions, *module_files()])
 
 
 def _record_line(record: Record, clock: Clock) -> str:

@@ -3,7 +3,7 @@
 import io
 import json
 import os
-from collections.abc import Hashable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import asdict
 from typing import Any, final
@@ -22,16 +22,17 @@ from ..evaluation.outcome import Outcome
 from ..evaluation.quality.examiner import Examiner
 from ..plain_values import finite
 from ..storage.atomic import write_whole
-from ..storage.directory import write_consent
+from ..storage.directory import REQUESTS, write_consent, write_requests
 from ..storage.journal import append_line
 from ..storage.paths import StorageError, remove_folder, set_aside
 from ..storage.releases import write_releases
-from .directory import DRIVER_SCORES, INCOMPLETE, PERSONAL_MODELS, WRITTEN
+from .directory import DRIVER_SCORES, INCOMPLETE, PERSONAL_MODELS, UNFULFILLED, WRITTEN
 from .provenance import IGNORED, about
 from .records import (
     MOST_PLAYERS,
     expected_errors,
 )
+from .requests import Request, requests_in
 from .results import RESULTS
 from .run import Run
 from .samples import first_words, word_sheet, written
@@ -90,6 +91,7 @@ class RunWriter:
         *,
         ignored: Sequence[str] = (),
         clock: Clock | None = None,
+        requests: Collection[Request] = (),
     ) -> None:
         """Writes the files that describe a run before play starts: the experiment, versions, seed and graph.
 
@@ -109,9 +111,16 @@ class RunWriter:
             facts |= asdict(clock)
         if ignored:
             facts[IGNORED] = list(ignored)
+        if requests:
+            facts[REQUESTS] = sorted(requests)
         self._write("about.json", facts)
         write_consent(self._run.folder)
         self._write_graph(game)
+
+    def add_request(self, request: Request) -> None:
+        """Stores a further request, which is then fulfilled again if the run is extended."""
+        write_requests(self._run.folder, requests_in(self._run.about) | {request})
+        self._write(UNFULFILLED, "")
 
     def write_prediction(self, prediction: Prediction, players: Sequence[Hashable]) -> None:
         """Writes the prediction made before play, with the noise floors of the first 10,000 players."""
@@ -183,12 +192,18 @@ class RunWriter:
         self._run._clear_cache()
 
     def mark_incomplete(self) -> None:
-        """Records that play has begun; see `INCOMPLETE`."""
+        """Records that play has begun; see `INCOMPLETE` and `UNFULFILLED`."""
         self._write(INCOMPLETE, "")
+        if requests_in(self._run.about):
+            self._write(UNFULFILLED, "")
 
     def mark_complete(self) -> None:
         """Records that all results and models are stored."""
         (self._run.folder / INCOMPLETE).unlink(missing_ok=True)
+
+    def mark_fulfilled(self) -> None:
+        """Records that all requests are fulfilled."""
+        (self._run.folder / UNFULFILLED).unlink(missing_ok=True)
 
     def _write_graph(self, game: Game | FleetGame) -> None:
         buffer = io.BytesIO()

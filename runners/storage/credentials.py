@@ -5,6 +5,8 @@ import re
 from collections.abc import Sequence
 from typing import Any
 
+from .cache_references import with_cache_references
+
 LOGIN = re.compile(
     r"""://(?:[^\s/@:"'<>]{0,200}:(?!\d{1,5}[/?#])(?:[^\s/"'<>]{0,1000}|[^\s@"'<>]{0,1000})@"""
     r"""|(?:(?<=http://)|(?<=https://))[^\s/@"'<>]{1,1000}@)""",
@@ -28,12 +30,14 @@ _KEY = re.compile(
 def without_credentials(value: Any) -> Any:
     """Removes passwords and tokens from the URLs in a string, or in nested dictionaries, lists and tuples.
 
+    It also removes the folder of the user's cache from the paths of saved objects; see `with_cache_references`.
     Apply it to everything that is stored or displayed, but not to a URL that is to be opened.
 
     >>> without_credentials(["s3://me:secret@bucket/run", "https://host/data.npz?v=2&sig=abc"])
     ['s3://bucket/run', 'https://host/data.npz?v=2&sig=***']
     """
     if isinstance(value, str):
+        value = with_cache_references(value)
         return _KEY.sub(r"\1***", LOGIN.sub("://", value)) if "://" in value else value
     if isinstance(value, dict):
         return {key: without_credentials(inner) for key, inner in value.items()}

@@ -11,7 +11,7 @@ import tempfile
 import threading
 import time
 import weakref
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any, final
 
@@ -21,11 +21,11 @@ from upath import UPath
 from ...topology._support.file_locks import has_file_locks
 from ...topology._support.json_text import load_json
 from .atomic import DRAFT, write_whole
-from .paths import RunPath, StorageError, listing, reaching
+from .paths import RunPath, StorageError, listing, reaching, real_path
 
 # --- notes in about.json ---------------------------------------------------------------------------------------------
 
-FORMAT = 6
+FORMAT = 7
 """The storage format that this version writes. `upgrade_run` converts runs of earlier formats.
 
 Format 1 stores records in numbered parts (`run-00000.parquet`, …), and calls measurements `looks`. Format 2 has one
@@ -34,8 +34,12 @@ format 4, experiments have `data.schema` and `data.holdout_gaps`, and mailboxes 
 former neighbours. In format 5, experiments have the versions of their reading rules and the roles of columns, and
 checkpoints keep the state of the evaluation. They may lie between two records, and those of actors omit unused random
 streams. In format 6, experiments name their reading rules and hold their derived settings, and checkpoints keep
-continually trained personal models and the state of exchange methods. Runs in formats 3 to 5 need no conversion.
+continually trained personal models and the state of exchange methods. In format 7, saved objects are named
+without the folder of the cache, `about.json` holds the requests of a run, and `inputs.json` lists unchecked inputs.
 """
+
+REQUESTS = "requests"
+"""An optional key in the `about.json` of a run."""
 
 
 class NewerVersionError(ValueError):
@@ -67,6 +71,11 @@ def write_format(folder: RunPath) -> None:
     _write_note(folder, "format", FORMAT)
 
 
+def write_requests(folder: RunPath, requests: Iterable[str]) -> None:
+    """Records in `about.json` what a run must produce beside its results; see `runs.requests`."""
+    _write_note(folder, REQUESTS, sorted(requests))
+
+
 def write_consent(folder: Path) -> None:
     """Records in `about.json` that a run may send its metrics to the destinations in its current experiment file.
 
@@ -95,7 +104,7 @@ def _read_note(folder: RunPath, key: str) -> int | None:
     return about.get(key)
 
 
-def _write_note(folder: RunPath, key: str, value: int) -> None:
+def _write_note(folder: RunPath, key: str, value: object) -> None:
     file = folder / "about.json"
     try:
         about = load_json(file, dict) if file.is_file() else {}
@@ -163,7 +172,7 @@ def is_vacant(folder: RunPath) -> bool:
 
     A directory is free if it holds nothing but a lock file and temporary files.
     """
-    return all(file.name in (_LOCK, _LEASE) or file.suffix == DRAFT for file in listing(folder))
+    return all(file.name in (_LOCK, _LEASE) or file.suffix == DRAFT for file in listing(real_path(folder)))
 
 
 def _busy(folder: RunPath) -> BusyError:

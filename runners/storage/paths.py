@@ -82,6 +82,14 @@ def is_local(path: RunPath) -> bool:
     return isinstance(path, Path)
 
 
+def real_path(path: RunPath) -> RunPath:
+    """Returns the place that a local path names once its missing folders exist, without links. A URL is unchanged.
+
+    Before that, a path such as `new/../rows.csv` does not exist, although writing to it would replace `rows.csv`.
+    """
+    return Path(os.path.realpath(path)) if isinstance(path, Path) else path
+
+
 def listing(folder: RunPath) -> list[RunPath]:
     """Returns the current entries of a folder, sorted by name, or an empty list if the folder does not exist."""
     if not isinstance(folder, Path):

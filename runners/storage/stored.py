@@ -1,9 +1,25 @@
-"""Finds the directory of a run or a study that is given as an object or as a path."""
+"""Finds the directory of a run or a study that is given as an object or as a path, and lists what it stores."""
 
 import os
 from typing import Protocol, TypeAlias
 
 from .paths import RunPath, run_path
+
+STORED_FILES = frozenset(
+    (
+        *(".lease", ".lock", "about.json", "inputs.json"),
+        # of a run
+        *("experiment.yaml", "encoders.json", "columns.json", "graph.graphml", "listening.npz", "releases.safetensors"),
+        *("incomplete", "cluster.json", "placement.json", "prediction.json", "foretold.parquet", "first-words.json"),
+        *("summary.json", "diagnosis.json", "players.json", "scores.json", "quality.json", "resemblance.json"),
+        *("expected.parquet", "surprises.parquet", "words.txt", "written.jsonl", "audit.json", "unfulfilled"),
+        *("before", "checkpoints", "logs", "models", "personal", "published", "records", "sheets", "story"),
+        # of a study
+        *("study.yaml", "played.yaml", "metric_code.json", "tuning.json", "warnings.json"),
+        *("table.parquet", "points.parquet", "curves.parquet", "earlier", "trials", "tuning"),
+    )
+)
+"""The files and folders of a run or a study that no output may replace. Plots and reports are outputs themselves."""
 
 
 class HasDirectory(Protocol):

@@ -13,7 +13,9 @@ import yaml
 from ...agents.metrics.measures import MEASURES
 from ..engines.clocks import Axis, AxisError, shared_axis
 from ..experiments.experiment import DESCRIPTIVE_KEYS
+from ..experiments.files.input_record import record_unchecked
 from ..experiments.files.loading import dump_experiment
+from ..experiments.files.overwriting import input_paths
 from ..plain_values import finite
 from ..runs.axes import records_with_axes, timeline_of
 from ..runs.run import Run, as_run
@@ -21,7 +23,7 @@ from ..runs.trained.personal import load_personal
 from ..storage.credentials import without_credentials
 from ..storage.file_names import readable
 from ..storage.paths import RunPath
-from ..storage.stored import Stored
+from ..storage.stored import Stored, holds_run
 from .columns.curves import CURVE_COLUMNS, PREDICTED_CURVES, TRAINING_TIME, curve_of, mean_or_none
 from .columns.run_columns import summary_columns
 from .columns.training_time import training_times
@@ -87,6 +89,8 @@ def compare(runs: Sequence[Stored], *, out: RunPath | str | None = None, axis: A
     )
     warn(*fairness_notes(file, results))
     with open_study(out, file) as where:
+        stored = [run.path for run in finished if holds_run(run.path)]  # A loaded run outlives its directory.
+        record_unchecked(where, [path for directory in stored for path in input_paths(directory)])
         for result in results:
             write_trial(where, result)
         return write_tables(where, file, results)

@@ -249,8 +249,18 @@ def new_study_folder(name: str) -> Path:
 
 def require_place(where: RunPath) -> None:
     """Raises `StudyError` unless a directory is unused or already holds a study."""
-    if not (where / "study.yaml").is_file() and not is_vacant(where):
-        raise StudyError(f"{where} exists already and holds no study.yaml; choose another --out, or move it away")
+    file = where / "study.yaml"
+    if not file.is_file():
+        if not is_vacant(where):
+            raise StudyError(f"{where} exists already and holds no study.yaml; choose another --out, or move it away")
+        return
+    has_begun = any((where / name).exists() for name in ("about.json", _PLAYED, "trials"))
+    # A study that was killed at once has written only its definition, which loses nothing if it is written again.
+    if not has_begun and file.read_text("utf-8") != dump_study(load_study(file)):
+        raise StudyError(
+            f"{where} holds no results, and a study there would replace your {file}; play it with: nashgossip study "
+            f"{file} --out NEW_FOLDER"
+        )
 
 
 def write_trial(where: RunPath, result: Result) -> None:

@@ -7,6 +7,8 @@ from functools import partial
 from typing import Any, TypeAlias
 
 from ...topology._support.plugins import Reference
+from ..experiments.files.input_record import record_unchecked
+from ..experiments.files.overwriting import check_directory, module_files
 from ..experiments.files.python_values import Settings
 from ..storage.paths import RunPath
 from ..storage.stored import Stored
@@ -90,7 +92,9 @@ def study(
     checks.before_play(joins_cluster=partial(joins_cluster, address, jobs))
 
     with lock_study(request.out, plan.file.name) as where:
+        check_directory(where, plan.inputs)
         stored = reconcile(where, plan)
+        record_unchecked(where, [*plan.files, *module_files()])
         write_warnings(where, checks.setting_warnings)
         session = Session(stored, request.measures, jobs=jobs, address=address, on_start=on_start, on_trial=on_trial)
         try:

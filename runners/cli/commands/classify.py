@@ -24,13 +24,18 @@ def classify(
 
     Prints the three most probable classes of each file or row. A personal model is used if the player has one.
     """
+    from ...experiments.files.overwriting import check_outputs
     from ...runs.trained.classify import classify as probabilities_of
     from ...storage.export import write_table
+    from ...storage.paths import run_path
 
     with terminal() as term:
         with term.request():
-            if out is not None and (out.suffix.lower() != ".csv" or out.resolve() in [f.resolve() for f in files]):
-                raise ValueError(f"--out is {out}, expected a .csv file that is not among the inputs")
+            if out is not None:
+                if out.suffix.lower() != ".csv":
+                    raise ValueError(f"--out is {out}, expected a .csv file that is not among the inputs")
+                # Tables in a folder are not classified.
+                check_outputs([out], run_path(directory), [file for file in files if not file.is_dir()])
             frame = probabilities_of(directory, files, player=player, variable=variable)
             if out is not None:
                 frame.insert(0, "class", frame.idxmax(axis=1), allow_duplicates=True)

@@ -13,7 +13,7 @@ from ..options import (
     Trusted,
     overrides,
 )
-from ..playing import play_run, prepare_run
+from ..playing import conclude_run, play_run, prepare_run
 from ..terminal import terminal
 
 if TYPE_CHECKING:
@@ -44,9 +44,11 @@ def resume(
 ) -> None:
     """Resume a run that was interrupted or killed, or whose results did not fit on the disk.
 
-    The run continues from its latest checkpoint. A finished run is left unchanged, unless --moves extends it.
+    The run continues from its latest checkpoint, with the --pooled, --details and report of the first command. A
+    finished run is left unchanged, unless --moves extends it.
     """
     from ...experiments.files.loading import load_stored
+    from ...runs.requests import Request, requests_in
     from ...runs.run import Run
     from ...runs.writer import RunWriter
 
@@ -57,13 +59,19 @@ def resume(
                 _require_changeable(setting, stored.experiment)
             stack.enter_context(RunWriter(stored).lock())
             played = stored.experiment.play.moves
-            if stored.ended and not stored._incomplete and (moves or played) <= played:
+            has_ended = stored.ended and not stored._incomplete and (moves or played) <= played
+            if has_ended and not stored._unfulfilled:
                 term.say(
                     f"{stored.path} has ended: {stored.outcome}; nothing was changed. To extend it, give the new "
                     "total length with --moves N"
                 )
                 term.answer(stored.summary or {})
                 return
+            details = details or Request.DETAILS in requests_in(stored.about)
+        if has_ended:
+            conclude_run(stack, stored, term, address=address, details=details)
+            return
+        with term.request():
             changes = overrides(settings, {"play.moves": moves, "cluster.address": address})
             ready = prepare_run(stack, load_stored(stored.folder, changes, to_play=True))
         play_run(ready, stored, term, resumed=True, changed=moves is not None or bool(settings), details=details)

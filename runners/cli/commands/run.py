@@ -68,8 +68,10 @@ def run(
     """
     from ...experiments.drafting.file_kinds import names_data
     from ...experiments.files.loading import load_experiment
+    from ...runs.driver_scores import require_pooling
+    from ...runs.requests import Request
     from ...runs.session import new_run
-    from ..own_data import announce_draft, end_with_report, save_draft
+    from ..own_data import announce_draft, save_draft
 
     with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
         with term.request():
@@ -81,9 +83,11 @@ def run(
             else:
                 plan = load_experiment(experiment, changes)
             ready = prepare_run(stack, plan, out)
-            directory = stack.enter_context(new_run(ready, out))
+            if pooled:
+                require_pooling(ready)
+            asked = {Request.POOLED: pooled, Request.PLOTS: True, Request.REPORT: bool(draft), Request.DETAILS: details}
+            requests = [request for request, wanted in asked.items() if wanted]
+            directory = stack.enter_context(new_run(ready, out, requests))
         if draft:
-            save_draft(draft, term)
-        play_run(ready, directory, term, details=details, pooled=pooled)
-        if draft:
-            end_with_report(directory, term)
+            save_draft(draft, directory, term)
+        play_run(ready, directory, term)

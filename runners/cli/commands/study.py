@@ -1,5 +1,6 @@
 """The command `nashgossip study`."""
 
+import shlex
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -102,7 +103,11 @@ def study(
                 except StudyMetricError as error:
                     term.fail(str(error), 1)
         except KeyboardInterrupt as error:
-            term.fail(f"interrupted; {str(error) or 'nothing was played'}", INTERRUPTED)
+            if not str(error):
+                term.fail("interrupted; nothing was played", INTERRUPTED)
+            # The directory does not store these options.
+            options = [f"--versus={one}" for one in versus or ()] + [f"--trust={one}" for one in modules or ()]
+            term.fail(" ".join([f"interrupted; {error}", *map(shlex.quote, options)]), INTERRUPTED)
         _show_results(term, result, reference)
         _write_figures(term, result)
     if result.failed:

@@ -2,7 +2,8 @@
 
 The file contains checksums and relative folders, but no data and no absolute paths. The absolute paths of the folders
 are kept in the user's cache. If a run or study is moved without its input files, it can therefore still find them on
-the same machine.
+the same machine. Inputs without a checksum, such as the experiment file, are located in the same two ways, so that no
+output replaces them.
 """
 
 import hashlib
@@ -10,13 +11,16 @@ import json
 import os
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from ....games.data.cache import cache_folder
 from ....topology._support.json_text import load_json
 from ...storage.atomic import write_whole
+from ...storage.cache_references import with_cache_paths, with_cache_references
 from ...storage.paths import RunPath
+from ...storage.stored import STORED_FILES
 from ..experiment import ExperimentError
 from .inputs import Input, Search, exists, is_absolute, normalised, places_text
 
@@ -31,6 +35,7 @@ def record_inputs(directory: RunPath, inputs: Iterable[Input]) -> None:
     found = [one for one in inputs if one.folder is not None]
     if not found:
         return
+    record_unchecked(directory, [str(one.location) for one in found if one.role == "unchecked"])
     before = _read(directory)
     files = dict(before["files"])
     for one in found:
@@ -39,21 +44,43 @@ def record_inputs(directory: RunPath, inputs: Iterable[Input]) -> None:
                 files[name] = {"key": one.key, "sha256": _checksum(str(one.folder), name)}
     folders = [str(one.folder) for one in found if not is_absolute(one.name)]
     folders = list(dict.fromkeys([*folders, *filter(os.path.isdir, _recorded_folders(directory, before))]))
-    text = json.dumps(folders).encode()
-    record = {"files": files, "folders": _relative(folders, directory), "cache": hashlib.sha256(text).hexdigest()[:32]}
+    record = before | {"files": files, "folders": _relative(folders, directory), "cache": _cached(folders)}
     if record != before:
-        write_whole(directory / _FILE, (json.dumps(record, indent=2) + "\n").encode())
-    if folders:
-        # If the cache cannot be written, inputs are still looked up in the relative folders and the working directory.
-        with suppress(OSError):
-            cache_folder("inputs").mkdir(parents=True, exist_ok=True)
-            write_whole(cache_folder("inputs") / str(record["cache"]), text)
+        _write(directory, record)
+
+
+def record_unchecked(directory: RunPath, paths: Iterable[str]) -> None:
+    """Adds absolute paths without checksums to a directory's `inputs.json`, so that no output replaces these files."""
+    # Even a relative path to a saved object would reveal the folder of the cache.
+    new = [path for path in paths if with_cache_references(path) == path]
+    if not new:
+        return
+    before = _read(directory)
+    known = list(dict.fromkeys([*filter(os.path.exists, _unchecked_paths(directory, before)), *new]))
+    record = before | {"unchecked": _relative(known, directory), "unchecked_cache": _cached(known)}
+    if record != before:
+        _write(directory, record)
+
+
+def unchecked_paths(directory: RunPath) -> list[str]:
+    """Returns the absolute paths at which the files of `record_unchecked` may be now."""
+    return _unchecked_paths(directory, _read(directory))
+
+
+def recorded_checksums(directory: RunPath) -> dict[str, str]:
+    """Returns the checksum of each recorded input, by its `normalised` path."""
+    return {name: entry["sha256"] for name, entry in _read(directory)["files"].items()}
+
+
+def recorded_folders(directory: RunPath) -> list[str]:
+    """Returns the absolute paths of the folders in which inputs were found, before and after moving the project."""
+    return _recorded_folders(directory, _read(directory))
 
 
 def forget_checksums(directory: RunPath) -> None:
     """Removes the files from a directory's `inputs.json`, but keeps the folders in which inputs are looked up."""
     if (record := _read(directory))["files"]:
-        write_whole(directory / _FILE, (json.dumps(record | {"files": {}}, indent=2) + "\n").encode())
+        _write(directory, record | {"files": {}})
 
 
 def search_beside(file: RunPath) -> Search:
@@ -64,10 +91,12 @@ def search_beside(file: RunPath) -> Search:
     """
     directory = file.parent
     own = [os.path.abspath(directory)] if isinstance(directory, Path) else []
+    definitions = [os.path.join(folder, file.name) for folder in own]
     if not (directory / "about.json").is_file():
-        return Search(own)
+        return Search(own, definitions=definitions)
     project = [str(Path(folder).parents[1]) for folder in own if Path(folder).parent.name == "runs"]
-    return Search(list(dict.fromkeys([*own, *_recorded_folders(directory, _read(directory)), *project])))
+    folders = list(dict.fromkeys([*own, *recorded_folders(directory), *project]))
+    return Search(folders, definitions=() if file.name in STORED_FILES else definitions)
 
 
 def verified_search(
@@ -93,7 +122,7 @@ def verified_search(
             continue
         places = search.places(name)
         present = [folder for folder in places if exists(folder, name, "file")]
-        same = next((folder for folder in present if _has_checksum(folder, name, entry["sha256"])), None)
+        same = next((folder for folder in present if has_checksum(folder, name, entry["sha256"])), None)
         if same is not None:
             pinned[name] = os.path.abspath(same)
         elif present:
@@ -102,6 +131,12 @@ def verified_search(
                 f"{directory} was played with; restore the original, or delete its entry in {directory / _FILE} to "
                 "accept the change"
             )
+        elif with_cache_references(name) != name:
+            problems.append(
+                f"{entry['key']} was given as a Python object, and {Path(name).name} does not exist in "
+                f"{Path(name).parent}; {directory} needs it, so copy it there, or pass an equal object to "
+                "load_experiment"
+            )
         elif is_absolute(name):
             problems.append(f"{entry['key']} is {name}, which does not exist; {directory} needs it, so put it back")
         else:
@@ -109,7 +144,7 @@ def verified_search(
                 f"{entry['key']} is {name}, which {directory} needs, but it is not in {places_text(places)}; change to "
                 "the folder that has it, or copy it into one of these"
             )
-    return Search(search.folders, pinned), next(iter(problems), None)
+    return replace(search, pinned=pinned), next(iter(problems), None)
 
 
 def _read(directory: RunPath) -> dict[str, Any]:
@@ -119,26 +154,58 @@ def _read(directory: RunPath) -> dict[str, Any]:
         return {"files": {}, "folders": [], "cache": ""}
     try:
         record = load_json(file)
-        files = {name: {key: str(one[key]) for key in ("key", "sha256")} for name, one in record["files"].items()}
-        return {"files": files, "folders": list(map(str, record["folders"])), "cache": str(record["cache"])}
+        files = {
+            with_cache_paths(name): {key: str(one[key]) for key in ("key", "sha256")}
+            for name, one in record["files"].items()
+        }
+        content = {"files": files, "folders": list(map(str, record["folders"])), "cache": str(record["cache"])}
+        if "unchecked" in record:
+            content["unchecked"] = list(map(str, record["unchecked"]))
+            content["unchecked_cache"] = str(record["unchecked_cache"])
+        return content
     except (ValueError, LookupError, TypeError, AttributeError) as error:
         raise ExperimentError(
             f"{file} is damaged ({error}); delete it to continue without checking the inputs"
         ) from None
 
 
+def _write(directory: RunPath, record: dict[str, Any]) -> None:
+    files = {with_cache_references(name): entry for name, entry in record["files"].items()}
+    write_whole(directory / _FILE, (json.dumps(record | {"files": files}, indent=2) + "\n").encode())
+
+
+def _cached(paths: list[str]) -> str:
+    """Saves absolute paths in the user's cache, and returns the key under which `_absolute` finds them."""
+    text = json.dumps(paths).encode()
+    key = hashlib.sha256(text).hexdigest()[:32]
+    if paths:
+        # If the cache cannot be written, inputs are still looked up in the relative folders and the working directory.
+        with suppress(OSError):
+            cache_folder("inputs").mkdir(parents=True, exist_ok=True)
+            write_whole(cache_folder("inputs") / key, text)
+    return key
+
+
 def _recorded_folders(directory: RunPath, record: dict[str, Any]) -> list[str]:
-    """Returns the absolute paths of the folders that may hold the input files of a run or study directory.
+    return _absolute(directory, record["folders"], record["cache"])
+
+
+def _unchecked_paths(directory: RunPath, record: dict[str, Any]) -> list[str]:
+    return _absolute(directory, record.get("unchecked", ()), record.get("unchecked_cache", ""))
+
+
+def _absolute(directory: RunPath, relative: Iterable[str], key: str) -> list[str]:
+    """Returns the absolute paths for those that are relative to a directory, and those that are `_cached`.
 
     The list covers both inputs that were moved together with the directory and inputs that stayed in place.
     """
-    folders = []
+    paths = []
     if isinstance(directory, Path):
-        folders += [os.path.normpath(directory.resolve() / folder) for folder in record["folders"]]
-    if record["cache"].isalnum():
+        paths += [os.path.normpath(directory.resolve() / path) for path in relative]
+    if key.isalnum():
         with suppress(OSError, ValueError):
-            folders += load_json(cache_folder("inputs") / record["cache"], list)
-    return folders
+            paths += load_json(cache_folder("inputs") / key, list)
+    return paths
 
 
 def _relative(folders: Iterable[str], directory: RunPath) -> list[str]:
@@ -153,14 +220,15 @@ def _relative(folders: Iterable[str], directory: RunPath) -> list[str]:
     return list(dict.fromkeys(os.path.relpath(folder, here) for folder in near))
 
 
-def _has_checksum(folder: str, name: str, checksum: str) -> bool:
+def has_checksum(folder: str, name: str, checksum: str, without: Collection[Path] = ()) -> bool:
+    """Returns whether an input is readable and has a checksum. `without` holds files of a folder that do not count."""
     try:
-        return _checksum(folder, name) == checksum
+        return _checksum(folder, name, without) == checksum
     except OSError:
         return False
 
 
-def _checksum(folder: str, name: str) -> str:
+def _checksum(folder: str, name: str, without: Collection[Path] = ()) -> str:
     """Returns the SHA-256 of a file, or of the names and contents of the files in a folder.
 
     Raises:
@@ -168,7 +236,8 @@ def _checksum(folder: str, name: str) -> str:
     """
     path = Path(folder, os.path.expanduser(name))
     if path.is_dir():
-        lines = sorted(f"{file.relative_to(path).as_posix()} {_checksum('', str(file))}" for file in _files_in(path))
+        files = (file for file in input_files_in(path) if file not in without)
+        lines = sorted(f"{file.relative_to(path).as_posix()} {_checksum('', str(file))}" for file in files)
         return hashlib.sha256(json.dumps(lines).encode()).hexdigest()
     if not path.is_file():
         raise OSError(f"{path} is not a regular file")
@@ -176,7 +245,7 @@ def _checksum(folder: str, name: str) -> str:
         return hashlib.file_digest(file, "sha256").hexdigest()
 
 
-def _files_in(folder: Path, above: tuple[Path, ...] = ()) -> Iterator[Path]:
+def input_files_in(folder: Path, above: tuple[Path, ...] = ()) -> Iterator[Path]:
     """Yields all files in a folder and its subfolders, except hidden files and the results of runs and studies."""
     real = folder.resolve()
     has_results = any((folder / name).is_file() for name in ("experiment.yaml", "study.yaml"))
@@ -184,6 +253,6 @@ def _files_in(folder: Path, above: tuple[Path, ...] = ()) -> Iterator[Path]:
         return
     for path in (path for path in folder.iterdir() if not path.name.startswith(".")):
         if path.is_dir():
-            yield from _files_in(path, (*above, real))
+            yield from input_files_in(path, (*above, real))
         elif path.is_file():
             yield path

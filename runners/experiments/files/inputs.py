@@ -61,10 +61,12 @@ class Search:
         folders: the absolute folders that are tried after the working directory, in this order.
         pinned: maps a `normalised` input path to a folder that is searched first for this path, even before the working
             directory.
+        definitions: the absolute paths of the experiment and study files that name the inputs.
     """
 
     folders: Sequence[str] = ()
     pinned: Mapping[str, str] = field(default_factory=dict)
+    definitions: Sequence[str] = ()
 
     def places(self, name: str) -> list[str]:
         """Returns the folders in which a path is looked up. The empty string is the working directory."""
@@ -93,6 +95,11 @@ class Input:
     folder: str | None
     path: str
 
+    @property
+    def location(self) -> str | None:
+        """The absolute path, or None if the input was not found."""
+        return None if self.folder is None else os.path.join(self.folder, os.path.expanduser(self.name))
+
 
 @dataclass(frozen=True)
 class Inputs:
@@ -103,6 +110,11 @@ class Inputs:
 
     search: Search = field(default_factory=Search, compare=False)
     entries: tuple[Input, ...] = field(default=(), compare=False)
+
+    @property
+    def paths(self) -> list[str]:
+        """The absolute paths of the inputs that were found, and of the files that name them."""
+        return [*filter(None, (one.location for one in self.entries)), *self.search.definitions]
 
     def as_written(self, value: Any) -> Any:
         """Converts a resolved input path back to the path that the user wrote. Other values are returned unchanged."""

@@ -15,6 +15,7 @@ from ....topology._support.ignored import warn_ignored
 from ..._compat.old_keys import is_whole_of_format_1, renewed
 from ..._compat.stored_settings import as_run_was_stored
 from ...engines.capabilities import ENGINE_KEYS, runner_uses
+from ...storage.cache_references import with_cache_paths, with_cache_references
 from ...storage.directory import format_of, has_consent, require_readable
 from ...storage.paths import RunPath, run_path
 from ..experiment import Experiment, ExperimentError, bound_to_run, inputs_of, left_out
@@ -190,7 +191,7 @@ def dump_experiment(experiment: Experiment) -> str:
 
     Derived settings are known only after `prepare`. Before it, their keys are written with the general defaults.
     """
-    return dump_yaml(written_content(experiment))
+    return dump_yaml(with_cache_references(written_content(experiment)))
 
 
 def written_content(experiment: Experiment) -> dict[str, Any]:
@@ -209,7 +210,7 @@ def reloadable_content(experiment: Experiment) -> dict[str, Any]:
     Given this mapping, `experiment_of` finds the same input files again, even in another process.
     """
     search = inputs_of(experiment).search
-    return open_content(experiment) | {SEARCH: {"folders": list(search.folders), "pinned": dict(search.pinned)}}
+    return open_content(experiment) | {SEARCH: _SEARCH_TYPE.dump_python(search, mode="json")}
 
 
 def as_written(experiment: Experiment) -> Experiment:
@@ -251,7 +252,7 @@ def _validated(content: dict[str, Any], search: Search, source: str) -> Experime
     """Finds the input files of a mapping, and validates it as an experiment."""
     inputs = Inputs()
     try:
-        content, inputs = locate(content, search)
+        content, inputs = locate(with_cache_paths(content), search)
         experiment = Experiment.model_validate(content)
     except ValidationError as error:
         raise _invalid(error, source, inputs) from None

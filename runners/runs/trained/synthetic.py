@@ -20,6 +20,7 @@ from ....games.space import is_text
 from ...storage.atomic import whole_folder
 from ...storage.export import TABLE_SUFFIXES, TableLimitError, require_fit, write_table
 from ...storage.file_names import readable
+from ...storage.paths import real_path
 from ..samples import is_image
 from .synthetic_arrays import NamedArray, arrays_of, write_arrays
 
@@ -102,7 +103,8 @@ class Synthetic:
         """
         where = Path(out)
         suffix = where.suffix.lower()
-        if where.exists() and (suffix in (*TABLE_SUFFIXES, ".npz") or not where.is_dir() or any(where.iterdir())):
+        real = real_path(where)
+        if real.exists() and (suffix in (*TABLE_SUFFIXES, ".npz") or not real.is_dir() or any(real.iterdir())):
             raise GenerationError(f"{where} exists already; choose another --out, or move it away")
         if suffix in TABLE_SUFFIXES:
             self._write_table(where)

@@ -46,12 +46,15 @@ def study_search(
         out: the directory of the study, if it is known.
     """
     folders = [] if isinstance(experiment, str) else list(experiment.get(SEARCH, {}).get("folders", ()))
+    definitions = [] if isinstance(experiment, str) else list(experiment.get(SEARCH, {}).get("definitions", ()))
     for named in (experiment, source, out):
         if named is not None and not isinstance(named, Mapping):
             path = run_path(named)
             file = path / "study.yaml" if path.is_dir() else path
-            folders += search_beside(file).folders if file.is_file() else ()
-    search = Search(list(dict.fromkeys(folders)))
+            beside = search_beside(file) if file.is_file() else Search()
+            folders += beside.folders
+            definitions += beside.definitions
+    search = Search(list(dict.fromkeys(folders)), definitions=definitions)
     return (search, None) if out is None else verified_search(run_path(out), search)
 
 

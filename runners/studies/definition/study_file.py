@@ -28,6 +28,7 @@ from ...experiments.files.plain_yaml import YamlError, dump_yaml, read_yaml
 from ...experiments.files.python_values import Settings, setting_texts
 from ...experiments.sections.section import Section
 from ...reports.numbers import number_text
+from ...storage.cache_references import with_cache_references
 from ...storage.credentials import without_credentials
 from ...storage.directory import format_of, require_readable
 from ...storage.file_names import require_file_name
@@ -329,11 +330,12 @@ class StudyFile(Section):
         return content
 
     def _written_out(self, *settings: str) -> dict[str, Any]:
+        return dict(yaml.safe_load(dump_yaml(with_cache_references(open_content(self._loaded(*settings))))))
+
+    def _loaded(self, *settings: str) -> Experiment:
         if isinstance(self.experiment, str):  # trials join no cluster, and have no trackers
-            experiment = load_experiment(self.experiment, list(settings), to_play=False)
-        else:
-            experiment = experiment_of(self.experiment, f"the experiment of study {self.name}", settings)
-        return dict(yaml.safe_load(dump_yaml(open_content(experiment))))
+            return load_experiment(self.experiment, list(settings), to_play=False)
+        return experiment_of(self.experiment, f"the experiment of study {self.name}", settings)
 
     def whole(self) -> "StudyFile":
         """Returns a copy of the study that contains its complete experiment, instead of a name or a file path."""

@@ -171,7 +171,8 @@ class EarlierTrials:
 
 def _has_row_of(result: Result, trial: Trial, file: StudyFile) -> bool:
     """Returns whether a result has a trial's varied values, and all columns that its measures have in this version."""
-    row, values = result["row"], json.loads(json.dumps(without_credentials(finite(dict(trial.values)))))
+    row = without_credentials(result["row"])  # Format 6 stored the paths of objects in the cache.
+    values = json.loads(json.dumps(without_credentials(finite(dict(trial.values)))))
     columns = (column for name, _ in built_in_measures(file.measure) for column in TRIAL_MEASURES[name].columns)
     return all(row.get(key) == value for key, value in values.items()) and all(column in row for column in columns)
 

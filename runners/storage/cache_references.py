@@ -1,0 +1,44 @@
+"""Converts between the paths of saved data sets and graphs in the user's cache, and the references that are stored.
+
+A loaded experiment holds paths. What is stored or displayed holds references such as `cache:graphs/graph-….graphml`,
+because the folder of the cache reveals the user's name, and differs between machines.
+"""
+
+import re
+from pathlib import Path
+from typing import Any
+
+_PREFIX = "cache:"
+_FILE = r"(?:datasets|graphs)/\w+-[0-9a-f]{16}\.(?:npz|parquet|graphml)"
+"""Matches the files that `item_files` and `object_files` write, relative to the cache."""
+
+_ANY_FILE = re.compile(_FILE)
+_REFERENCE = re.compile(f"{_PREFIX}({_FILE})")
+
+
+def with_cache_references(value: Any) -> Any:
+    """Replaces the paths of saved objects by references, anywhere in a text or in nested dictionaries and lists."""
+    if isinstance(value, dict):
+        return {key: with_cache_references(inner) for key, inner in value.items()}
+    if isinstance(value, list):
+        return list(map(with_cache_references, value))
+    if not isinstance(value, str) or not _ANY_FILE.search(value):  # Finding the cache needs a slow import.
+        return value
+    return re.sub(f"{re.escape(str(_cache()))}/(?={_FILE})", _PREFIX, value)
+
+
+def with_cache_paths(value: Any) -> Any:
+    """Replaces each value that is a reference by its path in this user's cache, also in dictionaries and lists."""
+    if isinstance(value, dict):
+        return {key: with_cache_paths(inner) for key, inner in value.items()}
+    if isinstance(value, list):
+        return list(map(with_cache_paths, value))
+    if isinstance(value, str) and (reference := _REFERENCE.fullmatch(value)):
+        return str(_cache() / reference[1])
+    return value
+
+
+def _cache() -> Path:
+    from ...games.data.cache import cache_folder  # Actors write journals, and start without the data package.
+
+    return cache_folder("")

@@ -1,0 +1,146 @@
+"""Python objects in the cache are usable in another place: without the same folder, and without a GPU."""
+
+import json
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import networkx as nx
+import numpy as np
+import pandas as pd
+import pyarrow.parquet as pq
+import pytest
+from typer.testing import CliRunner
+
+from nashgossip import read_run, run_experiment, study
+from nashgossip.games.data.cache import cache_folder
+from nashgossip.runners import build_game, compare, write_report
+from nashgossip.runners.cli.main import app
+from nashgossip.runners.storage.cache_references import with_cache_paths
+from nashgossip.runners.storage.model_cache import cache_model, cached_model
+
+from ..cli.pictures import no_layout as no_layout
+from ..cli.pictures import no_pictures as no_pictures
+
+LABELS = np.arange(60) % 2
+X = np.random.default_rng(0).normal(size=(60, 2)) + 20 * LABELS[:, None]
+FRAME = pd.DataFrame({"heat": X[:, 0], "state": np.array(["good", "worn"])[LABELS]})
+ARRAYS = {
+    "topology": nx.path_graph(3),
+    "changes": {"kind": "cycle", "graphs": [nx.path_graph(3), nx.cycle_graph(3)]},
+    "data": {"source": (X, LABELS), "test": (X[:20], LABELS[:20])},
+    "model": {"kind": "conditional-gaussian"},
+    "play": {"runner": "virtual", "moves": 1, "samples": 20, "measure": 20},
+}
+TABLE = {
+    "topology": nx.path_graph(2),
+    "data": {"source": FRAME, "label": "state", "test": FRAME[:20]},
+    "model": {"kind": "naive-bayes"},
+    "play": {"moves": 1, "samples": 20, "measure": 20},
+}
+
+
+@pytest.fixture(autouse=True)
+def _in_own_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "Zoë van Secretname"))  # YAML folds and escapes such a path.
+
+
+def revealing(directory):
+    def content(file):
+        return str(pq.read_table(file).to_pydict()).encode() if file.suffix == ".parquet" else file.read_bytes()
+
+    return [file for file in Path(directory).rglob("*") if file.is_file() and b"Secretname" in content(file)]
+
+
+def extend(directory, moves=2):
+    return CliRunner().invoke(app, ["resume", directory, "--moves", str(moves)], catch_exceptions=False)
+
+
+@pytest.mark.slow
+@pytest.mark.exhaustive_after(1)
+@pytest.mark.parametrize("experiment", [ARRAYS, TABLE])
+def test_a_run_does_not_store_the_folder_of_the_cache_and_resumes_with_another(experiment, tmp_path, monkeypatch):
+    run = run_experiment(experiment, out="run")
+    assert Path(run.experiment.data.file).is_file()
+    assert build_game(run.experiment).players
+    write_report(run)
+    assert revealing("run") == []
+
+    cache = cache_folder("")
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "other Secretname"))
+    assert "was given as a Python object" in extend("run").stderr
+    shutil.move(cache, cache_folder(""))
+    assert extend("run").exit_code == 0
+    assert revealing("run") == []
+
+
+@pytest.mark.exhaustive
+def test_a_study_and_a_comparison_do_not_store_the_folder_of_the_cache():
+    vary = {"topology": [nx.path_graph(2), nx.path_graph(3)], "data.test.file": [FRAME[:10], FRAME[10:20]]}
+    definition = {"experiment": TABLE, "vary": vary, "seeds": 1}
+    first = study(definition, out="study", jobs=1)
+    assert not first.failed
+    for source in ("study", definition, definition | {"seeds": 2}):
+        again = study(source, out="study", jobs=1).frame()
+        assert set(first.frame()["seconds"]) <= set(again["seconds"])
+        assert Path("study/earlier").exists() == (len(again) > len(first.frame()))
+    runs = [run_experiment(TABLE, {"topology": graph}) for graph in vary["topology"]]
+    for found in (first, compare(runs, out="comparison")):
+        write_report(found)
+        assert revealing(found.path) == []
+
+
+@pytest.mark.slow
+def test_a_run_of_format_6_with_paths_in_the_cache_resumes():
+    run_experiment(TABLE, out="run")
+    for name in ("experiment.yaml", "inputs.json"):
+        file = Path("run", name)
+        file.write_text(file.read_text().replace("cache:", f"{cache_folder('')}/"), "utf-8")
+    about = json.loads(Path("run/about.json").read_text())
+    Path("run/about.json").write_text(json.dumps(about | {"format": 6}))
+    assert extend("run").exit_code == 0
+    assert read_run("run").experiment.play.moves == 2
+
+
+@pytest.mark.slow
+def test_an_unchanged_study_with_paths_in_the_cache_is_no_new_revision():
+    definition = {"experiment": TABLE, "seeds": 1}
+    study(definition, out="study", jobs=1)
+    for name in ("study.yaml", "played.yaml", "inputs.json"):
+        file = Path("study", name)
+        file.write_text(file.read_text().replace("cache:", f"{cache_folder('')}/"), "utf-8")
+    for source in (definition, "study"):
+        study(source, out="study", jobs=1)
+    assert not Path("study/earlier").exists()
+
+
+def test_a_reference_cannot_lead_out_of_the_cache():
+    for text in ("cache:graphs/../../graph-0123456789abcdef.graphml", "cache:notes"):
+        assert with_cache_paths(text) == text
+
+
+@pytest.mark.slow
+def test_tensors_of_an_absent_gpu_are_loaded_on_the_cpu(monkeypatch):
+    """The tensors are saved with the tag that torch gives to those of a GPU, whose number no machine has."""
+    torch = pytest.importorskip("torch")
+    notebook = {"__name__": "__main__", "torch": torch, "DEVICE": torch.device("cuda:99"), "SHIFT": torch.ones(2)}
+    source = """class Own(torch.nn.Linear):
+        def forward(self, x): return super().forward(x.to(DEVICE)).to(self.device) * self.scale + SHIFT"""
+    exec(source, notebook)
+    network = notebook["Own"](2, 2)
+    network.scale = torch.full((2,), 2.0)
+    network.device = torch.device("cuda:99")
+    with monkeypatch.context() as patched:
+        patched.setattr(torch.serialization, "location_tag", lambda storage: "cuda:99")
+        name = cache_model(network, "Own")
+    assert network.device == torch.device("cuda:99")
+    assert (cache_folder("models") / f"{name[-12:]}.pickle").read_bytes().count(b"cuda:99") == 4
+
+    code = (
+        f"import torch; from {cached_model.__module__} import cached_model; "
+        f"print(cached_model({name!r})(torch.zeros(2)).tolist())"
+    )
+    printed = subprocess.run([sys.executable, "-c", code], check=True, capture_output=True, timeout=300).stdout
+    assert json.loads(printed) == (network.bias * 2 + 1).tolist()

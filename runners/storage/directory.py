@@ -36,6 +36,8 @@ checkpoints keep the state of the evaluation. They may lie between two records, 
 streams. In format 6, experiments name their reading rules and hold their derived settings, and checkpoints keep
 continually trained personal models and the state of exchange methods. In format 7, saved objects are named
 without the folder of the cache, `about.json` holds the requests of a run, and `inputs.json` lists unchecked inputs.
+Checkpoints keep the weights of a player's previous graph, 8-bit messages hold their buffers in full precision, and a
+scikit-learn classifier may be stored with the columns of its frame.
 """
 
 REQUESTS = "requests"

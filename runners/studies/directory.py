@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict
 from datetime import UTC, datetime
+from itertools import count
 from pathlib import Path
 from typing import Any
 
@@ -217,6 +218,7 @@ def lock_study(path: RunPath | str | None, name: str) -> Iterator[RunPath]:
     with _writing(where):
         where.mkdir(parents=True, exist_ok=True)
     with only_writer(where):
+        _keep_handwritten_definition(where)
         yield where
 
 
@@ -249,18 +251,23 @@ def new_study_folder(name: str) -> Path:
 
 def require_place(where: RunPath) -> None:
     """Raises `StudyError` unless a directory is unused or already holds a study."""
+    if not (where / "study.yaml").is_file() and not is_vacant(where):
+        raise StudyError(f"{where} exists already and holds no study.yaml; choose another --out, or move it away")
+
+
+def _keep_handwritten_definition(where: RunPath) -> None:
+    """Copies a `study.yaml` that the user has written, because a study replaces it by its complete definition."""
     file = where / "study.yaml"
-    if not file.is_file():
-        if not is_vacant(where):
-            raise StudyError(f"{where} exists already and holds no study.yaml; choose another --out, or move it away")
-        return
     has_begun = any((where / name).exists() for name in ("about.json", _PLAYED, "trials"))
-    # A study that was killed at once has written only its definition, which loses nothing if it is written again.
-    if not has_begun and file.read_text("utf-8") != dump_study(load_study(file)):
-        raise StudyError(
-            f"{where} holds no results, and a study there would replace your {file}; play it with: nashgossip study "
-            f"{file} --out NEW_FOLDER"
-        )
+    if has_begun or not file.is_file():
+        return
+    content = file.read_bytes()
+    if content == dump_study(load_study(file)).encode():  # The study was killed right after it had written the file.
+        return
+    copies = (where / f"study-original-{number}.yaml" for number in count(1))
+    copy = next(one for one in copies if not one.exists() or one.read_bytes() == content)
+    write_file(copy, content)
+    logging.getLogger(__name__).warning("the study stores its settings in %s, so your file is kept as %s", file, copy)
 
 
 def write_trial(where: RunPath, result: Result) -> None:

@@ -261,12 +261,16 @@ def test_the_inputs_of_a_study_and_of_a_comparison_are_kept(home):
                 check_outputs([home / name], Path(directory))
 
 
-def test_a_study_does_not_replace_the_file_that_the_user_wrote():
-    text = "# My notes\n{name: own, experiment: ring, seeds: 1}\n"
-    Path("study.yaml").write_text(text)
-    for line in ("study .", "study study.yaml --out ."):
-        assert "would replace your study.yaml" in call(line).stderr
-    assert Path("study.yaml").read_text() == text
+@pytest.mark.slow_after(1)
+@pytest.mark.parametrize("line", ["study own", "study own/study.yaml --out own"])
+def test_a_study_in_the_folder_of_its_definition_keeps_the_file_that_the_user_wrote(line, caplog):
+    text = "# My notes\n{name: own, experiment: ring, set: {play.moves: 2}, seeds: 1}\n"
+    Path("own").mkdir()
+    Path("own/study.yaml").write_text(text)
+    result = call(f"{line} --jobs 1")
+    assert result.exit_code == 0
+    assert "study-original-1.yaml" in caplog.text
+    assert [file.read_text() for file in Path("own").glob("study-original-*")] == [text]
 
 
 @pytest.mark.slow

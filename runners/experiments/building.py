@@ -1,6 +1,7 @@
 """The construction of the game of an experiment."""
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any, cast
 
 import numpy as np
@@ -14,6 +15,7 @@ from ...games.player_spec import with_release
 from ..storage.releases import read_releases
 from .conditions import require_game
 from .derived.choice import DerivedSettings, derive_settings
+from .derived.notice import tell_caller
 from .experiment import Experiment, ExperimentError, inputs_of, releases_folder
 from .players import specs_and_parts
 from .sections.data.parts import Part
@@ -27,13 +29,16 @@ def build_game(experiment: Experiment) -> Game | FleetGame:
     """Builds the game of an experiment, with derived values for the settings that it leaves out.
 
     The random streams for the data and the split are spawned from the experiment's seed, and are independent of those
-    used in play.
+    used in play. The derived settings are logged as a warning, once per process.
 
     Raises:
         ExperimentError: `data.where` is `players`; see `build_lean_game`.
         ValueError: `topology` or `games` rejects a setting, and the message gives the reason.
     """
-    return game_and_parts(experiment)[0]
+    game, _, derived = game_and_parts(experiment)
+    of_game = {key: value for key, value in derived.play.items() if key != "moves"}  # The caller chooses the length.
+    tell_caller(replace(derived, play=of_game).notes())
+    return game
 
 
 @allocating_in_bulk()

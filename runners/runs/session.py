@@ -21,6 +21,7 @@ from ..evaluation.reference.choice import judged_without_equilibrium
 from ..evaluation.reference.costs import has_hostile, has_private
 from ..evaluation.reference.prediction import simulate_run
 from ..evaluation.trace import Record
+from ..experiments.derived.notice import tell_caller
 from ..experiments.experiment import Experiment, inputs_of, releases_folder
 from ..experiments.files.encoder_record import record_encoders
 from ..experiments.files.input_record import record_inputs
@@ -42,7 +43,7 @@ from .driver_scores import keep_held_out_accuracies
 from .interruption import interruptible
 from .introduction import introduce
 from .length import position_of
-from .progress import Progress, optional_display, showing_play
+from .progress import Progress, ProgressDisplay, optional_display, showing_play
 from .records import MOST_PLAYERS, RecordWriter, read_measurements, read_trace
 from .run import Run
 from .samples import Story, draw_sheet, write_sheet
@@ -70,7 +71,8 @@ def run_experiment(
 ) -> Run:
     """Plays an experiment and stores it in a run directory, as `nashgossip run` does.
 
-    It returns the finished `Run`, in the form that `read_run` returns.
+    It returns the finished `Run`, in the form that `read_run` returns. If settings that the experiment leaves out are
+    derived, they are shown with the progress, or else logged as a warning, once per process. `Run.experiment` has them.
 
     Arguments:
         source: the name of a built-in experiment, the path of a YAML file, its content as a dictionary, or an
@@ -91,6 +93,8 @@ def run_experiment(
     with reading(plan) as read:
         ready = prepare(plan, read)
         with new_run(ready, out) as run, optional_display(wanted=progress) as display:
+            if not isinstance(display, ProgressDisplay):  # A display shows them with the other notes.
+                tell_caller(ready.derived.notes())
             Session(ready, run, display).play()
     if run._incomplete:
         raise OSError(f"not all results are stored; free disk space, then run: nashgossip resume {run.path}")

@@ -7,11 +7,13 @@ from functools import partial
 from typing import Any, TypeAlias
 
 from ...topology._support.plugins import Reference
+from ..experiments.derived.notice import tell_caller
 from ..experiments.files.python_values import Settings
 from ..storage.paths import RunPath
 from ..storage.stored import Stored
 from .checks.study_checks import StudyChecks
 from .columns.metrics import StudyMetric
+from .columns.notes import derived_notes
 from .definition.request import read_request
 from .definition.study_file import StudyError, StudyFile
 from .directory import lock_study, write_warnings
@@ -20,7 +22,7 @@ from .planning.study_plan import plan_study
 from .playing.scheduling import joins_cluster
 from .playing.session import Session
 from .ranking.fairness import fairness_notes
-from .results import Study, failure_note
+from .results import Study, failure_note, successful_trials
 from .reuse.reconciling import reconcile
 
 _Metric: TypeAlias = StudyMetric | Reference
@@ -43,6 +45,9 @@ def study(
 
     Failed trials are played again when a study is resumed. A setting causes one `IgnoredSettingWarning` if it has no
     effect in any trial, or if another setting overwrites it. The warning is also kept in `Study.notes`.
+
+    The settings that the trials derive respect the study's budgets. They are logged as a warning, once per process, and
+    listed in the column `derived_settings`.
 
     A failed trial raises no exception. It is logged and counted in `Study.failed`, and its setting is not ranked.
 
@@ -103,6 +108,7 @@ def study(
         write_warnings(where, checks.setting_warnings)
         found = session.write_tables()
 
+    tell_caller(derived_notes(successful_trials(found)))
     warn(*fairness_notes(plan.file, session.finished))
     warn(_failure_warning(found))
     return replace(found, notes=(*found.notes, *stored.notes))

@@ -70,6 +70,7 @@ def study(
     To resume a study, give its directory. Finished trials (one setting with one seed) are not repeated. After
     changing a study, give the same --out to reuse its unchanged trials.
     """
+    from ...experiments.derived.notice import without_notice
     from ...runs.progress import ProgressDisplay
     from ...studies.columns.metrics import StudyMetricError
     from ...studies.definition.study_file import load_study
@@ -85,7 +86,7 @@ def study(
                 changes += named_metrics
                 reference = parse_reference(versus, load_study(source, changes)) if versus else {}
                 try:
-                    with ProgressDisplay(term.console) as display:
+                    with ProgressDisplay(term.console) as display, without_notice():
                         progress = StudyProgress(display)
                         result = play_study(
                             source,

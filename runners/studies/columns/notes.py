@@ -61,7 +61,9 @@ def derived_notes(trials: _Trials) -> list[str]:
     """Returns a list with a note on the settings that the trials derived, if there are any."""
     settings = {trial.get(DERIVED_SETTINGS) for trial in trials}
     if len(settings) > 1:
-        return [f"derived settings differ between trials; see {DERIVED_SETTINGS} in table.parquet"]
+        assignments = (one for text in settings if text for one in text.split(", "))
+        keys = ", ".join(sorted({one.partition("=")[0] for one in assignments}))
+        return [f"derived settings differ between trials ({keys}); see {DERIVED_SETTINGS} in table.parquet"]
     return [f"derived settings: {text}" for text in settings if text]
 
 

@@ -78,6 +78,8 @@ class DataRule(StrEnum):
     """The user's own models get the variables that their classes declare or inherit."""
     DERIVED_SETTINGS = auto()
     """Settings that an experiment leaves out follow from its models, its data and its graph."""
+    DERIVED_WITHIN_BUDGETS = auto()
+    """In a study, the derived moves and message sizes respect the budgets of bytes and seconds."""
 
 
 DataRules: TypeAlias = frozenset[DataRule]

@@ -9,8 +9,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..messages.balanced import ClassWeights
+from ..messages.encoding import Encoding
 from ..messages.row_columns import Columns, RowCodec, require_array
-from ..space import BatchError
+from ..space import BatchError, Space
 from .context import Arrays
 from .forwarding import Collected, Conventions, Integers
 
@@ -115,6 +116,13 @@ class TaggedRows:
             raise BatchError("range", "got a grid whose levels would overflow")
         keys = TaggedRows.keys_of(streams, serials)
         return TaggedRows(keys, labels, masses.repeat(counts), grids.repeat(rows_per_owner, axis=0), columns)
+
+
+def most_tag_bytes(space: Space, rows: int, encoding: Encoding, owners: int, classes: int) -> int:
+    """Returns a bound on the bytes that `TaggedRows.message` adds to the values of its rows."""
+    grids = 16 * len(RowCodec(space, encoding).gridded)
+    # A row has a serial number and pads its bits. A stream has an identifier, a count and a mass.
+    return (4 + 1) * rows + 3 * 4 * min(rows, owners * classes) + grids * min(rows, owners)
 
 
 def _starts_of_runs(values: Integers) -> Integers:

@@ -33,8 +33,17 @@ _DELAYS = frozenset({"speed", "bandwidth", "uplink", "downlink", "sites"})
 
 
 def moves_needed(experiment: Experiment, reach: Reach, players: Sequence[PlayerSpec]) -> int | None:
-    """Returns the moves after which every player's classes have crossed the graph, or None to keep the default."""
-    play = experiment.play
+    """Returns the length of the run, or None to keep the default."""
+    crossing = crossing_moves(experiment, reach, players)
+    if crossing is None:
+        return None
+    moves = max(crossing + SPARE_MOVES, moves_for_records(experiment))
+    limit = max(experiment.play.moves, reach.hops + SPARE_MOVES)
+    return min(moves, limit)
+
+
+def crossing_moves(experiment: Experiment, reach: Reach, players: Sequence[PlayerSpec]) -> int | None:
+    """Returns the moves in which every player's classes cross the graph, or None if later moves may matter as much."""
     if _has_timetable(experiment) or not _has_predictable_delivery(experiment):
         return None
     if not experiment.alpha.anchored or any(map(_evolves, players)):
@@ -42,10 +51,12 @@ def moves_needed(experiment: Experiment, reach: Reach, players: Sequence[PlayerS
     has_longer_moves = experiment.network.example_time is not None and any(map(has_timed_training, players))
     if has_longer_moves and not waits_for_messages(experiment):  # The length of a move then depends on the network.
         return None
-    for_records = max(play.measurements - 1, math.ceil(play.every or 1))
-    moves = max(math.ceil(_crossing_time(experiment, reach)) + SPARE_MOVES, for_records)
-    limit = max(play.moves, reach.hops + SPARE_MOVES)
-    return min(moves, limit)
+    return math.ceil(_crossing_time(experiment, reach))
+
+
+def moves_for_records(experiment: Experiment) -> int:
+    """Returns the fewest moves that leave room for the experiment's measurements and for one record."""
+    return max(experiment.play.measurements - 1, math.ceil(experiment.play.every or 1))
 
 
 def waits_for_messages(experiment: Experiment) -> bool:

@@ -18,4 +18,9 @@ def setup_columns(game: Game | FleetGame, derived: DerivedSettings) -> dict[str,
     gap = None
     if isinstance(game, Game) and len(game.players) <= _MOST_PLAYERS:
         gap = spectral_gap(game.graph)
-    return {SPECTRAL_GAP: gap, DERIVED_SETTINGS: ", ".join(derived.assignments()) or None}
+    return {SPECTRAL_GAP: gap, DERIVED_SETTINGS: derived_text(derived)}
+
+
+def derived_text(derived: DerivedSettings) -> str | None:
+    """Returns the value of the column `DERIVED_SETTINGS`. The keys of `play` come first."""
+    return ", ".join(derived.assignments()) or None

@@ -1,11 +1,14 @@
 """The simulated time for which the game trains personal networks at a measurement, which no engine's clock includes."""
 
 import math
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import cache
 from typing import Any
 
+from ....agents.personal.building import personal_model_of
+from ....games import PlayerSpec
 from ....games.exchange.settings import merges_parameters
+from ....games.model_traits import building_on_cpu
 from ...evaluation.quality.examiner import Measurement
 from ...experiments.capabilities import simulates_time
 from ...experiments.experiment import Experiment
@@ -30,14 +33,39 @@ def training_times(
     if not measurements or not simulates_time(plan):
         return {}
     players = measurements[0].players
-    sections = personal_sections(plan, players)
-    if not sections:
+    if not personal_sections(plan, players):
         return {}
     if merges_parameters(plan.play.exchange):
         return {measurement.time: 0.0 for measurement in measurements}
+    time_of = _timer(plan, players, model_of)
+    times = {}
+    for measurement in measurements:
+        scored = [time_of(p) for p, scores in zip(measurement.players, measurement.scores, strict=True) if scores]
+        if scored and None not in scored:
+            times[measurement.time] = max(filter(None, scored), default=0.0)
+    return times
+
+
+def final_training_time(plan: Experiment, specs: Mapping[Hashable, PlayerSpec]) -> float:
+    """Returns the longest time that `training_times` can add to a measurement of the game."""
+    time_of = _timer(plan, list(specs), lambda player: untrained_personal(specs[player]))
+    return max((time_of(player) or 0.0 for player, spec in specs.items() if spec.personal is not None), default=0.0)
+
+
+def untrained_personal(spec: PlayerSpec) -> Any:
+    """Builds a player's personal model, without using a GPU."""
+    with building_on_cpu():
+        return personal_model_of(spec, 0)
+
+
+def _timer(
+    plan: Experiment, players: Sequence[Hashable], model_of: Callable[[Hashable], Any]
+) -> Callable[[Hashable], float | None]:
+    """Returns a function that gives the time of a player's training at a measurement, or None if it is free."""
     example_time = plan.network.example_time
     if example_time is None:
-        return {}
+        return lambda player: None
+    sections = personal_sections(plan, players)
     speeds = by_player(plan.network.speed, players, "network.speed")
     budgets = by_player(plan.privacy.players, players, "privacy.players")
 
@@ -49,9 +77,4 @@ def training_times(
         examples: int | None = getattr(model_of(player), "examples", None)
         return None if examples is None else examples * example_time / float(speeds.get(player, 1.0))
 
-    times = {}
-    for measurement in measurements:
-        scored = [time_of(p) for p, scores in zip(measurement.players, measurement.scores, strict=True) if scores]
-        if scored and None not in scored:
-            times[measurement.time] = max(filter(None, scored), default=0.0)
-    return times
+    return time_of

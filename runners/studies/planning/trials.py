@@ -23,7 +23,7 @@ from ...storage.credentials import without_credentials
 from ..columns.measures import require_measures
 from ..definition.overwrites import applying_order
 from ..definition.study_file import MOST_TRIALS, StudyError, StudyFile
-from ..ranking.budgets import budgets_of
+from ..ranking.budgets import Budget, budgets_of
 from ..results import FAILED, Result
 
 _SAMPLE, _REPLICATE = 0x5A, 0x5E
@@ -48,6 +48,7 @@ class Trial:
         seed: the seed of the run. This seed is derived from the seed of the study.
         values: the value of each varied key.
         settings: the strings `key=value` that are applied to the experiment, including the seed.
+        budgets: the budgets that its derived settings must respect.
     """
 
     number: int
@@ -56,6 +57,7 @@ class Trial:
     seed: int
     values: Mapping[str, Any]
     settings: tuple[str, ...]
+    budgets: tuple[Budget, ...] = ()
 
     def __str__(self) -> str:
         settings = "".join(f"{key}={value}, " for key, value in self.values.items())
@@ -124,6 +126,7 @@ def plan_trials(
         varied = _grid(study) if study.mode == "grid" else _sample(study)
         points = [Point(values, tuned(values)) for values in varied]
     trials: list[Trial] = []
+    budgets = tuple(budgets_of(study.budget))
     in_seconds: dict[int, bool] = {}
     for p, (point, plan, settings) in enumerate(_on_common_clock(study, base, points)):
         on_point(plan)
@@ -136,7 +139,7 @@ def plan_trials(
                 f"{remedy}, and play.mode=synchronous for rounds"
             )
         for r, seed in enumerate(_seeds_at(study, p)):
-            trials.append(Trial(len(trials), p, r, seed, point.values, (*settings, f"seed={seed}")))
+            trials.append(Trial(len(trials), p, r, seed, point.values, (*settings, f"seed={seed}"), budgets))
     return _with_common_time_unit(study, trials, in_seconds)
 
 

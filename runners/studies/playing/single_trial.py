@@ -15,17 +15,14 @@ import numpy as np
 from numpy.typing import NDArray
 from threadpoolctl import threadpool_limits
 
-from ....agents.personal.building import personal_model_of
 from ....games import FleetGame, Game
-from ....games.model_traits import building_on_cpu
 from ....topology._support.ignored import IgnoredSettingWarning
 from ...engines.published import PublishedBatches
 from ...evaluation.columns import examined_players
 from ...evaluation.quality.honest_scores import honest_measurements
 from ...evaluation.trace import aggregates_of
 from ...experiments.conditions import Review, review_for_game
-from ...experiments.files.loading import experiment_of
-from ...experiments.prepare import prepare
+from ...experiments.prepare import Prepared
 from ...plain_values import finite
 from ...storage.credentials import without_credentials
 from ..columns.column_checks import measure_columns
@@ -40,11 +37,13 @@ from ..columns.measures import (
     user_metrics,
 )
 from ..columns.metrics import StudyMetricError, metric_columns
-from ..columns.training_time import training_times
+from ..columns.training_time import training_times, untrained_personal
 from ..directory import (
     REVIEW,
 )
 from ..planning.trials import Trial
+from ..planning.within_budgets import prepare_trial
+from ..ranking.budgets import LEAST_USE
 from ..results import FAILED, UNSCORED, Result
 
 _LARGE = 1.0
@@ -102,7 +101,9 @@ def play_trial(
         quiet = warnings.catch_warnings(action="ignore", category=IgnoredSettingWarning)  # the study warns, once
         with here, quiet, threadpool_limits(1):  # one thread keeps the results bitwise reproducible
             applied = measures_at(measures, trial.values)
-            played = _play(base, trial, dict(built_in_measures(applied)))
+            ready, least_use = prepare_trial(base, trial)
+            played = _play(ready, dict(built_in_measures(applied)))
+            del ready
             metrics = _with_empty_columns(measured(played, applied), measures)
             for name, entry in user_metrics(measures).items():
                 taken = {*row, "seconds", *measure_columns(measures), *metrics} - _REPLACEABLE
@@ -114,6 +115,8 @@ def play_trial(
             if metrics.get(key, value) != value
         }
         optional |= _unscored(played)
+        if least_use is not None:
+            optional[LEAST_USE] = least_use._asdict()
         if curves:
             curve = _curve(played)
         elif row["personal_models"]:
@@ -130,13 +133,12 @@ def play_trial(
     return result | ({REVIEW: review} if review else {})
 
 
-def _play(base: Mapping[str, Any], trial: Trial, measures: Collection[str] = ()) -> Played:
+def _play(ready: Prepared, measures: Collection[str] = ()) -> Played:
     """Plays a trial, and returns its game and outcome as a `Played`.
 
     The result also holds the players' mean parameters over the last quarter of the run, if these have the same shape
     for all players.
     """
-    ready = prepare(experiment_of(dict(base), settings=trial.settings))
     if ready.measurements.baseline == "auto":
         ready = replace(ready, measurements=replace(ready.measurements, baseline="cheap"))
     plan = ready.plan
@@ -203,6 +205,4 @@ def _training_times(played: Played) -> dict[float, float]:
 
 
 def _personal_model(played: Played, player: Hashable) -> Any:
-    spec = played.require_players().specs[player]
-    with building_on_cpu():
-        return personal_model_of(spec, 0)
+    return untrained_personal(played.require_players().specs[player])

@@ -9,6 +9,7 @@ from typing import Any
 from ....topology._support.units import Dimension, quantity, time_text
 from ...reports.numbers import size_text
 from ..columns.curves import TRAINING_TIME, measured_columns
+from ..columns.setup_columns import DERIVED_SETTINGS
 from .objective import Objective, trials_text
 
 WITHIN = "_within_"
@@ -17,10 +18,19 @@ WITHIN = "_within_"
 BEST_OF = {"best_accuracy": "accuracy", "best_held_out": "held_out", "best_bits_per_byte": "bits_per_byte"}
 """The names of the best values within a budget, each with its curve."""
 
+LEAST_USE = "least_use"
+"""The optional key of a trial's result whose derived settings respect the budgets.
+
+It holds the `bytes` and `seconds` that one move needs with the smallest messages that could be derived.
+"""
+
 _LOSSES = ("bits_per_byte",)
 """The curves whose best value is the lowest."""
 
 _LIMITS: dict[str, Dimension] = {"bytes": "size", "seconds": "time"}
+
+_FULL = 1 + 1e-12
+"""The largest share of a budget that fits it, allowing for rounding."""
 
 _ENOUGH = 0.8
 """A study warns if a trial's result was measured before this fraction of a budget was used."""
@@ -52,6 +62,10 @@ class Budget:
         seconds = _elapsed(curve, k) if self.seconds < math.inf else 0.0
         return max(float(curve["bytes"][k]) / self.bytes, math.inf if seconds is None else seconds / self.seconds)
 
+    def allows(self, size: float, seconds: float) -> bool:
+        """Returns whether these bytes and simulated seconds fit the budget."""
+        return max(size / self.bytes, seconds / self.seconds) <= _FULL
+
     def last_within(self, curve: _Curve) -> int | None:
         """Returns the index of the last measurement of a curve that fits the budget, or None if none does."""
         return next((k for k in reversed(_measurements(curve)) if self._fits(curve, k)), None)
@@ -61,7 +75,7 @@ class Budget:
         return [value for k, value in enumerate(curve.get(metric, ())) if value is not None and self._fits(curve, k)]
 
     def _fits(self, curve: _Curve, k: int) -> bool:
-        return self.share(curve, k) <= 1 + 1e-12
+        return self.share(curve, k) <= _FULL
 
 
 def budgets_of(section: Mapping[str, Any] | None) -> list[Budget]:
@@ -141,7 +155,7 @@ def budget_notes(budgets: Sequence[Budget], results: Sequence[Mapping[str, Any]]
     for budget in budgets:
         affected: dict[str, list[Mapping[str, Any]]] = {}
         for trial in trials:
-            for problem in _problems(budget, trial["row"], trial["curve"]):
+            for problem in _problems(budget, trial):
                 affected.setdefault(problem, []).append(trial["row"])
         if rows := _at_low_points(budget, trials):
             problem = (
@@ -163,7 +177,8 @@ def _at_low_points(budget: Budget, trials: Sequence[Mapping[str, Any]]) -> list[
     return [trial["row"] for trial in trials if trial["row"]["point"] in low]
 
 
-def _problems(budget: Budget, row: Mapping[str, Any], curve: _Curve) -> list[str]:
+def _problems(budget: Budget, trial: Mapping[str, Any]) -> list[str]:
+    row, curve = trial["row"], trial["curve"]
     problems = []
     measurements = _measurements(curve)
     k = budget.last_within(curve)
@@ -173,13 +188,51 @@ def _problems(budget: Budget, row: Mapping[str, Any], curve: _Curve) -> list[str
     accuracies = curve.get("accuracy") or [None] * len(curve["time"])
     if row.get("personal_models") == 0 and (k is None or accuracies[k] is None):
         problems.append("have no score within it, because no personal model was scored; training may have diverged")
+    elif (k is None or curve["time"][k] == 0 or accuracies[k] is None) and (cause := _why_no_move_fits(budget, trial)):
+        problems.append(f"have no score within it after an exchange, because {cause}")
     elif k is None or (accuracies[k] is None and accuracies[measurements[-1]] is not None):
         problems.append(f"have no score within it; raise the budget, or {remedy}")
     elif budget.share(curve, k) < _ENOUGH and k == measurements[-1]:
-        problems.append(f"ended before they had used {100 * _ENOUGH:.0f} % of it; raise play.moves if they can improve")
+        if not _is_cut_to_budget(budget, trial, k):
+            share = f"{100 * _ENOUGH:.0f} %"
+            problems.append(f"ended before they had used {share} of it; raise play.moves if they can improve")
     elif budget.share(curve, k) < _ENOUGH:
         problems.append(f"were last measured before they had used {100 * _ENOUGH:.0f} % of it; {remedy}")
     return problems
+
+
+def _is_cut_to_budget(budget: Budget, trial: Mapping[str, Any], k: int) -> bool:
+    """Returns whether a trial with derived settings ends at point `k` because another move would exceed the budget."""
+    moves = trial["curve"]["time"][k]
+    return LEAST_USE in trial and bool(budget.share(trial["curve"], k) * (moves + 1) > moves)
+
+
+def _why_no_move_fits(budget: Budget, trial: Mapping[str, Any]) -> str | None:
+    """Returns the cause and its remedy if a single move exceeds the budget, which more measurements cannot help."""
+    derived = trial["row"].get(DERIVED_SETTINGS) or ""
+    if least := trial.get(LEAST_USE):
+        if budget.allows(least["bytes"], least["seconds"]):
+            return None
+        used = _excess(budget, least["bytes"], least["seconds"])
+        if "play.samples=" in derived:
+            return f"one move needs {used} even with the smallest play.samples that can be derived; raise the budget"
+    else:
+        curve = trial["curve"]
+        k = next((k for k, time in enumerate(curve["time"]) if time > 0), None)
+        if k is None or curve["time"][k] > 1 or budget.share(curve, k) <= _FULL:
+            return None
+        used = _excess(budget, curve["bytes"][k], _elapsed(curve, k) or 0.0)
+        if "play.samples=" in derived:
+            return f"one move needs {used} with a play.samples that was not derived for this budget; give a smaller one"
+    return f"one move needs {used}; raise the budget, or make moves cheaper, such as by a smaller play.samples"
+
+
+def _excess(budget: Budget, size: float, seconds: float) -> str:
+    """Formats the amounts that exceed their limits."""
+    amounts = [size_text(size)] if size > budget.bytes else []
+    if seconds > budget.seconds:
+        amounts.append(time_text(seconds))
+    return " and ".join(amounts)
 
 
 def _measurements(curve: _Curve) -> list[int]:

@@ -31,6 +31,7 @@ from ..directory import (
 )
 from ..planning.plans import Plans
 from ..planning.trials import Trial, plan_trials
+from ..planning.within_budgets import keeps_settings
 from ..results import Result
 from ..tuning.choice import plan_tuning, tuned_settings, tuning_file
 from .revisions import earlier_revisions
@@ -70,13 +71,16 @@ class EarlierTrials:
         if not pending or not self._by_experiment:
             return []
         measures = {trial.point: measures_at(plans.file.measure, trial.values) for trial in pending}
-        stored = {
-            (point, one.trial.seed): one
-            for point, experiment in _experiments(plans.base, pending).items()
-            for one in reversed(self._valid(plans, point, experiment))
-            if measures_at(one.file.measure, one.trial.values).keys() == measures[point].keys()
-        }
-        pairs = [(trial, stored[trial.point, trial.seed]) for trial in pending if (trial.point, trial.seed) in stored]
+        stored: dict[tuple[int, int], list[_Stored]] = {}
+        for point, experiment in _experiments(plans.base, pending).items():
+            for one in self._valid(plans, point, experiment):
+                if measures_at(one.file.measure, one.trial.values).keys() == measures[point].keys():
+                    stored.setdefault((point, one.trial.seed), []).append(one)
+        pairs = []
+        for trial in pending:
+            alike = (one for one in stored.get((trial.point, trial.seed), ()) if _derives_alike(one, plans, trial))
+            if newest := next(alike, None):
+                pairs.append((trial, newest))
         if unchecked := sum(not self._is_checked(one, plans, trial.point) for trial, one in pairs):
             logging.getLogger(__name__).warning(
                 "%d reused trials have no record of your code or files, because an earlier version played them; if you "
@@ -167,6 +171,11 @@ class EarlierTrials:
                     continue
                 if not edited_metrics([result], code) + edited_metrics([result], self._code):
                     yield experiments[trial.point], _Stored(directory, described, trial, result)
+
+
+def _derives_alike(stored: _Stored, plans: Plans, trial: Trial) -> bool:
+    """Returns whether a trial derives the settings of a stored one, which has the same experiment and seed."""
+    return stored.trial.budgets == trial.budgets or keeps_settings(plans.base, trial, stored.result["row"])
 
 
 def _has_row_of(result: Result, trial: Trial, file: StudyFile) -> bool:

@@ -21,7 +21,7 @@ from ..planning.plans import Plans
 from ..planning.study_plan import StudyPlan
 from ..results import Result
 from .matching import EarlierTrials
-from .revisions import changed_sources, earlier_revisions, retire, revised_keys
+from .revisions import budget_changes_settings, changed_sources, earlier_revisions, retire, revised_keys
 from .sources import SOURCES, Sources
 
 _OTHER_SEEDS = (
@@ -71,6 +71,7 @@ def reconcile(where: RunPath, plan: StudyPlan) -> Reconciled:
         plans = _with_earlier_seeds(plans, earlier)
     else:
         source_notes = _reconcile_sources(where, plan)
+        _reconcile_budget(where, plan)
     write_definition(where, plans.file)
 
     finished, code, metric_notes = _measured_alike(where, plans, current_code)
@@ -99,6 +100,15 @@ def _reconcile_sources(where: RunPath, plan: StudyPlan) -> list[str]:
         ]
     _retire(where, changes, plan.sources)
     return []
+
+
+def _reconcile_budget(where: RunPath, plan: StudyPlan) -> None:
+    """Retires the results if their derived settings belong to another budget. The unaffected ones are reused."""
+    if not budget_changes_settings(where, plan.main, plan.candidates):
+        return
+    if plan.changed_input is not None:
+        raise StudyError(plan.changed_input)
+    _retire(where, ["the settings that are derived for its budget"], plan.sources)
 
 
 def _retire(where: RunPath, changes: Sequence[str], sources: Sources) -> None:

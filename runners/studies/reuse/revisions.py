@@ -21,6 +21,8 @@ from ..directory import (
     write_file,
 )
 from ..planning.plans import Plans
+from ..planning.within_budgets import keeps_settings
+from ..ranking.budgets import budgets_of
 from .sources import edited_sources
 
 _EARLIER = "earlier"
@@ -57,14 +59,32 @@ def revised_keys(out: RunPath | str | None, study: StudyFile) -> list[str]:
 def changed_sources(where: RunPath, plans: Plans, candidates: Plans) -> list[str]:
     """Names the code and the files that have changed since the trials in a directory of this study were played."""
     changed = set[str]()
-    if (tuning := read_tuning(where)) is not None:
-        plans = Plans.of(plans.file, plans.base, plans.sources, tuning)
-    for folder, stage in ((where, plans), (where / TUNING_FOLDER, candidates)):
+    for folder, stage in _stages(where, plans, candidates):
         if any(stage.digests.values()) or any(stage.inputs.values()):
             for result in finished_trials(folder, stage.file):
                 changed |= edited_sources(result, stage.digests.get(result["row"]["point"], {}))
             changed |= stage.sources.changed_inputs(where, (one for own in stage.inputs.values() for one in own))
     return sorted(changed)
+
+
+def budget_changes_settings(where: RunPath, plans: Plans, candidates: Plans) -> bool:
+    """Returns whether a changed budget derives other settings for a finished trial in a directory of this study."""
+    if not (where / "study.yaml").is_file():
+        return False
+    if budgets_of(load_study(played_definition(where)).budget) == budgets_of(plans.file.budget):
+        return False
+    return any(
+        not keeps_settings(stage.base, stage.trials[result["row"]["trial"]], result["row"])
+        for folder, stage in _stages(where, plans, candidates)
+        for result in finished_trials(folder, stage.file)
+    )
+
+
+def _stages(where: RunPath, plans: Plans, candidates: Plans) -> list[tuple[RunPath, Plans]]:
+    """Returns the folders of the trials on test rows and on validation rows, each with the plans as they were tuned."""
+    if (tuning := read_tuning(where)) is not None:
+        plans = Plans.of(plans.file, plans.base, plans.sources, tuning)
+    return [(where, plans), (where / TUNING_FOLDER, candidates)]
 
 
 def earlier_revisions(where: RunPath) -> list[RunPath]:

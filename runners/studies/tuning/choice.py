@@ -2,6 +2,7 @@
 
 import itertools
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -46,7 +47,7 @@ def plan_tuning(
     trials = plan_trials(study.model_copy(update={"seeds": tune.seeds}), base, on_point, points=points)
     for test, trial in zip(tested, trials[:: len(tune.seeds)], strict=True):
         _check_validation_rows(*(experiment_of(dict(base), settings=one.settings) for one in (test, trial)))
-    return [Trial(t.number, t.point, t.replicate, t.seed, shown[t.point], t.settings) for t in trials]
+    return [replace(trial, values=shown[trial.point]) for trial in trials]
 
 
 def tuning_file(study: StudyFile) -> StudyFile:

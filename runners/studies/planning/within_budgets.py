@@ -1,0 +1,178 @@
+"""Prepares the experiment of a trial, with derived moves and message sizes that respect the study's budgets."""
+
+import warnings
+from bisect import bisect_left
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from typing import Any, NamedTuple, final
+
+from ....games import Game
+from ....games.data.reading_rules import DataRule
+from ....games.exchange.settings import Exchange
+from ....games.personal import Personal, is_continual
+from ....games.player_spec import has_timed_training
+from ...experiments.derived.messages import FEWEST_BALANCED_ROWS, class_count
+from ...experiments.derived.moves import SPARE_MOVES, crossing_moves, moves_for_records
+from ...experiments.derived.reach import Reach
+from ...experiments.derived.rehearsal import Rehearsal, Use
+from ...experiments.experiment import Experiment
+from ...experiments.files.loading import experiment_of
+from ...experiments.prepare import Prepared, prepare
+from ...experiments.sections.play import PlaySection
+from ..columns.setup_columns import DERIVED_SETTINGS, derived_text
+from ..columns.training_time import final_training_time, untrained_personal
+from ..ranking.budgets import Budget
+from .trials import Trial
+
+_GENERAL_ROWS = PlaySection().samples
+
+
+def prepare_trial(base: Mapping[str, Any], trial: Trial) -> tuple[Prepared, Use | None]:
+    """Prepares a trial. The settings that it gives are never changed.
+
+    Returns:
+        The prepared experiment, and the least that any derived settings would use for one move. The latter is None if
+            there is no budget, or nothing to fit to it.
+    """
+    ready = prepare(experiment_of(dict(base), settings=trial.settings))
+    if not trial.budgets or not _can_be_fitted(ready):
+        return ready, None
+    search = _Search(ready)
+    moves, rows = search.settings_for(trial.budgets)
+    least = search.least_use()
+    fitted = {"moves": moves, "samples": rows}
+    derived = replace(ready.derived, play={key: fitted[key] for key in ready.derived.play})
+    if derived == ready.derived:
+        return ready, least
+    plan = derived.applied_to(ready.plan)
+    del ready, search  # The rows are loaded again.
+    return replace(prepare(plan), derived=derived), least
+
+
+def keeps_settings(base: Mapping[str, Any], trial: Trial, row: Mapping[str, Any]) -> bool:
+    """Returns whether a trial derives the settings in a row that was played for other budgets."""
+    played = row.get(DERIVED_SETTINGS) or ""
+    if not played.startswith("play.") or not _respects_budgets(experiment_of(dict(base), settings=trial.settings)):
+        return True
+    try:
+        with warnings.catch_warnings(action="ignore"):  # The study has warned about the settings.
+            ready, _ = prepare_trial(base, trial)
+    except (ValueError, OSError):  # The data may be only where the trial is played, which also reports any error.
+        return False
+    return derived_text(ready.derived) == played
+
+
+def _respects_budgets(experiment: Experiment) -> bool:
+    """Returns False for a study that 0.6.0 began, whose remaining trials must be played like its first."""
+    return DataRule.DERIVED_WITHIN_BUDGETS in experiment.data.rules
+
+
+def _can_be_fitted(ready: Prepared) -> bool:
+    if not ready.derived.play or not _respects_budgets(ready.plan):
+        return False
+    # Flooding sends each generator once, so its bytes depend on the models, and a small message cannot hold one.
+    exchange = Exchange.of(ready.plan.play.exchange)
+    return exchange is None or exchange.forwards == "rows"
+
+
+class _Choice(NamedTuple):
+    """Settings with which a budget covers a measurement. It is `complete` if all classes have crossed the graph."""
+
+    moves: int
+    rows: int
+    complete: bool
+
+
+@final
+class _Search:
+    """Finds the largest messages with which the players' classes cross the graph within a budget.
+
+    If even the smallest messages are too costly for that, it finds the longest run that fits.
+    """
+
+    def __init__(self, ready: Prepared) -> None:
+        plan, game = ready.plan, ready.game
+        assert isinstance(game, Game)  # A game of arrays has no derived settings.
+        specs = game.specs
+        self._plan = plan
+        self._moves_are_derived = "moves" in ready.derived.play
+        self._most_rows = plan.play.samples
+        self._fewest_rows = plan.play.samples
+        if "samples" in ready.derived.play:
+            self._fewest_rows = min(self._most_rows, FEWEST_BALANCED_ROWS * max(map(class_count, specs.values())))
+
+        crossing = crossing_moves(plan, Reach.of(game.graph), list(specs.values()))
+        self._crossing = None if crossing is None else min(max(crossing, 1), plan.play.moves)
+        self._horizon = plan.play.moves if crossing is None else min(crossing + SPARE_MOVES, plan.play.moves)
+        self._is_scored_at_end = any(_is_scored_at_end(spec.personal) for spec in specs.values())
+        if self._is_scored_at_end:
+            self._horizon = plan.play.moves
+
+        timed = [player for player, spec in specs.items() if has_timed_training(spec) and plan.network.example_time]
+        examples = {player: untrained_personal(specs[player]).examples for player in timed}
+        self._rehearsal = Rehearsal(plan, game, ready.engine, examples, self._horizon)
+        self._training_time = final_training_time(plan, specs)
+
+    def settings_for(self, budgets: Sequence[Budget]) -> tuple[int, int]:
+        """Returns the moves and the rows per message. A budget that no settings can meet has no effect on them.
+
+        A budget that is too small for the classes to cross the graph must not spoil the result within another one.
+        """
+        choices = [choice for budget in budgets if (choice := self._choice(budget))]
+        if not choices:
+            return self._plan.play.moves, self._most_rows
+        complete = [choice.moves for choice in choices if choice.complete]
+        moves = min(complete) if complete else max(choice.moves for choice in choices)
+
+        choices = [choice for budget in budgets if (choice := self._choice(budget, moves))]
+        floor = min(_GENERAL_ROWS, self._most_rows) if complete else 0
+        return moves, min(choice.rows if choice.complete else max(choice.rows, floor) for choice in choices)
+
+    def least_use(self) -> Use:
+        """Returns the use of a run of one move with the smallest messages."""
+        return self._use(1, self._fewest_rows, 1)
+
+    def _choice(self, budget: Budget, moves: int | None = None) -> _Choice | None:
+        """Returns the best settings for one budget, or None if there are none. `moves` fixes the length of the run."""
+
+        def fits(target: int, rows: int) -> bool:
+            use = self._use(moves or self._moves_for(target), rows, target)
+            return budget.allows(use.bytes, use.seconds)
+
+        for fewest_rows, targets in self._aims():
+            target = _largest(targets, lambda target: fits(target, fewest_rows))  # noqa: B023 (It is called at once.)
+            if target is not None:
+                break
+        else:
+            return None
+        rows = _largest(range(fewest_rows, self._most_rows + 1), lambda rows: fits(target, rows))
+        return _Choice(moves or self._moves_for(target), rows or fewest_rows, target >= (self._crossing or 1))
+
+    def _aims(self) -> list[tuple[int, range]]:
+        """Returns the acceptable compromises, the best first. Each has a least message size, and the moves to cover."""
+        usual_rows = max(self._fewest_rows, min(_GENERAL_ROWS, self._most_rows))
+        if self._crossing is None:  # Any move may matter, so the budget should cover as many as possible.
+            return [(usual_rows, range(1, self._horizon + 1)), (self._fewest_rows, range(1, 2))]
+        enough = range(self._crossing, min(self._crossing + SPARE_MOVES, self._horizon) + 1)
+        return [(self._most_rows, enough), (usual_rows, enough), (self._fewest_rows, range(1, self._crossing + 1))]
+
+    def _moves_for(self, target: int) -> int:
+        """Returns the length of a run whose score should be taken after `target` moves."""
+        moves = self._plan.play.moves
+        return min(moves, max(target, moves_for_records(self._plan))) if self._moves_are_derived else moves
+
+    def _use(self, moves: int, rows: int, target: int) -> Use:
+        use = self._rehearsal.use(moves, rows, moves if self._is_scored_at_end else target)
+        return use._replace(seconds=use.seconds + self._training_time)
+
+
+def _is_scored_at_end(personal: object) -> bool:
+    return isinstance(personal, Personal) and not personal.curve and not is_continual(personal)
+
+
+def _largest(values: range, fits: Callable[[int], bool]) -> int | None:
+    """Returns the largest value that fits, or None. A value is assumed to fit if a larger one does."""
+    if fits(values[-1]):  # The usual case needs only one rehearsal.
+        return values[-1]
+    count = bisect_left(values, True, key=lambda value: not fits(value))
+    return values[count - 1] if count else None

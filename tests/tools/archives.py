@@ -3,7 +3,8 @@
     python tests/tools/archives.py [--only PATTERN] PATH...
 
 A path is an archive, or a folder that is searched for `runs.tar.*`. Each run is resumed for three moves beyond its last
-record. These files beside an archive are checked too:
+record, unless it needs a Python object from its author's cache. An experiment file that `nashgossip run PATH` left in a
+run is played anew. These files beside an archive are checked too:
 
 - `expected.json` has the number of records or trials in each folder, and the summary of each run. A killed run is first
   played to its planned end. Its counts must stay. Other differences are printed, as a correction may explain them.
@@ -15,6 +16,7 @@ The exit status is 1 if anything fails.
 import argparse
 import contextlib
 import json
+import re
 import subprocess
 import sys
 import tarfile
@@ -28,6 +30,9 @@ from nashgossip import read_run, read_study
 from nashgossip.runners.cli.main import app
 
 COUNTS = ("moves", "messages", "personal_models")
+
+CACHED_OBJECT = re.compile(r"kind: .*@[0-9a-f]{12}\b")
+"""How a stored experiment names a model that was given as a Python object."""
 
 
 def main():
@@ -99,12 +104,23 @@ def check_run(path, expected):
         command("resume", path)
         changed = differences(path, expected["after_resume"])
         assert changed.keys().isdisjoint(COUNTS), changed
+    for file in drafted_experiments(path):
+        command("run", file, "--out", f"{path.name}-{file.stem}")
+        assert read_run(f"{path.name}-{file.stem}").ended
+    if CACHED_OBJECT.search((path / "experiment.yaml").read_text("utf-8")):
+        return "read and reported; its model is an object that the archive lacks"
     before = max(read_run(path).times, default=0)  # a run can be killed before its first record
     command("resume", path, "--moves", int(before) + 3)
     after = read_run(path)
     assert after.ended
     assert after.times[-1] > before
     return "; CHANGED: ".join([f"resumed from {before:g} to {after.times[-1]:g}", *changed.values()])
+
+
+def drafted_experiments(run):
+    """Returns the experiment files in a run's folder, apart from the one that the run itself stores."""
+    files = sorted(set(run.glob("*.yaml")) - {run / "experiment.yaml"})
+    return [file for file in files if re.search("^topology:", file.read_text("utf-8"), re.MULTILINE)]
 
 
 def differences(path, expected):

@@ -1,0 +1,3 @@
+name: arrays
+topology: {generator: ring, arguments: {n: 6}}
+data: {source: npz, file: arrays.npz, label: y, test_share: 0.25, split: {kind: label, options: {classes_per_player: 1}}}

@@ -1,0 +1,4 @@
+name: naive-bayes
+topology: {generator: ring, arguments: {n: 3}}
+data: {source: table, file: table.csv, label: y, split: {kind: label, options: {classes_per_player: 2}}}
+model: {kind: naive-bayes}

@@ -1,0 +1,13 @@
+name: tuned-budget
+experiment:
+  topology: {generator: ring, arguments: {n: 3}}
+  data: {source: npz, file: arrays.npz, label: y, test_share: 0.25, split: {kind: label, options: {classes_per_player: 2}}}
+  play: {moves: 3, measurements: 4, measure: 0}
+variants: {method: {game: {}}}
+vary: {method: [game]}
+seeds: 1
+budget: {bytes: 100 kB}
+tune:
+  for: method
+  set: {data.file: validation.npz}
+  candidates: {game: [{alpha.self_weight: 1.0}, {alpha.self_weight: 0.3}]}

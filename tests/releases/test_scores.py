@@ -1,0 +1,85 @@
+"""Files that leave settings out score as well as on each release, and keep their outputs and their privacy.
+
+`record_scores.py` has recorded the results of the releases by running their code.
+"""
+
+import json
+import math
+from pathlib import Path
+
+import pytest
+from typer.testing import CliRunner
+
+from nashgossip.runners.cli.main import app
+
+from ..runners.cli.pictures import no_layout as no_layout
+from ..runners.cli.pictures import no_pictures as no_pictures
+from .record_scores import FILES, command_for, results_of, write_data
+
+HERE = Path(__file__).parent
+RECORDS = {file.parent.name: json.loads(file.read_text("utf-8")) for file in sorted(HERE.glob("*/scores.json"))}
+
+TEST_ROWS = 240
+"""The fewest rows on which any of the files is scored."""
+
+ROUNDING = 1 + 1e-6
+
+SLOW = ("byte-budget", "time-budget", "held-out-table")
+"""The other files are played only by the exhaustive tests."""
+
+
+def cases():
+    """Yields the files of `defaults/`, and a built-in experiment of 0.5.0 that names no model."""
+    for file in FILES:
+        yield pytest.param(file, id=file.stem, marks=pytest.mark.slow if file.stem in SLOW else pytest.mark.exhaustive)
+    yield pytest.param(HERE / "0.5.0" / "experiments" / "six-views.yaml", id="six-views", marks=pytest.mark.exhaustive)
+
+
+def shortfalls(found, recorded):
+    """Describes each recorded result that is missing or worse. An accuracy may be lower by two standard errors."""
+    lost = {*recorded["outputs"].split()} - {*found["outputs"].split()}
+    # This note explains why there is no gain, and so goes once the gain is measured.
+    if "gain.mean" in found["outputs"].split():
+        lost.discard("gain.note")
+    problems = [f"{name} is missing" for name in sorted(lost)]
+    for name, score in recorded["scores"].items():
+        error = math.sqrt(score * (1 - score) / TEST_ROWS)
+        if found["scores"].get(name, 0) < score - 2 * error:
+            problems.append(f"{name} is {found['scores'].get(name)}, and was {score}")
+    if recorded["distance"] is not None and not found["distance"] <= recorded["distance"] * ROUNDING:
+        problems.append(f"distance is {found['distance']}, and was {recorded['distance']}")
+    for name, spent in recorded["privacy"].items():
+        if found["privacy"].get(name, math.inf) > spent * ROUNDING:
+            problems.append(f"{name} is {found['privacy'].get(name)}, and was {spent}")
+    return problems
+
+
+@pytest.mark.parametrize("file", list(cases()))
+def test_a_file_scores_as_well_as_on_each_release_that_played_it(file, tmp_path, monkeypatch, require_data):
+    if file not in FILES:
+        require_data(file.stem)
+    monkeypatch.chdir(tmp_path)
+    write_data(tmp_path)
+    played = CliRunner().invoke(app, command_for(file, tmp_path / "out"))
+    assert played.exit_code == 0, played.stderr
+    found = results_of(json.loads(played.stdout), tmp_path / "out")
+    recorded = {release: files[file.stem] for release, files in RECORDS.items() if file.stem in files}
+    assert any(one["scores"] for one in recorded.values())  # The first releases report accuracy for few files.
+    assert {release: shortfalls(found, one) for release, one in recorded.items()} == {one: [] for one in recorded}
+
+
+def test_every_release_and_every_file_has_recorded_scores():
+    assert set(RECORDS) == {file.parent.name for file in HERE.glob("*/surface.json")}
+    assert {file.stem for file in FILES} <= {name for files in RECORDS.values() for name in files}
+
+
+def test_the_comparison_finds_a_lower_score_a_lost_output_and_less_privacy():
+    recorded = {"scores": {"accuracy": 0.9}, "privacy": {"epsilon": 1.0}, "outputs": "accuracy gain", "distance": 1}
+    assert shortfalls(recorded | {"scores": {"accuracy": 0.88}, "outputs": "accuracy auc gain"}, recorded) == []
+    worse = {"scores": {"accuracy": 0.85}, "privacy": {"epsilon": 2.0}, "outputs": "accuracy", "distance": 2}
+    assert [problem.split()[0] for problem in shortfalls(worse, recorded)] == [
+        "gain",
+        "accuracy",
+        "distance",
+        "epsilon",
+    ]

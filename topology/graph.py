@@ -208,7 +208,8 @@ def _are_floats(values: Iterable[object]) -> bool:
 
 
 def _wrong_alpha(G: DiGraph) -> AlphaError:
-    bad = {(j, i): alpha for j, i, alpha in G.edges(data="alpha") if not is_nonnegative(plain_number(alpha))}
+    given = {(j, i): data.get("alpha") for j, i, data in G.edges(data=True)}
+    bad = {edge: alpha for edge, alpha in given.items() if not is_nonnegative(plain_number(alpha))}
     where = f"alpha on {_counted('edge', bad)}"
     if all(value is None for value in bad.values()):
         what = f"{where} is missing, expected a finite number >= 0; call topology.attach_alpha(G)"
@@ -287,7 +288,7 @@ def validated(G: DiGraph, *, anchored: bool = True) -> DiGraph:
 
 def _in_double_precision(G: DiGraph, edges: EdgeArrays) -> DiGraph:
     sums_to_one = np.abs(edges.row_sums - 1).max() <= _NEGLIGIBLE
-    if sums_to_one and _are_floats(alpha for _, _, alpha in G.edges(data="alpha")):
+    if sums_to_one and _are_floats(data["alpha"] for _, _, data in G.edges(data=True)):
         return G
     return normalize(G)
 
@@ -485,7 +486,7 @@ def _set_shares(H: DiGraph, a: Mapping[Any, float], weights: Mapping[_Edge, floa
     given |= {(i, i): weights.get((i, i), 0.0) for i in H}
     if not _are_floats(given.values()):
         given = {edge: plain_number(w) for edge, w in given.items()}
-    wrong = [edge for edge, w in given.items() if not (isinstance(w, Real) and 0 <= w < math.inf)]
+    wrong = [edge for edge, w in given.items() if not (is_nonnegative(w) or isinstance(w, bool))]
     if wrong:
         raise AlphaError(
             f"the scheme gives edges {name_some(wrong)} the weights {name_some(map(given.get, wrong))}, expected a "

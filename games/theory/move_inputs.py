@@ -269,7 +269,7 @@ def _window_entries(
     else:
         weights = alphas[..., None] * (held / np.maximum(held.sum(axis=-1, keepdims=True), 1))
         weights = weights.reshape(sequences.shape)
-        used = held.any(axis=-1)
+        used = np.asarray(held.any(axis=-1))
         own = np.where(used.any(axis=1), own, alone)
         changed = (used & earlier).any(axis=1)
         own[changed] = np.where(used[changed], self_weights[changed], np.inf).min(axis=1, initial=np.inf)

@@ -67,7 +67,8 @@ def graphml_of(G: AnyGraph, attributes: Mapping[Any, Any]) -> bytes:
 
 def _warn_of_lost_weights(G: AnyGraph) -> None:
     for name in ("weight", "alpha"):
-        for j, i, value in G.edges(data=name):
+        for j, i, attributes in G.edges(data=True):
+            value = attributes.get(name)
             if value is not None and _type_of(name, value) is None:
                 warn_caller(
                     f"the {name} of the edge from {j!r} to {i!r} is a {type(value).__name__}, expected one real "

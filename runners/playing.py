@@ -7,6 +7,7 @@ from functools import partial
 from typing import Any, final, get_args
 
 from ..agents.metrics.view_table import ViewTable
+from ..agents.personal.trial_fit import require_fit
 from ..agents.releases import releases_of
 from ..games import Batch, FleetGame, Game, Prediction, Space, Variable
 from ..games.game import sampling_warning
@@ -99,6 +100,8 @@ def play(
         cares_about=cares_about,
         **options,
     )
+    if isinstance(game, Game):
+        require_fit(game)
     for step in steps._steps():
         if on_record is not None:
             on_record(_with_list(step.record))

@@ -20,7 +20,6 @@ from ..models.classifiers import Inputs
 from ..models.exponential_family import ExponentialFamilyModel
 from ..models.protocol import HasClasses, HasCompletion, HasLogDensity, Source, State
 from ..models.scikit_learn.classifier import SklearnClassifier
-from ..models.scikit_learn.trial import try_fit
 
 _STEPS_PER_MOVE = 200
 """The default of the option `steps` with continual training."""
@@ -134,12 +133,8 @@ def has_personal(game: Game) -> bool:
 
 
 def require_personal(game: Game) -> None:
-    """Builds each distinct personal model of a game once, and raises `GameError` if it could not be trained.
-
-    Each distinct scikit-learn classifier is also fitted once, to a small sample.
-    """
+    """Builds each distinct personal model of a game once, and raises `GameError` if it could not be trained."""
     models: dict[tuple[Any, ...], PersonalModel] = {}
-    classifiers: dict[str, dict[Hashable, SklearnClassifier]] = {}
     for player, spec in game.specs.items():
         if not isinstance(personal := spec.personal, Personal):
             continue
@@ -149,37 +144,16 @@ def require_personal(game: Game) -> None:
             if (key := (id(kind), repr(personal.options), personal.training, space, label)) not in models:
                 with building_on_cpu():
                     models[key] = personal_model_of(spec, 0)
-                if isinstance(model := models[key], SklearnClassifier):
-                    classifiers.setdefault(repr(model), {})[player] = model  # Equal estimators share one trial.
             senders = [j for j, edge in game.graph.pred[player].items() if j != player and edge["alpha"] > 0]
             _require_trainable(models[key], spec, [game.edge_space(j, player) for j in senders], label)
         except Exception as error:
-            raise _unusable(player, error) from error
-    for by_player in classifiers.values():
-        _require_fit(game, by_player)
+            raise unusable(player, error) from error
 
 
-def _unusable(player: Hashable, error: Exception) -> GameError:
+def unusable(player: Hashable, error: Exception) -> GameError:
+    """Returns the error for a personal model that cannot be built or trained."""
     cause = str(error) if isinstance(error, ValueError) else f"{type(error).__name__}: {error}"
     return GameError(f"the personal model of player {player} cannot be used: {cause}")
-
-
-def _require_fit(game: Game, classifiers: Mapping[Hashable, SklearnClassifier]) -> None:
-    """Raises `GameError` unless an estimator can be fitted for one of these players, whose variables differ."""
-    # Whether a game is played must not depend on rows under a privacy budget.
-    rows = {player: spec.parts for player, spec in game.specs.items() if spec.private is None}
-    everyone = [part for parts in rows.values() for part in parts]
-    errors = {}
-    for player, model in classifiers.items():
-        expected_rows = game.specs[player].rows + sum(game.specs[j].samples for j in game.graph.pred[player])
-        try:
-            try_fit(model, rows.get(player, ()), everyone, expected_rows)
-        except ValueError as error:
-            errors[player] = error
-        else:
-            return
-    player, first = next(iter(errors.items()))
-    raise _unusable(player, first) from first
 
 
 def _require_trainable(model: PersonalModel, spec: PlayerSpec, received: list[Space], label: str | None) -> None:

@@ -3,7 +3,8 @@
 import contextlib
 import logging
 import os
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -100,8 +101,11 @@ def conclude_run(
         ready = prepare_run(stack, load_stored(directory.folder, changes, to_play=True))
         if pooled:
             require_pooling(ready)
+        had_ended = directory.ended
         with ProgressDisplay(term.console) as progress:
             outcome = Session(ready, directory, progress).conclude()
+        if had_ended:  # Its rows were checked for copies then, and the stored results say so.
+            outcome = replace(outcome, copying=None)
         if pooled:
             RunWriter(directory).add_request(Request.POOLED)
         requests = requests_in(directory.about) - {Request.DETAILS}
@@ -149,7 +153,8 @@ def _finish_run(
 
     details = Request.DETAILS in requests
     closing = _closing_lines(ready, directory, pictures, details=details)
-    _print_results(outcome, answer, term, closing, details=details)
+    summary = directory.summary if rebuilt and directory.summary else outcome.summary()
+    _print_results(outcome, answer, summary, term, closing, details=details)
     if directory._incomplete and not rebuilt:
         term.fail(f"not all results are stored; free disk space, then run: {_resume_command(directory)}", 1)
     for line in closing:
@@ -222,7 +227,13 @@ def _answer(outcome: "Outcome", directory: "Run", *, rebuilt: bool) -> "Answer":
 
 
 def _print_results(
-    outcome: "Outcome", answer: "Answer", term: Terminal, closing: Sequence[str], *, details: bool
+    outcome: "Outcome",
+    answer: "Answer",
+    summary: Mapping[str, Any],
+    term: Terminal,
+    closing: Sequence[str],
+    *,
+    details: bool,
 ) -> None:
     """Prints the answer. Without `details`, it leaves room on the screen for the lines `closing`."""
     from .output.answer import answer_table, lines_left, short_summary
@@ -236,9 +247,8 @@ def _print_results(
         parts += [run_summary(outcome), "", player_table(outcome, term.width), ""]
     else:
         parts.append(short_summary(answer, main_warnings(outcome), term.width, lines_left(closing, term.width)))
-    summary = outcome.summary()
     if answer.pooled:
-        summary["pooled_training"] = answer.pooled
+        summary = {**summary, "pooled_training": answer.pooled}
     term.answer(summary, parts)
 
 

@@ -6,6 +6,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from ...agents.personal.trial_fit import require_fit
 from ...agents.releases import releases_of
 from ...agents.saved_rows import sharing_rows
 from ...games import Game, Prediction
@@ -111,6 +112,7 @@ def new_run(ready: Prepared, out: RunPath | str | None, requests: Collection[Req
     fails before its first record, unless it holds releases with secret noise.
     """
     if isinstance(ready.game, Game):
+        require_fit(ready.game)
         releases_of(ready.game)  # A model that cannot make its release fails before there is a directory.
     run = Run(out) if out is not None else Run.fresh(ready.plan.name)
     writer = RunWriter(run)

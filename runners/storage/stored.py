@@ -5,21 +5,28 @@ from typing import Protocol, TypeAlias
 
 from .paths import RunPath, run_path
 
-STORED_FILES = frozenset(
+_COMMON_FILES = (".lease", ".lock", "about.json", "inputs.json")
+
+RUN_FILES = frozenset(
     (
-        *(".lease", ".lock", "about.json", "inputs.json"),
-        # of a run
+        *_COMMON_FILES,
         *("experiment.yaml", "encoders.json", "columns.json", "graph.graphml", "listening.npz", "releases.safetensors"),
         *("incomplete", "cluster.json", "placement.json", "prediction.json", "foretold.parquet", "first-words.json"),
         *("summary.json", "diagnosis.json", "players.json", "scores.json", "quality.json", "resemblance.json"),
         *("expected.parquet", "surprises.parquet", "words.txt", "written.jsonl", "audit.json", "unfulfilled"),
         *("before", "checkpoints", "logs", "models", "personal", "published", "records", "sheets", "story"),
-        # of a study
+    )
+)
+"""The files and folders of a run that no output may replace. Plots and reports are outputs themselves."""
+
+STUDY_FILES = frozenset(
+    (
+        *_COMMON_FILES,
         *("study.yaml", "played.yaml", "metric_code.json", "tuning.json", "warnings.json"),
         *("table.parquet", "points.parquet", "curves.parquet", "earlier", "trials", "tuning"),
     )
 )
-"""The files and folders of a run or a study that no output may replace. Plots and reports are outputs themselves."""
+"""The same for a study."""
 
 
 class HasDirectory(Protocol):
@@ -64,3 +71,8 @@ def holds_run(directory: RunPath) -> bool:
 def holds_study(directory: RunPath) -> bool:
     """Returns whether a study has been started in a directory."""
     return (directory / "study.yaml").is_file()
+
+
+def stored_files(directory: RunPath) -> frozenset[str]:
+    """Returns the names that the run or the study in a directory uses. A study may lie among the user's files."""
+    return STUDY_FILES if holds_study(directory) else RUN_FILES

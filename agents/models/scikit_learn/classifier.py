@@ -33,7 +33,7 @@ class SklearnClassifier:
     forms are tried, and the first one that it can be fitted to is used:
 
     - The inputs are the matrix of `Inputs`, or the user's table as a pandas frame. The frame comes first if the
-      estimator selects columns, encodes categories, or imputes the table's missing values.
+      estimator selects columns, encodes categories, or makes features of the table's missing values.
     - The labels are the class numbers, the numbers 0 … k - 1 of the k classes that have rows, or the user's labels.
       These come first if a parameter such as `class_weight` names them.
     - The weights are passed as `sample_weight`, or the rows are resampled in proportion to them. More than `rows` rows
@@ -184,7 +184,7 @@ class SklearnClassifier:
         """Returns the forms of the inputs in the order in which they are tried. None stands for the matrix."""
         features = [c for c in self._columns if c.variable in self.space and c.variable != self._label]
         has_missing = any(column.gaps or column.gap_variable for column in features)
-        if self._expected.handles_columns or (self._expected.imputes and has_missing):
+        if self._expected.handles_columns or (self._expected.uses_missing and has_missing):
             return [*self._frames(), None]
         return [None, *self._frames()]
 

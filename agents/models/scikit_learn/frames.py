@@ -167,6 +167,8 @@ def _with_number_type(cells: Any, column: Column) -> Any:
     if not column.source_dtype.lower().startswith(("bool", "float", "int", "uint")):
         return cells
     dtype = pd.api.types.pandas_dtype(column.source_dtype)
+    if dtype.kind != "f" and (cells.dropna() % 1).any():  # Another player's file has fractions in this column.
+        return cells
     if dtype.kind in "iu":
         limits = np.iinfo(getattr(dtype, "numpy_dtype", dtype))  # Generated numbers may exceed those of the source.
         cells = cells.clip(limits.min, limits.max) if limits.bits < 64 else cells

@@ -19,16 +19,16 @@ class Expectations:
 
     Arguments:
         handles_columns: whether it selects columns or encodes categories itself.
-        imputes: whether it fills missing values itself.
+        uses_missing: whether it makes features of which values are missing, which the one-hot matrix does not show.
         has_pipeline: whether it contains a pipeline, to which a meta-estimator cannot pass weights.
         by_position: whether it selects any column by its position.
         columns: the names of the columns that it selects and uses.
-        labels: the labels that it names, as in `class_weight` and `pos_label`.
+        labels: the labels that it names, as in `class_weight` and `pos_label`, or to which it was fitted and frozen.
         has_positive_class: whether it has a positive class, which by default is the last one in sorted order.
     """
 
     handles_columns: bool
-    imputes: bool
+    uses_missing: bool
     has_pipeline: bool
     by_position: bool
     columns: frozenset[str]
@@ -43,7 +43,7 @@ def expectations_of(estimator: Any) -> Expectations:
     >>> expectations_of(LogisticRegression(class_weight={"ill": 5})).labels
     frozenset({'ill'})
     """
-    from sklearn.impute import KNNImputer, MissingIndicator, SimpleImputer
+    from sklearn.impute import MissingIndicator
     from sklearn.pipeline import Pipeline
     from sklearn.preprocessing import OneHotEncoder, OrdinalEncoder, TargetEncoder
 
@@ -55,11 +55,10 @@ def expectations_of(estimator: Any) -> Expectations:
     encodes = any(isinstance(one, OneHotEncoder | OrdinalEncoder | TargetEncoder) for one in estimators)
     # A frozen estimator keeps the names of the frame to which it was fitted.
     knows_names = any("feature_names_in_" in vars(one) for one in estimators if hasattr(one, "__dict__"))
-    # The base class also covers `IterativeImputer`, which cannot be imported unless the user has enabled it.
-    imputers = (SimpleImputer.__base__, KNNImputer, MissingIndicator)
+    adds_indicators = any(name == "add_indicator" and value is True for name, value in parameters)
     return Expectations(
         handles_columns=bool(keys) or encodes or knows_names,
-        imputes=any(isinstance(one, imputers) for one in estimators),
+        uses_missing=adds_indicators or any(isinstance(one, MissingIndicator) for one in estimators),
         has_pipeline=any(isinstance(one, Pipeline) for one in estimators),
         by_position=any(not isinstance(key, str) and not callable(key) for key in keys),
         columns=frozenset(key for key in used_keys if isinstance(key, str)),
@@ -107,6 +106,8 @@ def _keys(selection: Any) -> list[Any]:
 
 def _labels(name: str, value: Any) -> list[Any]:
     """Returns the labels that one parameter names."""
+    if type(value).__name__ == "FrozenEstimator":  # Older versions of scikit-learn lack this class.
+        return list(np.asarray(getattr(value, "classes_", ())).tolist())
     if name == "class_weight" and isinstance(value, Mapping):
         return list(value)
     if name == "scoring" or hasattr(value, "_get_pos_label"):

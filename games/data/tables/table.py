@@ -147,8 +147,18 @@ def _joined(tables: Sequence[Table]) -> Table:
         codes=frozenset(name for table in tables for name in table.codes),
         types=_common_types(tables, frame.columns),
         index=frozenset(name for table in tables for name in table.index),
-        source_dtypes={name: dtype for table in reversed(tables) for name, dtype in table.source_dtypes.items()},
+        source_dtypes=_common_source_dtypes(tables),
     )
+
+
+def _common_source_dtypes(tables: Sequence[Table]) -> dict[str, str]:
+    """Returns the pandas data types of the columns that have the same one in all tables with these columns."""
+    dtypes = {name: dtype for table in tables for name, dtype in table.source_dtypes.items()}
+    for table in tables:
+        for name in table.frame.columns:
+            if table.source_dtypes.get(name) != dtypes.get(name):
+                dtypes.pop(name, None)
+    return dtypes
 
 
 def _joined_notes(tables: Sequence[Table], columns: Iterable[str]) -> tuple[str, ...]:

@@ -36,17 +36,15 @@ def classify(
                     raise ValueError(f"--out is {out}, expected a .csv file that is not among the inputs")
                 # Tables in a folder are not classified.
                 check_outputs([out], run_path(directory), [file for file in files if not file.is_dir()])
-            frame = probabilities_of(directory, files, player=player, variable=variable)
+            frame = probabilities_of(directory, files, player=player, variable=variable, with_class=True)
             if out is not None:
-                frame.insert(0, "class", frame.attrs["labels"], allow_duplicates=True)
                 frame.insert(0, "row", frame.index, allow_duplicates=True)
                 write_table(out, [frame])
         term.say(f"classified by the {frame.attrs['model']} of player {player}")
         if out is not None:
             term.say(f"{len(frame):,} rows: {out}")
             return
-        labels = frame.attrs.pop("labels")  # pandas would copy them for each row
-        for (name, row), label in zip(frame.iterrows(), labels, strict=True):
+        for (name, row), label in zip(frame.iloc[:, 1:].iterrows(), frame.iloc[:, 0], strict=True):
             likely = ", ".join(f"{word} ({share:.3f})" for word, share in row.nlargest(_SHOWN).items())
             decision = "" if label == row.idxmax() else f"; classified as {label}"
             term.answer({}, [f"{name}: {likely}{decision}"])

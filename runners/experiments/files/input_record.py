@@ -20,7 +20,7 @@ from ....topology._support.json_text import load_json
 from ...storage.atomic import write_whole
 from ...storage.cache_references import with_cache_paths, with_cache_references
 from ...storage.paths import RunPath
-from ...storage.stored import STORED_FILES
+from ...storage.stored import stored_files
 from ..experiment import ExperimentError
 from .inputs import Input, Search, exists, is_absolute, normalised, places_text
 
@@ -96,7 +96,7 @@ def search_beside(file: RunPath) -> Search:
         return Search(own, definitions=definitions)
     project = [str(Path(folder).parents[1]) for folder in own if Path(folder).parent.name == "runs"]
     folders = list(dict.fromkeys([*own, *recorded_folders(directory), *project]))
-    return Search(folders, definitions=() if file.name in STORED_FILES else definitions)
+    return Search(folders, definitions=() if file.name in stored_files(directory) else definitions)
 
 
 def verified_search(

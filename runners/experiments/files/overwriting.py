@@ -16,7 +16,7 @@ from ....topology._support.user_code.ownership import source_file
 from ..._compat.stored_settings import files_of_command
 from ...storage.cache_references import with_cache_paths
 from ...storage.paths import RunPath, real_path
-from ...storage.stored import STORED_FILES, holds_run, holds_study
+from ...storage.stored import holds_run, holds_study, stored_files
 from .input_record import (
     has_checksum,
     input_files_in,
@@ -100,7 +100,8 @@ def _require_not_stored(output: RunPath, directory: RunPath | None) -> None:
 
 
 def _is_stored_in(path: RunPath, home: RunPath) -> bool:
-    return any(one.name in STORED_FILES and str(one.parent) == str(home) for one in (path, *path.parents))
+    names = stored_files(home)
+    return any(one.name in names and str(one.parent) == str(home) for one in (path, *path.parents))
 
 
 def _holds_results(folder: RunPath) -> bool:
@@ -113,7 +114,7 @@ def _holds_results(folder: RunPath) -> bool:
 
 def _replaced_inputs_of(directory: RunPath, outputs: Collection[_Identity]) -> Iterator[Path]:
     """Yields the inputs and the stored files of a run or a study that are among the outputs."""
-    stored = [directory / name for name in STORED_FILES] if isinstance(directory, Path) else []
+    stored = [directory / name for name in stored_files(directory)] if isinstance(directory, Path) else []
     for path in (*stored, *map(Path, unchecked_paths(directory))):
         yield from _replaced_files(path, outputs)
     checksums = recorded_checksums(directory)

@@ -56,6 +56,7 @@ def classify(
     *,
     player: Hashable,
     variable: str | None = None,
+    with_class: bool = False,
 ) -> Any:
     """Labels new files with a player's personal model, or with its generative model if it has no personal one.
 
@@ -67,12 +68,12 @@ def classify(
             only some of the model's variables.
         player: the name of the player in the graph or in the table.
         variable: the variable that a recording, an image or a text file becomes, if several of them fit.
+        with_class: whether the result has a first column `class` with the predicted labels. They are the most probable
+            classes, unless a scikit-learn classifier has another decision rule, such as a threshold.
 
     Returns:
         A pandas frame with the probability of each class, which has one column per class name. Its index names each
-        file, or each row as `table.csv:1`. `frame.attrs["labels"]` lists the predicted labels. They equal
-        `frame.idxmax(axis=1)`, unless a scikit-learn classifier has another decision rule, such as a threshold.
-        `frame.attrs["model"]` is `personal model` or `generator`.
+        file, or each row as `table.csv:1`. `frame.attrs["model"]` is `personal model` or `generator`.
 
     Raises:
         UnknownNameError: the player or the variable is unknown.
@@ -101,7 +102,9 @@ def classify(
     groups = reader.read(paths)
     _warn_of_scales(chosen, groups, encoders)
 
-    frame = _probability_frame(model, groups, label, columns)
+    frame, labels = _probabilities_and_labels(model, groups, label, columns)
+    if with_class:
+        frame.insert(0, "class", labels, allow_duplicates=True)
     frame.attrs["model"] = "personal model" if personal else "generator"
     return frame
 
@@ -191,8 +194,10 @@ def _warn_of_scales(player: StoredPlayer, groups: Sequence[Rows], encoders: Mapp
             )
 
 
-def _probability_frame(model: Any, groups: Sequence[Rows], label: Variable, columns: Sequence[Column]) -> Any:
-    """Returns the class probabilities as a pandas frame, with the names of the rows and of the classes."""
+def _probabilities_and_labels(
+    model: Any, groups: Sequence[Rows], label: Variable, columns: Sequence[Column]
+) -> tuple[Any, list[str]]:
+    """Returns the class probabilities as a pandas frame with named rows and classes, and the predicted labels."""
     import pandas as pd
 
     count = label.categories or 0
@@ -204,9 +209,7 @@ def _probability_frame(model: Any, groups: Sequence[Rows], label: Variable, colu
     # A label with a single name has a second class, which cannot be a result.
     predicted = np.where(predicted < len(classes), predicted, probabilities.argmax(axis=1))
     index = [name for names, _ in groups for name in names]
-    frame = pd.DataFrame(probabilities, index, classes)
-    frame.attrs["labels"] = [classes[k] for k in predicted]
-    return frame
+    return pd.DataFrame(probabilities, index, classes), [classes[k] for k in predicted]
 
 
 def _classified(model: HasClasses, rows: Rows, classes: int) -> tuple[Any, Any]:

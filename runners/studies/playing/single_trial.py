@@ -15,6 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 from threadpoolctl import threadpool_limits
 
+from ....agents.personal.trial_fit import require_fit
 from ....games import FleetGame, Game
 from ....topology._support.ignored import IgnoredSettingWarning
 from ...engines.published import PublishedBatches
@@ -139,6 +140,8 @@ def _play(ready: Prepared, measures: Collection[str] = ()) -> Played:
     The result also holds the players' mean parameters over the last quarter of the run, if these have the same shape
     for all players.
     """
+    if isinstance(ready.game, Game):
+        require_fit(ready.game)
     if ready.measurements.baseline == "auto":
         ready = replace(ready, measurements=replace(ready.measurements, baseline="cheap"))
     plan = ready.plan

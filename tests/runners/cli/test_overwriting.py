@@ -273,6 +273,15 @@ def test_a_study_in_the_folder_of_its_definition_keeps_the_file_that_the_user_wr
     assert [file.read_text() for file in Path("own").glob("study-original-*")] == [text]
 
 
+def test_a_study_may_lie_beside_inputs_that_have_the_names_of_a_runs_files(monkeypatch):
+    Path("own").mkdir()
+    monkeypatch.chdir("own")
+    nx.write_graphml(nx.cycle_graph(4), "graph.graphml")
+    experiment = "{name: e, model: {family: gaussian}, topology: {file: graph.graphml}, play: {moves: 2}}"
+    Path("study.yaml").write_text(f"{{name: own, experiment: {experiment}, seeds: 1}}")
+    assert call("study . --jobs 1").exit_code == 0
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("line", ["resume run --moves 2", "conclude run"])
 def test_an_input_that_was_copied_among_the_files_of_a_run_is_kept(line):

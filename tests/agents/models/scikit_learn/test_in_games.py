@@ -16,9 +16,11 @@ from sklearn.neighbors import KNeighborsClassifier
 from typer.testing import CliRunner
 
 from nashgossip import Game, PlayerSpec, attach_alpha, play, run_experiment
-from nashgossip.agents.personal.building import require_personal
+from nashgossip.agents import Source
+from nashgossip.agents.personal.building import personal_model_of
+from nashgossip.agents.personal.trial_fit import require_fit
 from nashgossip.games import Bernoulli, ClassConditional, GameError, Privacy
-from nashgossip.runners import Measurements, build_game, classify, rounds
+from nashgossip.runners import Measurements, build_game, classify, study
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.files.python_values import plain_settings
@@ -76,9 +78,9 @@ def test_classify_applies_the_threshold_and_keeps_the_probabilities():
     estimator = FixedThresholdClassifier(pipeline([0], [1, 3]), threshold=0.15, pos_label="no")
     run_experiment(experiment(estimator, table), out="run", progress=False)
     table[["pulse", "age", "ward"]].to_csv("new.csv", index=False)
-    frame = classify("run", "new.csv", player=0)
+    frame = classify("run", "new.csv", player=0, with_class=True)
     expected = list(np.where(frame["no"] >= 0.15, "no", "yes"))
-    assert frame.attrs["labels"] == expected != list(frame.idxmax(axis=1))
+    assert list(frame["class"]) == expected != list(classify("run", "new.csv", player=0).idxmax(axis=1))
     assert roc_auc_score(table["ill"], frame["yes"]) > 0.8
     command = ["classify", "run", "new.csv", "--player", "0"]
     assert "classified as no" in CliRunner().invoke(app, command).output
@@ -114,7 +116,36 @@ def test_players_that_lack_classes_are_all_compared():
 )
 def test_broken_estimator_is_refused_before_play(estimator, cause):
     with pytest.raises(GameError, match=f"personal model of player 0 cannot be used: .*{cause}"):
-        next(rounds(game_of(estimator, patients()), seed=0, moves=1))
+        play(game_of(estimator, patients()), "rounds", seed=0, moves=1)
+
+
+@pytest.mark.slow
+def test_new_runs_and_trials_try_a_fit_but_a_stored_run_resumes(monkeypatch):
+    settings = experiment(LogisticRegression(dual=True), patients())
+    with pytest.raises(GameError, match="dual"):
+        run_experiment(settings, out="run", progress=False)
+    trials = study({"name": "broken", "experiment": settings, "seeds": 1}, jobs=1).frame()
+    assert "cannot be used" in trials["error"][0]
+    with monkeypatch.context() as patch:  # Version 0.6.0 tried no fit.
+        patch.setattr("nashgossip.runners.runs.session.require_fit", lambda game: None)
+        run_experiment(settings, out="run", progress=False)
+    assert CliRunner().invoke(app, ["resume", "run", "--moves", "2"]).exit_code == 0
+
+
+@pytest.mark.parametrize("listed", [{}, {"classes": ["no", "yes"]}], ids=["joined", "separate"])
+def test_fractions_survive_if_the_first_file_has_integers(listed):
+    table = patients()[["ill"]].assign(
+        dose=lambda t: np.where(t["ill"] == "yes", 20.8, 20.2) + np.arange(320) % 13 * 1e-3
+    )
+    table.assign(dose=np.arange(320) * 3 % 50).to_parquet("0.parquet")
+    table.to_parquet("1.parquet")
+    files = {k: {"file": f"{k}.parquet"} for k in "01"}
+    settings = experiment(pipeline([], ["dose"]), "table", players=2, **listed)
+    settings["data"]["players"] = files
+    spec = build_game(experiment_of(plain_settings(settings))).specs[1]
+    model = personal_model_of(spec, 0)
+    model.learn([Source(spec.parts[0], 1.0)], np.random.default_rng(0))
+    assert (model.class_probabilities(spec.parts[0]).argmax(axis=1) == spec.parts[0]["ill"]).all()
 
 
 class Counted(GaussianNB):
@@ -134,9 +165,9 @@ def test_one_small_fit_is_tried_for_all_players_and_none_under_a_budget():
     graph = attach_alpha(nx.cycle_graph(20), self_weight=0.5)
     SIZES.clear()
     spec = PlayerSpec(family, data=rows, personal=Counted())
-    require_personal(Game(graph, {k: replace(spec, personal=Counted()) for k in graph}))
+    require_fit(Game(graph, {k: replace(spec, personal=Counted()) for k in graph}))
     assert SIZES == [200]
-    require_personal(Game(graph, {k: replace(spec, privacy=Privacy(1.0, seed=k)) for k in graph}))
+    require_fit(Game(graph, {k: replace(spec, privacy=Privacy(1.0, seed=k)) for k in graph}))
     assert SIZES == [200]
 
 

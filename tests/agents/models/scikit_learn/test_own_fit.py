@@ -106,6 +106,22 @@ def test_estimator_without_columns_gets_the_one_hot_matrix_and_class_numbers(est
     assert set(model.state()["training"]) == {"inputs", "classes", "weights", "seed"}
 
 
+def test_imputer_without_indicators_keeps_the_standardised_matrix():
+    data = read(with_gaps(patients()).drop(columns="ward"))
+    model = wrapped(make_pipeline(SimpleImputer(), KNeighborsClassifier()), data)
+    assert predictions(model, data) == predictions(wrapped(KNeighborsClassifier(), data), data)
+
+
+@pytest.mark.parametrize("labels", [(1, 2), ("no", "yes")])
+def test_frozen_estimator_keeps_its_labels(labels):
+    frozen = pytest.importorskip("sklearn.frozen")
+    table = patients(labels)
+    x, y = table.drop(columns="ill"), table["ill"]
+    estimator = frozen.FrozenEstimator(pipeline().fit(x, y))
+    for one in (estimator, FixedThresholdClassifier(estimator, threshold=0.2).fit(x, y)):
+        assert predictions(wrapped(one, read(table)), read(table)) == list(map(str, one.predict(x[TEST])))
+
+
 @pytest.mark.parametrize("classes", ["abc", "abcd"])
 def test_margins_of_pairs_give_the_probabilities_of_margins_of_classes(classes):
     data = read(patients(tuple(classes)))

@@ -1,0 +1,65 @@
+"""Finds a scikit-learn classifier that cannot be fitted, before a new game is played.
+
+A stored run is not checked, because its generators remain usable without the classifier.
+"""
+
+from collections.abc import Hashable, Mapping
+from typing import Any
+
+from ...games import Game
+from ...games.model_traits import building_on_cpu
+from ...games.personal import Personal
+from ..models.scikit_learn.classifier import SklearnClassifier
+from ..models.scikit_learn.trial import try_fit
+from .building import personal_model_of, personal_variables, unusable
+
+
+def require_fit(game: Game) -> None:
+    """Fits each distinct scikit-learn classifier of a game to a small sample, and raises `GameError` if that fails."""
+    for by_player in _classifiers(game).values():
+        _require_one_fit(game, by_player)
+
+
+def _classifiers(game: Game) -> dict[str, dict[Hashable, SklearnClassifier]]:
+    """Returns, for each distinct estimator, its classifier for one player of each set of variables."""
+    classifiers: dict[str, dict[Hashable, SklearnClassifier]] = {}
+    built: set[tuple[Any, ...]] = set()
+    for player, spec in game.specs.items():
+        personal = spec.personal
+        if not isinstance(personal, Personal) or not _may_be_estimator(personal.kind):
+            continue
+        try:
+            key = (id(personal.kind), repr(personal.options), *personal_variables(spec))
+            if key in built:
+                continue
+            built.add(key)
+            with building_on_cpu():
+                model = personal_model_of(spec, 0)
+        except Exception as error:
+            raise unusable(player, error) from error
+        if isinstance(model, SklearnClassifier):
+            classifiers.setdefault(repr(model), {})[player] = model
+    return classifiers
+
+
+def _may_be_estimator(kind: Any) -> bool:
+    """Returns False for the built-in kinds and for networks, which can take long to build."""
+    return not isinstance(kind, str) and not hasattr(kind, "forward")
+
+
+def _require_one_fit(game: Game, classifiers: Mapping[Hashable, SklearnClassifier]) -> None:
+    """Raises `GameError` unless an estimator can be fitted for one of these players, whose variables differ."""
+    # Whether a game is played must not depend on rows under a privacy budget.
+    rows = {player: spec.parts for player, spec in game.specs.items() if spec.private is None}
+    everyone = [part for parts in rows.values() for part in parts]
+    errors = {}
+    for player, model in classifiers.items():
+        expected_rows = game.specs[player].rows + sum(game.specs[j].samples for j in game.graph.pred[player])
+        try:
+            try_fit(model, rows.get(player, ()), everyone, expected_rows)
+        except ValueError as error:
+            errors[player] = error
+        else:
+            return
+    player, first = next(iter(errors.items()))
+    raise unusable(player, first) from first

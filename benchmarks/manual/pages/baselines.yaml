@@ -11,3 +11,4 @@ recorded:
     - 'federated learning | {accuracy_mean("common start") - accuracy_mean("averaging")}'
 timings:
   python benchmarks/timing/fedavg_peer.py --seeds 1: 54 63
+constants: 0.01

@@ -54,10 +54,10 @@ def staged_rounds(game: Game, graphs: GraphSequence, seed: int, rounds: int) -> 
             absent = graphs.absent[phase]
             for blueprint in made[phase]:
                 if blueprint.name in met:
-                    met[blueprint.name].connect(blueprint.self_weight, blueprint.neighbours, blueprint.listeners)
+                    blueprint.place(met[blueprint.name], phase)
             new = [blueprint for blueprint in made[phase] if blueprint.name not in absent | met.keys()]
             for blueprint in new:
-                met[blueprint.name] = blueprint.build()
+                met[blueprint.name] = blueprint.build(phase)
             here = {blueprint.name: met[blueprint.name] for blueprint in made[phase] if blueprint.name not in absent}
             held = {name: move for name, move in held.items() if name in here}
             held |= {blueprint.name: met[blueprint.name].open() for blueprint in new}

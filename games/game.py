@@ -79,7 +79,7 @@ class Game:
         }
         if encoded:
             # Imported late, so that actors start without the data loaders and networkx.
-            from .data.media.encoders import require_same_encoders
+            from .data.preprocessing.encoders.encoder import require_same_encoders
 
             require_same_encoders(encoded)
         alone = [player for player, spec in self.specs.items() if spec.gossip.echo == 1]

@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 from ..topology._compat.adapters import warn_old
 from ..topology._support.plugins import Reference, load_plugin
 from .adversaries import RULES, Attack, Defence, Screen, Trust, Verifier
-from .data.tables.columns import Column
+from .data.preprocessing.columns.columns import Column
 from .errors import GameError
 from .exchange.moments import LabelledRows
 from .exchange.settings import Exchange

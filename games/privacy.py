@@ -10,7 +10,7 @@ import numpy as np
 
 from ..topology._support.extras import missing_extra
 from .data.errors import abridged
-from .data.tables.columns import Column
+from .data.preprocessing.columns.columns import Column
 from .families.base import Array, ExponentialFamily
 from .releases.secret_noise import SecretGenerator
 from .space import Batch

@@ -93,9 +93,9 @@ class Variable:
         publish: whether the player may send generated values of this variable to others.
         units: the resolution and scale of a table's column, for models that reproduce its decimals.
         gap_of: the name of the variable whose missing values this categorical variable marks; see
-            `games.data.tables.grid`.
-        rules: the rules of a schema that concern the variable, as JSON; see `games.data.tables.declared_rules`. They
-            do not take part in comparisons of variables.
+            `games.data.preprocessing.schemas.grid`.
+        rules: the rules of a schema that concern the variable, as JSON; see
+            `games.data.preprocessing.schemas.declared_rules`. They do not take part in comparisons of variables.
 
     Raises:
         SpaceError: the kind, shape or bounds are invalid, or `categories` is missing or given for another kind.

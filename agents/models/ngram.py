@@ -28,7 +28,8 @@ class NgramModel:
     and for words shorter than the maximum length, the model is an exponential family. Its statistics are the counts of
     each symbol after each context, and the best response matches their weighted mean.
 
-    A text (`games.data.texts.text_variable`) is treated as a word whose letters are bytes and whose end symbol is 0.
+    A text (`games.data.readers.texts.text_variable`) is treated as a word whose letters are bytes and whose end
+    symbol is 0.
 
     Arguments:
         space: categorical variables of one shape (length,), with at least two categories each.

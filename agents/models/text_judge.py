@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
 from ...games import Batch, Space, Variable
-from ...games.data.texts import decode_texts, text_variable
+from ...games.data.readers.texts import decode_texts, text_variable
 from .ngram import NgramModel
 from .protocol import Array, Source
 
@@ -32,7 +32,7 @@ class TextJudge:
     """An evaluation classifier for texts: logistic regression on tf-idf features of character 1- to 4-grams.
 
     It evaluates players as `neural.Judge` does for images. Texts are given as rows of bytes, `[n, length]`
-    (`games.data.texts.text_variable`).
+    (`games.data.readers.texts.text_variable`).
 
     Each text is also scored in bits per byte by one character model (`NgramModel`) per class. A text is out of
     distribution if even its best score is worse than the scores of 95 % of real texts. If more than 80 % of the texts
@@ -40,7 +40,7 @@ class TextJudge:
 
     `accuracy` is the classification accuracy on the 10 % of the texts that were held out from training.
 
-    >>> from nashgossip.games.data.texts import load_python_texts
+    >>> from nashgossip.games.data.readers.texts import load_python_texts
     >>> texts = load_python_texts(rows=300)
     >>> judge = TextJudge.train(texts.batch["text"], texts.labels, classes=3, seed=0)
     >>> bool(judge.accuracy > 0.9)

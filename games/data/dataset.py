@@ -13,19 +13,19 @@ from ..space import Batch, describe_variables
 from .coding import Coding
 from .errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, require_option
 from .origin import Origin
-from .reading_rules import ALL_DATA_RULES, DataRule, DataRules, check_rules
-from .tables.column_names import distinct
-from .tables.columns import (
+from .preprocessing.columns.columns import (
     Column,
     Table,
     alike,
     table_of,
 )
-from .tables.conversion import Conversion
-from .tables.gap_variables import lacking_cells
-from .tables.hugging_face import is_hugging_face
-from .tables.selection import select_columns
-from .tables.stored_types import with_types
+from .preprocessing.columns.conversion import Conversion
+from .preprocessing.columns.gap_variables import lacking_cells
+from .preprocessing.columns.selection import select_columns
+from .preprocessing.columns.stored_types import with_types
+from .readers.tables.column_names import distinct
+from .readers.tables.hugging_face import is_hugging_face
+from .reading_rules import ALL_DATA_RULES, DataRule, DataRules, check_rules
 from .values import Values, batch_with_gaps
 
 _MEANINGS = {"binary": "0 or 1", "count": "counts", "real": "real values"}

@@ -5,8 +5,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ...games._compat.rule_versions import DATA_VERSIONS
+from ...games.data.readers.tables.cells import TABLE_SUFFIXES
 from ...games.data.reading_rules import ALL_DATA_RULES
-from ...games.data.tables.files.cells import TABLE_SUFFIXES
 from ...topology._support.json_text import load_json
 from ..experiments.experiment import Experiment, ExperimentError
 from ..experiments.files.inputs import Search, locate

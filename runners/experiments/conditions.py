@@ -8,7 +8,7 @@ from typing import Any, TypeAlias
 
 from ...agents.exchange.unused_settings import review_personal_settings
 from ...games import FleetGame, Game, Gossip
-from ...games.data.registry import DATA_SETS
+from ...games.data.sets.registry import DATA_SETS
 from ...games.game import sampling_warning
 from ...games.spreading import spreading_warning
 from ...topology import require_name

@@ -11,13 +11,13 @@ import numpy as np
 
 from ...games import Batch, Dataset, FleetGame, Game
 from ...games.data.errors import PICKLE_SUFFIXES
-from ...games.data.images import media_type
-from ...games.data.npz import UNUSED_PARTS
-from ...games.data.parquet_images import has_images
-from ...games.data.splits import owner_notes
-from ...games.data.tables.files.cells import TABLE_SUFFIXES
-from ...games.data.tables.grid import UNKNOWN, Grid
-from ...games.data.tables.rules import find_rules
+from ...games.data.partition.splits import owner_notes
+from ...games.data.preprocessing.schemas.grid import UNKNOWN, Grid
+from ...games.data.preprocessing.schemas.rules import find_rules
+from ...games.data.readers.arrays.npz import UNUSED_PARTS
+from ...games.data.readers.media.images import media_type
+from ...games.data.readers.media.parquet_images import has_images
+from ...games.data.readers.tables.cells import TABLE_SUFFIXES
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game import privacy_caveats, title_of
 from .conditions import require_game
@@ -65,7 +65,7 @@ class DataView:
     def rules(self) -> tuple[str, ...]:
         """Sentences that state the significant rules between the columns of each table.
 
-        See `games.data.tables.rules`.
+        See `games.data.preprocessing.schemas.rules`.
         """
         return tuple(dict.fromkeys(rule for dataset in self.datasets if dataset.columns for rule in _rules(dataset)))
 

@@ -8,7 +8,7 @@ import numpy as np
 import yaml
 
 from ...games import Dataset
-from ...games.data.tables.columns import EPOCH, Column
+from ...games.data.preprocessing.columns.columns import EPOCH, Column
 from .data_view import DataView
 from .experiment import ExperimentError
 from .files.plain_yaml import dump_yaml

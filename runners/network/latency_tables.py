@@ -11,8 +11,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...games.data.errors import abridged
-from ...games.data.tables.columns import Table, is_gap, number_in
-from ...games.data.tables.files.cells import parse_cells
+from ...games.data.preprocessing.columns.columns import Table, is_gap, number_in
+from ...games.data.readers.tables.cells import parse_cells
 from ...topology._support.bounded_files import read_bounded
 from ...topology._support.delimited import find_separator
 from ...topology._support.reading_rules import GraphRule

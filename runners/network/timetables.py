@@ -9,7 +9,7 @@ from typing import TypeVar
 
 import numpy as np
 
-from ...games.data.tables.files.cells import parse_cells
+from ...games.data.readers.tables.cells import parse_cells
 from ...topology._support.bounded_files import read_bounded
 from ...topology._support.roles import (
     EVENT_ROLES,

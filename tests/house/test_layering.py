@@ -21,7 +21,7 @@ LAYERS = {
 }
 HEAVY = {
     "ray": ["agents/actors/*", "runners/engines/cluster/*", "runners/runs/trackers.py", "runners/studies/*"],
-    "datasets": ["games/data/texts.py"],
+    "datasets": ["games/data/readers/texts.py"],
     "diffusers": ["agents/models/neural/*"],
     "peft": ["agents/models/neural/*"],
     "tokenizers": ["agents/models/neural/*"],

@@ -1,4 +1,4 @@
-"""Prints the filters of the encoder `patches`, as they are stored in games/data/media/library/patch-filters.json.
+"""Prints the filters of the encoder `patches`, as they are stored in its `FILTERS_FILE`.
 
 This script records how they were derived. Its result may vary with the JPEG decoder, NumPy and LAPACK, which is why the
 package stores the filters. Do not replace that file: stored runs depend on it.
@@ -9,8 +9,8 @@ import json
 import numpy as np
 from sklearn.datasets import load_sample_images
 
-from nashgossip.games.data.media.patches import UNIT, contrasts, patches_of
-from nashgossip.games.data.media.pixels import resized
+from nashgossip.games.data.preprocessing.encoders.patches import UNIT, contrasts, patches_of
+from nashgossip.games.data.preprocessing.encoders.pixels import resized
 
 CREDIT = (
     "Derived from scikit-learn's two sample photographs, under CC BY 2.0: "

@@ -8,7 +8,7 @@ import numpy as np
 import torch
 from numpy.typing import NDArray
 
-from ....games.data.media.pixels import rgb_bytes
+from ....games.data.preprocessing.encoders.pixels import rgb_bytes
 from .pooling import SentencePooling, image_features
 from .pretrained import PretrainedError, load_backbone, loading, without_progress
 

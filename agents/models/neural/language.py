@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 from torch import Tensor, nn
 
 from ....games import Batch, Space, SpaceError
-from ....games.data.texts import decode_texts, encode_texts, load_python_texts, text_variable
+from ....games.data.readers.texts import decode_texts, encode_texts, load_python_texts, text_variable
 from ....games.model_traits import BUILDING_ON_CPU, ModelTags
 from ....games.space import is_text
 from ....topology import require_name
@@ -54,7 +54,7 @@ class LanguageModel(TorchModel[nn.Module]):
     never tokens, so each player can have its own tokenizer.
 
     Arguments:
-        space: one text variable (`games.data.texts.text_variable`).
+        space: one text variable (`games.data.readers.texts.text_variable`).
         model: a folder written by `save_pretrained`, a name on the Hugging Face Hub, or a mapping with `model_type` and
             the settings of a new model. The weights of a new model are initialised from `seed`.
         tokenizer: a folder, or a name on the Hugging Face Hub. If None, the model's own tokenizer is used. A new model
@@ -86,7 +86,7 @@ class LanguageModel(TorchModel[nn.Module]):
     Sources: Hu et al., *LoRA: Low-Rank Adaptation of Large Language Models*, 2022; for `top_p` Holtzman et al., *The
     curious case of neural text degeneration*, 2020; Micikevicius et al., *Mixed Precision Training*, 2018.
 
-    >>> from nashgossip.games.data.texts import text_variable
+    >>> from nashgossip.games.data.readers.texts import text_variable
     >>> space = Space((text_variable(8),))
     >>> model = LanguageModel(space, model={"model_type": "gpt2", "n_embd": 32, "n_layer": 1, "n_head": 2}, rate=0.01)
     >>> rows = space.batch({"text": encode_texts(["ab", "abab"] * 8, 8)})

@@ -8,7 +8,7 @@ import torch
 from safetensors.torch import load_file
 from torch import Tensor, nn
 
-from ....games.data.media.network_files import network_file
+from ....games.data.preprocessing.encoders.network_files import network_file
 from ....topology._support.json_text import load_json
 
 _MODES = {

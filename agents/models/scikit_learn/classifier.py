@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 
 from ....games import Batch, Space
 from ....games.data.errors import abridged, warn_misread
-from ....games.data.tables.columns import Column
+from ....games.data.preprocessing.columns.columns import Column
 from ..classifiers import Inputs, not_trained
 from ..protocol import Array, Source, State, require_at_least
 from ..sampling import allocate

@@ -8,10 +8,10 @@ from typing import Any, NamedTuple, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ....games.data.tables.allowed import Allowed
-from ....games.data.tables.declared_rules import DeclaredRules
-from ....games.data.tables.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
-from ....games.data.tables.rules import find_rules
+from ....games.data.preprocessing.schemas.allowed import Allowed
+from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
+from ....games.data.preprocessing.schemas.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
+from ....games.data.preprocessing.schemas.rules import find_rules
 from ....games.messages.stratified import stratify_by
 from ..protocol import Array
 from .coding import Codes, Coding, fit_codings

@@ -3,8 +3,8 @@
 import numpy as np
 from scipy.special import logsumexp
 
-from ....games.data.tables.declared_rules import DeclaredRules, with_unknown
-from ....games.data.tables.grid import PRESENT, UNKNOWN, Cells
+from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules, with_unknown
+from ....games.data.preprocessing.schemas.grid import PRESENT, UNKNOWN, Cells
 from ..protocol import Array
 from .chain import Chain, Drawn
 

@@ -8,9 +8,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, Privacy, Space, SpaceError
-from ....games.data.tables.allowed import mended
-from ....games.data.tables.declared_rules import DeclaredRules
-from ....games.data.tables.grid import PRESENT, UNKNOWN, Cells, Grid
+from ....games.data.preprocessing.schemas.allowed import mended
+from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
+from ....games.data.preprocessing.schemas.grid import PRESENT, UNKNOWN, Cells, Grid
 from ....games.model_traits import ModelTags
 from ..accounting import PrivacyPlan, ReleaseAccountant
 from ..protocol import Array, Source, State, not_learned, require_at_least

@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.special import gammaln, xlogy
 
-from ....games.data.tables.rules import EVIDENCE, WINDOW, Rule
+from ....games.data.preprocessing.schemas.rules import EVIDENCE, WINDOW, Rule
 from ..protocol import Array
 from .coding import Codes, Coding
 

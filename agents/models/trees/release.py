@@ -20,9 +20,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Privacy
-from ....games.data.tables.allowed import Allowed, mended, refined, spans_between
-from ....games.data.tables.declared_rules import DeclaredRules
-from ....games.data.tables.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
+from ....games.data.preprocessing.schemas.allowed import Allowed, mended, refined, spans_between
+from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
+from ....games.data.preprocessing.schemas.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
 from ....games.privacy import PrivacyError, noise_generator, noise_multiplier
 from ..protocol import Array
 

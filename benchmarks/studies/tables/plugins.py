@@ -8,9 +8,9 @@ import numpy as np
 import pandas as pd
 
 from nashgossip.games import Batch, Dataset
+from nashgossip.games.data.preprocessing.columns.columns import table_of
+from nashgossip.games.data.preprocessing.schemas.declared_rules import breaks_rules
 from nashgossip.games.data.sets.census_schema import census_schema
-from nashgossip.games.data.tables.columns import table_of
-from nashgossip.games.data.tables.declared_rules import breaks_rules
 from nashgossip.runners import Outcome
 
 from . import public

@@ -9,7 +9,7 @@ from ...families.discrete import MOST_CELLS, Cells
 from ...space import Space, Units, Variable
 from ..dataset import Dataset
 from ..errors import DatasetOptionError
-from ..images import check_binarize, image_dataset, shades
+from ..readers.media.images import check_binarize, image_dataset, shades
 
 
 def load_digits(*, binarize: float | None = None) -> Dataset:

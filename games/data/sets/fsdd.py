@@ -14,9 +14,9 @@ from ...space import Variable
 from ..cache import cache_folder
 from ..dataset import Dataset
 from ..errors import DatasetCorrupt, DatasetOptionError, is_whole, require_option
-from ..media.encoders import Encoder
-from ..media.values import RawValues
-from ..media.variables import converted
+from ..preprocessing.encoders.encoder import Encoder
+from ..readers.media.values import RawValues
+from ..readers.media.variables import converted
 from ..values import Values, batch_with_gaps
 from .downloads import locate
 

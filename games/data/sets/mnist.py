@@ -20,8 +20,8 @@ from ...space import Space, Variable
 from ..cache import cache_folder, own_folders, user_cache
 from ..dataset import Dataset
 from ..errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option, unreadable
-from ..images import byte_dataset, check_binarize, image_dataset, shades
-from ..npz import read_archive
+from ..readers.arrays.npz import read_archive
+from ..readers.media.images import byte_dataset, check_binarize, image_dataset, shades
 from .downloads import locate
 
 Part = Literal["all", "train", "test"]

@@ -10,7 +10,7 @@ from ....topology import require_name
 from ...space import Space
 from ..dataset import Dataset
 from ..errors import DatasetCorrupt, require_option
-from ..media.encoders import Encoder
+from ..preprocessing.encoders.encoder import Encoder
 from .fsdd import load_fsdd
 from .mnist import load_mnist_format
 

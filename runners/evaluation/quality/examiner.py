@@ -18,10 +18,10 @@ from ....agents.metrics.scores import Scores, bits_together
 from ....agents.models.text_judge import distinct_ngrams, self_similarity
 from ....agents.weighting.guard import energy_test, features
 from ....games import Batch, Game, GameError, Space
+from ....games.data.preprocessing.columns.columns import Column
+from ....games.data.preprocessing.schemas.grid import PRESENT, UNKNOWN
+from ....games.data.readers.texts import decode_texts
 from ....games.data.sets.words import Alphabet
-from ....games.data.tables.columns import Column
-from ....games.data.tables.grid import PRESENT, UNKNOWN
-from ....games.data.texts import decode_texts
 from ....games.game import lacks_fixed_equilibrium
 from ....games.player_spec import class_histogram, class_shares_among, label_of
 from ....games.space import is_text
@@ -553,7 +553,7 @@ class PrivateTexts:
 
     Only the driver has access to the texts of all players.
 
-    >>> from nashgossip.games.data.texts import encode_texts
+    >>> from nashgossip.games.data.readers.texts import encode_texts
     >>> PrivateTexts([encode_texts(["one two three four five six"], 40)]).copied(["zero one two three four five six"])
     0.5
     """

@@ -9,8 +9,8 @@ import numpy as np
 
 from ....games import Batch, Game
 from ....games.data.errors import abridged
-from ....games.data.tables.grid import PRESENT, UNKNOWN
-from ....games.data.tables.rules import breaks, find_rules
+from ....games.data.preprocessing.schemas.grid import PRESENT, UNKNOWN
+from ....games.data.preprocessing.schemas.rules import breaks, find_rules
 from ....games.game import title_of, weights_change
 from ....topology import UnanchoredError, influence
 from .table_metrics import Metric, detector_auc, nearest_is_training, pooled_tstr_auc

@@ -8,9 +8,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, FleetGame, Game, Space
-from ....games.data.tables.columns import Column
-from ....games.data.tables.gap_variables import with_units
-from ....games.data.tables.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field, Grid
+from ....games.data.preprocessing.columns.columns import Column
+from ....games.data.preprocessing.columns.gap_variables import with_units
+from ....games.data.preprocessing.schemas.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field, Grid
 
 MOST_COLUMNS = 60
 """The maximum number of columns that are compared, since the number of pairs grows quadratically."""
@@ -48,7 +48,7 @@ class TableRows:
     Arguments:
         columns: the columns of the user's table that are compared. A missing-value indicator belongs to its column, and
             is not listed separately.
-        fields: the same columns, in the form that `games.data.tables.rules` expects.
+        fields: the same columns, in the form that `games.data.preprocessing.schemas.rules` expects.
         players: the players that have generated rows and whose real rows are in this process.
         training: rows that the players learned from.
         held_out: rows that they did not learn from.

@@ -7,11 +7,11 @@ from typing import Any
 
 import numpy as np
 
-from ....games.data.images import medium_of_paths
-from ....games.data.media.folders import files_in
-from ....games.data.npz import parts_in, read_archive
-from ....games.data.parquet_images import image_columns, read_parquet_table
-from ....games.data.tables.files.cells import read_cells
+from ....games.data.readers.arrays.npz import parts_in, read_archive
+from ....games.data.readers.media.folders import files_in
+from ....games.data.readers.media.images import medium_of_paths
+from ....games.data.readers.media.parquet_images import image_columns, read_parquet_table
+from ....games.data.readers.tables.cells import read_cells
 from .file_kinds import MEDIA, Kind, kind_of
 
 _CELL_OPTIONS = ("header", "encoding", "sheet", "decimal")

@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Any, final
 
 from ....games.data.errors import abridged
-from ....games.data.tables.columns import key_of
+from ....games.data.preprocessing.columns.columns import key_of
 from ..experiment import ExperimentError
 from ..files.loading import experiment_of
 from ..sections.data.loading import load_groups

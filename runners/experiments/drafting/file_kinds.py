@@ -8,10 +8,10 @@ from enum import StrEnum
 from pathlib import Path
 
 from ....games.data.errors import PICKLE_SUFFIXES
-from ....games.data.folder_parts import visible_entries
-from ....games.data.images import media_type
-from ....games.data.parquet_images import has_images
-from ....games.data.tables.files.cells import TABLE_SUFFIXES
+from ....games.data.readers.folder_parts import visible_entries
+from ....games.data.readers.media.images import media_type
+from ....games.data.readers.media.parquet_images import has_images
+from ....games.data.readers.tables.cells import TABLE_SUFFIXES
 from ...storage.stored import holds_study
 from ..experiment import Experiment
 from ..files.built_in import built_in_list

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import numpy as np
 
-from ....games.data.images import image_formats, read_pictures
+from ....games.data.readers.media.images import image_formats, read_pictures
 
 SIDE = 32
 """The largest height and width of images, in pixels. The encoder `patches` reduces images to this size too."""

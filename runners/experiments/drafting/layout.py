@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from ....games.data.errors import abridged, refuse_pickle
-from ....games.data.folder_parts import visible_entries
-from ....games.data.images import name_files
+from ....games.data.readers.folder_parts import visible_entries
+from ....games.data.readers.media.images import name_files
 from ..experiment import ExperimentError
 from .contents import contents_of
 from .file_kinds import MEDIA, Kind, data_files, holds_results, kind_of

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from ....games.data.errors import abridged
-from ....games.data.folder_parts import HELD_OUT, TRAINING
+from ....games.data.readers.folder_parts import HELD_OUT, TRAINING
 from ..experiment import ExperimentError
 from .file_kinds import stem_of
 

@@ -13,11 +13,11 @@ import numpy as np
 from ....agents import HasClasses
 from ....agents.models.protocol import predicted_classes
 from ....games import Dataset, Space, Variable
-from ....games.data.classes import class_names
 from ....games.data.coding import Scale
 from ....games.data.errors import warn_misread
-from ....games.data.media.encoders import Encoder, EncoderError, load_encoder
-from ....games.data.tables.columns import Column
+from ....games.data.preprocessing.classes import class_names
+from ....games.data.preprocessing.columns.columns import Column
+from ....games.data.preprocessing.encoders.encoder import Encoder, EncoderError, load_encoder
 from ....games.data.values import batch_with_gaps
 from ....topology import require_name
 from ....topology.graph import first_names

@@ -11,8 +11,8 @@ import numpy as np
 from ....agents import GenerativeModel
 from ....games import Batch, Space, Variable
 from ....games.data.errors import abridged
-from ....games.data.tables.columns import EPOCH, Column, key_of, number_in
-from ....games.data.tables.grid import EMPTY
+from ....games.data.preprocessing.columns.columns import EPOCH, Column, key_of, number_in
+from ....games.data.preprocessing.schemas.grid import EMPTY
 from ....topology import require_name
 from .synthetic import GenerationError
 

@@ -9,8 +9,8 @@ from typing import Any
 import numpy as np
 
 from ....games import Batch, Space
+from ....games.data.preprocessing.columns.columns import Column
 from ....games.data.sets.words import Alphabet
-from ....games.data.tables.columns import Column
 from ....topology import require_name
 from ....topology.graph import first_names
 from ...evaluation.outcome import Outcome

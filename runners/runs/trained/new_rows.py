@@ -8,20 +8,20 @@ from typing import Any
 import numpy as np
 
 from ....games import BatchError, Dataset, Space, Variable
-from ....games.data.arrays import dataset_of_arrays
 from ....games.data.dataset import values_of
 from ....games.data.errors import DatasetCorrupt, DatasetNotFound, abridged
-from ....games.data.images import media_type
-from ....games.data.media.encoders import Encoder
-from ....games.data.media.folders import files_in
-from ....games.data.media.paired import column_values, media_columns
-from ....games.data.media.values import Medium, RawValues
-from ....games.data.media.variables import converted, with_encoders
-from ....games.data.npz import read_archive
-from ....games.data.parquet_images import encoded_images, image_columns, read_parquet_table
-from ....games.data.tables.columns import Column, NumberReader, Table, conventions_of, key_of, words_of
-from ....games.data.tables.files.cells import TABLE_SUFFIXES, read_cells
-from ....games.data.texts import read_text
+from ....games.data.preprocessing.columns.columns import Column, NumberReader, Table, conventions_of, key_of, words_of
+from ....games.data.preprocessing.encoders.encoder import Encoder
+from ....games.data.readers.arrays.conversion import dataset_of_arrays
+from ....games.data.readers.arrays.npz import read_archive
+from ....games.data.readers.media.folders import files_in
+from ....games.data.readers.media.images import media_type
+from ....games.data.readers.media.paired import column_values, media_columns
+from ....games.data.readers.media.parquet_images import encoded_images, image_columns, read_parquet_table
+from ....games.data.readers.media.values import Medium, RawValues
+from ....games.data.readers.media.variables import converted, with_encoders
+from ....games.data.readers.tables.cells import TABLE_SUFFIXES, read_cells
+from ....games.data.readers.texts import read_text
 from ....games.data.values import Values
 from ....games.space import is_text
 from ....topology import require_name

@@ -13,8 +13,8 @@ from ....agents import Commons, ExponentialFamilyModel, GenerativeModel
 from ....agents.blueprint import model_of
 from ....agents.garbage import allocating_in_bulk
 from ....games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space, Variable, family_for
-from ....games.data.tables.columns import Column
-from ....games.data.tables.gap_variables import without_gaps
+from ....games.data.preprocessing.columns.columns import Column
+from ....games.data.preprocessing.columns.gap_variables import without_gaps
 from ....topology._support.json_text import load_json
 from ..._compat.upgrade import upgraded_checkpoint
 from ...engines.observation import Observation

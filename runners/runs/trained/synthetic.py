@@ -12,10 +12,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, Space, Variable
+from ....games.data.preprocessing.columns.columns import Column, table_of
+from ....games.data.preprocessing.columns.stored_types import typed_frame
+from ....games.data.readers.texts import decode_texts
 from ....games.data.sets.words import Alphabet
-from ....games.data.tables.columns import Column, table_of
-from ....games.data.tables.stored_types import typed_frame
-from ....games.data.texts import decode_texts
 from ....games.space import is_text
 from ...storage.atomic import whole_folder
 from ...storage.export import TABLE_SUFFIXES, TableLimitError, require_fit, write_table

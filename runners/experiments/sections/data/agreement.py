@@ -5,12 +5,12 @@ from dataclasses import replace
 from typing import Any, NamedTuple
 
 from .....games import Dataset, PlayerSpec, Space, Variable
-from .....games.data.classes import class_names, common_classes, with_classes
 from .....games.data.dataset import values_of
 from .....games.data.errors import abridged
-from .....games.data.matching import coded_like, with_number_types, with_same_kinds, with_same_words
-from .....games.data.media.encoders import require_same_encoders
-from .....games.data.tables.columns import Column
+from .....games.data.preprocessing.classes import class_names, common_classes, with_classes
+from .....games.data.preprocessing.columns.columns import Column
+from .....games.data.preprocessing.encoders.encoder import require_same_encoders
+from .....games.data.preprocessing.matching import coded_like, with_number_types, with_same_kinds, with_same_words
 from .....games.data.values import batch_with_gaps
 from .....games.player_spec import row_spaces
 from .....topology import require_name

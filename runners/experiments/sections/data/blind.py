@@ -7,8 +7,8 @@ from typing import Any
 import numpy as np
 
 from .....games import Dataset
-from .....games.data.classes import class_names, with_classes, without_class
 from .....games.data.dataset import values_of
+from .....games.data.preprocessing.classes import class_names, with_classes, without_class
 from .....games.data.reading_rules import DataRule
 from .....games.data.values import Values, batch_with_gaps
 from ...experiment import Experiment

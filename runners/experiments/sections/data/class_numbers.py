@@ -4,12 +4,12 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from .....games import Dataset, Space
-from .....games.data.classes import class_names, with_classes
 from .....games.data.coding import numbered_alike, renumbered
 from .....games.data.errors import abridged, warn_misread
-from .....games.data.items import warn_of_numberings
+from .....games.data.preprocessing.classes import class_names, with_classes
+from .....games.data.preprocessing.columns.columns import Column
+from .....games.data.readers.arrays.items import warn_of_numberings
 from .....games.data.reading_rules import DataRule
-from .....games.data.tables.columns import Column
 from ...experiment import Experiment
 from .sources import may_adapt
 

@@ -9,10 +9,10 @@ from typing import Any
 import numpy as np
 
 from .....games import Dataset
-from .....games.data.classes import without_label
-from .....games.data.matching import coded_like
+from .....games.data.preprocessing.classes import without_label
+from .....games.data.preprocessing.columns.known_columns import load_table_like
+from .....games.data.preprocessing.matching import coded_like
 from .....games.data.reading_rules import DataRule
-from .....games.data.tables.known_columns import load_table_like
 from .....topology import UnknownNameError
 from ...experiment import Experiment, ExperimentError
 from .agreement import custom_tests_like, tests_like

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from .....games import Dataset, Space
-from .....games.data.arrays import PIXEL_ADVICE
+from .....games.data.readers.arrays.conversion import PIXEL_ADVICE
 from .....games.data.reading_rules import DataRule
 from .....games.space import COUNTS, INTEGERS, holds_integers
 from ...experiment import Experiment, ExperimentError

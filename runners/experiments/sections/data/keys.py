@@ -9,8 +9,8 @@ from typing import Annotated, Any, Literal
 from pydantic import Field, ValidationError, field_validator, model_validator
 
 from .....games import fleet
+from .....games.data.preprocessing.schemas.schema import Schema
 from .....games.data.reading_rules import DataRule, DataRules
-from .....games.data.tables.schema import Schema
 from .....games.player_spec import Stream
 from .....topology._support.plugins import split_reference
 from ...files.plain_yaml import read_yaml

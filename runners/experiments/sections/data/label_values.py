@@ -4,8 +4,14 @@ import re
 from collections.abc import Iterable, Sequence
 
 from .....games import Dataset
-from .....games.data.classes import class_names, is_integer_label, is_number, with_classes, with_integer_names
 from .....games.data.errors import warn_misread
+from .....games.data.preprocessing.classes import (
+    class_names,
+    is_integer_label,
+    is_number,
+    with_classes,
+    with_integer_names,
+)
 from .....games.data.reading_rules import DataRule
 from ...experiment import Experiment, ExperimentError
 from .blind import is_blind

@@ -8,10 +8,10 @@ from typing import Any, TypeVar
 
 from .....games import Dataset, Space
 from .....games.data.errors import EmptyLabel
-from .....games.data.matching import with_same_kinds, with_same_words
+from .....games.data.preprocessing.matching import with_same_kinds, with_same_words
+from .....games.data.readers.tables.table import load_tables
 from .....games.data.reading_rules import DataRule
 from .....games.data.sets.words import Lexicon
-from .....games.data.tables.table import load_tables
 from .....games.space import holds_integers
 from .....topology import UnknownNameError
 from ...experiment import Experiment, ExperimentError, inputs_of

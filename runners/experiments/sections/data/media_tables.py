@@ -3,9 +3,9 @@
 from collections.abc import Mapping
 from typing import Any
 
-from .....games.data.images import medium_of_paths
-from .....games.data.tables.columns import key_of
-from .....games.data.tables.files.cells import read_cells
+from .....games.data.preprocessing.columns.columns import key_of
+from .....games.data.readers.media.images import medium_of_paths
+from .....games.data.readers.tables.cells import read_cells
 from .keys import DataSection
 
 

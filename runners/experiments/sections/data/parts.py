@@ -12,7 +12,7 @@ from typing import Any
 import numpy as np
 
 from .....games import Dataset, Variable, split_dataset
-from .....games.data.splits import Shard, holdout, limit_training_rows, split_by_owner, unowned_notes
+from .....games.data.partition.splits import Shard, holdout, limit_training_rows, split_by_owner, unowned_notes
 from ...experiment import Experiment, ExperimentError
 from ..section import given, require_unused
 from .agreement import require_encoded

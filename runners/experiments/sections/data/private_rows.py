@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....games import Batch, ExponentialFamily, Space, family_for
-from .....games.data.splits import Shard
+from .....games.data.partition.splits import Shard
 from .....games.families.registry import synthetic_data, synthetic_family
 from .....topology import require_name
 from ...experiment import Experiment, ExperimentError

@@ -4,7 +4,7 @@ from typing import Any
 
 import networkx as nx
 
-from .....games.data.splits import natural_key
+from .....games.data.partition.splits import natural_key
 from .....topology.graph import name_some
 from ...experiment import Experiment, ExperimentError
 

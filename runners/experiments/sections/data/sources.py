@@ -12,21 +12,21 @@ from typing import Any
 
 from .....games import Dataset, load_dataset
 from .....games._compat.rule_versions import with_named_rules
-from .....games.data.classes import renamed, without_label
 from .....games.data.errors import EmptyLabel
-from .....games.data.folder_parts import training_folder
-from .....games.data.images import load_images
-from .....games.data.media.encoders import Encoder
-from .....games.data.media.folders import load_folder
-from .....games.data.media.paired import load_paired_table
-from .....games.data.media.variables import with_encoders
-from .....games.data.npz import load_npz
-from .....games.data.parquet_images import load_parquet_images
+from .....games.data.preprocessing.classes import renamed, without_label
+from .....games.data.preprocessing.encoders.encoder import Encoder
+from .....games.data.readers.arrays.npz import load_npz
+from .....games.data.readers.folder_parts import training_folder
+from .....games.data.readers.media.folders import load_folder
+from .....games.data.readers.media.images import load_images
+from .....games.data.readers.media.paired import load_paired_table
+from .....games.data.readers.media.parquet_images import load_parquet_images
+from .....games.data.readers.media.variables import with_encoders
+from .....games.data.readers.tables.cells import TABLE_SUFFIXES
+from .....games.data.readers.tables.table import load_table
+from .....games.data.readers.texts import load_texts
 from .....games.data.reading_rules import DETAILED_KINDS, DataRule
-from .....games.data.registry import DATA_SETS
-from .....games.data.tables.files.cells import TABLE_SUFFIXES
-from .....games.data.tables.table import load_table
-from .....games.data.texts import load_texts
+from .....games.data.sets.registry import DATA_SETS
 from .....topology import UnknownNameError, require_name
 from ...experiment import Experiment, ExperimentError
 from ..model.lookup import tags_in

@@ -7,7 +7,7 @@ import numpy as np
 
 from .....agents.models.mixture.domain import is_interval
 from .....games import Dataset, Space, Variable
-from .....games.data.tables.columns import Column
+from .....games.data.preprocessing.columns.columns import Column
 from .....topology._support.ignored import warn_ignored
 
 _MOST_DEVIATIONS = 10

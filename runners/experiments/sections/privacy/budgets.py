@@ -8,8 +8,8 @@ import numpy as np
 
 from .....agents.models.accounting import PrivacyPlan
 from .....games import PlayerSpec, Privacy
-from .....games.data.registry import DATA_SETS
-from .....games.data.tables.schema import Schema
+from .....games.data.preprocessing.schemas.schema import Schema
+from .....games.data.sets.registry import DATA_SETS
 from .....games.exchange.settings import merges_parameters
 from .....topology import self_weights
 from ...conditions import require_budgets

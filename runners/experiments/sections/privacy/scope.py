@@ -6,8 +6,8 @@ from typing import Any
 
 from .....games import Dataset, PlayerSpec, Variable
 from .....games.data.errors import abridged
-from .....games.data.tables.columns import key_of
-from .....games.data.tables.schema import Schema
+from .....games.data.preprocessing.columns.columns import key_of
+from .....games.data.preprocessing.schemas.schema import Schema
 from .....games.privacy import inferred_columns
 from ...experiment import Experiment
 from ..data.blind import BLIND_SPLITS, is_blind, is_own_data

@@ -12,7 +12,7 @@ from nashgossip.agents.weighting.learned.moments import Moments
 from nashgossip.agents.weighting.learned.objective import Objective
 from nashgossip.agents.weighting.learned.statistics import SufficientStatistics
 from nashgossip.games import Space, Variable
-from nashgossip.games.data.texts import encode_texts, text_variable
+from nashgossip.games.data.readers.texts import encode_texts, text_variable
 from nashgossip.games.families.registry import FAMILIES, family_for, synthetic_anchor, synthetic_family
 
 

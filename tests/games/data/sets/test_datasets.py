@@ -129,7 +129,7 @@ def test_binarize_outside_its_range(threshold: Any) -> None:
 @pytest.mark.slow
 def test_importing_is_light() -> None:
     check = (
-        "import sys, nashgossip.games.data.npz, nashgossip.games.data.splits;"
+        "import sys, nashgossip.games.data.readers.arrays.npz, nashgossip.games.data.partition.splits;"
         "print([m for m in ('sklearn', 'pooch', 'requests', 'scipy') if m in sys.modules])"
     )
     done = subprocess.run([sys.executable, "-c", check], capture_output=True, text=True, check=True)

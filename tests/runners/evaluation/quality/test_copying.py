@@ -9,7 +9,7 @@ from scipy.stats import binom
 
 from nashgossip.agents import NaiveBayesModel
 from nashgossip.games import Batch, Game, PlayerSpec, Space, Variable
-from nashgossip.games.data.tables.columns import Column
+from nashgossip.games.data.preprocessing.columns.columns import Column
 from nashgossip.games.player_spec import without_rows
 from nashgossip.runners import build_game, load_experiment
 from nashgossip.runners.evaluation.quality.copying import copying_of

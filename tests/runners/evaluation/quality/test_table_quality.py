@@ -10,7 +10,7 @@ import pytest
 
 from nashgossip.agents import TreeModel
 from nashgossip.games import Dataset, Game, PlayerSpec, Privacy
-from nashgossip.games.data.tables.grid import EMPTY, PRESENT
+from nashgossip.games.data.preprocessing.schemas.grid import EMPTY, PRESENT
 from nashgossip.games.player_spec import without_rows
 from nashgossip.runners.evaluation.quality.examiner import Examiner, resemblance_of
 from nashgossip.runners.evaluation.quality.table_quality import TableQuality, table_quality

@@ -9,8 +9,8 @@ import yaml
 
 from nashgossip.games import load_dataset
 from nashgossip.games.data import load_census
+from nashgossip.games.data.preprocessing.schemas.declared_rules import breaks_rules
 from nashgossip.games.data.sets.census_schema import census_schema
-from nashgossip.games.data.tables.declared_rules import breaks_rules
 from nashgossip.games.game import privacy_caveats
 from nashgossip.games.privacy import PrivacyWarning, inferred_columns
 from nashgossip.games.releases.privacy_warning import warn_of_privacy

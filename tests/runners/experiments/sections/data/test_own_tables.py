@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
-from nashgossip.games.data.tables import table
+from nashgossip.games.data.readers.tables import table
 from nashgossip.runners import build_game, run_experiment
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.experiment import Experiment, ExperimentError

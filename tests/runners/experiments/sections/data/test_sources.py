@@ -12,8 +12,8 @@ from typer.testing import CliRunner
 
 from nashgossip import runners
 from nashgossip.games import load_dataset
-from nashgossip.games.data.media.audio import read_audio
-from nashgossip.games.data.media.log_mel import LogMel
+from nashgossip.games.data.preprocessing.encoders.log_mel import LogMel
+from nashgossip.games.data.readers.media.audio import read_audio
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments import answer_here
 from nashgossip.runners.experiments.files.loading import experiment_of

@@ -1,1 +1,0 @@
-"""Recordings, images and texts in files, and the encoders that turn them into features."""

@@ -1,0 +1,1 @@
+"""The partition of rows among players, and into training, held-out and test rows."""

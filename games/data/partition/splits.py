@@ -1,0 +1,853 @@
+"""Splits of the rows of a data set among players."""
+
+import inspect
+import math
+import re
+from collections import Counter
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import Any, Literal
+
+import numpy as np
+from numpy.typing import ArrayLike, NDArray
+
+from ....topology import named, require_name
+from ....topology.graph import name_some
+from ...space import Batch
+from ..dataset import Dataset
+from ..preprocessing.columns.columns import Column, key_of
+from ..readers.strings import array_of_cells
+from .index_lists import read_index_lists
+
+Rows = NDArray[np.int64]  # indices of rows, sorted
+_ATTEMPTS = 1000
+_MOST_CONCENTRATION = 1e9  # much larger values make sums overflow
+
+
+class SplitError(ValueError):
+    """The rows cannot be split among the players as requested.
+
+    It differs from `DatasetError`: the rows themselves are valid.
+    """
+
+
+@dataclass(frozen=True)
+class Shard:
+    """One player's rows, divided into the disjoint sets `train` for training and `holdout` for evaluation.
+
+    `gaps` marks the missing values of `train`, `[n, variables]`. Rows with missing values are used for training.
+    `holdout_gaps` marks the missing values of `holdout`, and is None if only complete rows were held out. `owner` is
+    the player's name in the table's player column, or None without such a column. `columns` describes the columns of
+    the table. `indices` lists the rows of the data set that the split gave to the player, or is None without a split.
+    `train_indices` and `holdout_indices` list those of `train` and of `holdout`, in their order.
+    """
+
+    train: Batch
+    holdout: Batch
+    gaps: NDArray[np.bool_] | None = field(default=None, repr=False)
+    owner: str | None = None
+    columns: tuple[Column, ...] = field(default=(), repr=False)
+    holdout_gaps: NDArray[np.bool_] | None = field(default=None, repr=False)
+    indices: Rows | None = field(default=None, repr=False)
+    train_indices: Rows | None = field(default=None, repr=False, kw_only=True)
+    holdout_indices: Rows | None = field(default=None, repr=False, kw_only=True)
+
+
+def split_dataset(
+    dataset: Dataset,
+    players: int,
+    rng: np.random.Generator,
+    *,
+    kind: str,
+    holdout_fraction: float = 0.2,
+    holdout_gaps: bool = False,
+    **options: Any,
+) -> list[Shard]:
+    """Splits a data set among the players, and each player's part into training rows and held-out rows.
+
+    Arguments:
+        players: the number of players.
+        rng: the random generator. It is used first for the split, and then to choose each player's held-out rows in
+            turn. The held-out rows are stratified by class if the data set has a label.
+        kind: the name of the split function. The built-in names are `label`, `dirichlet`, `quantity`, `iid`, `few`,
+            `sizes`, `indices` and `whole`, which select `split_by_label` and the other functions of this module.
+            `my_module:function` selects a function of a trusted module. That function must have the signature of a
+            built-in split function.
+        holdout_fraction: the fraction of each player's rows that is held out, unless `Dataset.held_out` is set.
+        holdout_gaps: whether rows with missing values can be held out. If False, they are all training rows.
+        options: keyword arguments of the split function.
+
+    Raises:
+        UnknownNameError: the kind or an option is unknown. The message suggests the nearest name.
+        SplitError: an option is missing, the split needs labels that the data set lacks, or the split function failed.
+
+    >>> from nashgossip.games.data import load_digits
+    >>> rng = np.random.default_rng(0)
+    >>> shards = split_dataset(load_digits(binarize=0.5), 10, rng, kind="label", classes_per_player=2)
+    >>> [np.unique(shard.train["label"]).tolist() for shard in shards[:3]], len(shards[0].holdout)
+    ([[0, 1], [1, 2], [2, 3]], 36)
+    """
+    split = named("split", kind, _SPLITS)
+    parameters = inspect.signature(split).parameters
+    keywords = [name for name, p in parameters.items() if p.kind is p.KEYWORD_ONLY]
+    for option in options:
+        require_name(f"option of split {kind!r},", option, keywords)
+    for name in keywords:
+        if parameters[name].default is inspect.Parameter.empty and name not in options:
+            raise SplitError(f"split {kind!r} needs the option {name!r}")
+    if isinstance(options.get("assignment"), list | tuple):
+        options["assignment"] = [_classes_named(dataset, owned) for owned in options["assignment"]]
+    if dataset.owners is not None:
+        raise SplitError(f"data set {dataset.name!r} already names each row's owner; omit `player` to split the rows")
+    if "classes" in keywords:
+        options.setdefault("classes", dataset.classes)
+    if "labels" not in parameters:
+        parts = split(len(dataset), players, rng, **options)
+    elif dataset.labels is None:
+        raise SplitError(f"split {kind!r} needs labels, and data set {dataset.name!r} has none")
+    else:
+        classed = np.flatnonzero(dataset.classed)  # rows without a class go to no player
+        parts = [classed[rows] for rows in split(dataset.labels[classed], players, rng, **options)]
+    return [_shard(dataset, rows, holdout_fraction, holdout_gaps, rng, player) for player, rows in enumerate(parts)]
+
+
+def unowned_notes(dataset: Dataset, shards: Sequence[Shard]) -> list[str]:
+    """Returns a note on the rows that `split_dataset` gave to no player, or an empty list if every row has an owner.
+
+    The note names the classes that no player owns, and counts the omitted rows that have no class.
+    """
+    owned = np.zeros(len(dataset), bool)
+    for shard in shards:
+        owned[np.asarray(shard.indices, np.int64)] = True
+    if owned.all():
+        return []
+    count = int((~owned).sum())
+    note = f"the split gives {count:,} of {len(owned):,} rows ({100 * count / len(owned):.3g} %) to no player"
+    if dataset.labels is not None:
+        words, labels, classed = _class_names(dataset), dataset.labels, dataset.classed
+        if lost := [words[c] if words else c for c in np.setdiff1d(labels[classed], labels[classed & owned]).tolist()]:
+            note += f"; no player owns the class{'es' * (len(lost) > 1)} {name_some(lost)}"
+        if unlabelled := int((~classed & ~owned).sum()):
+            note += f"; {unlabelled:,} of the omitted rows have no {dataset.label}"
+    return [note]
+
+
+def _class_names(dataset: Dataset) -> Sequence[str]:
+    """Returns the names of a data set's classes. The result is empty if they have none."""
+    return next((column.words for column in dataset.columns if column.variable == dataset.label), ())
+
+
+def _classes_named(dataset: Dataset, owned: Any) -> Any:
+    """Returns a player's list of classes with each class name replaced by the index of that class."""
+    words = _class_names(dataset)
+    if not words or not isinstance(owned, list | tuple):
+        return owned
+    numbers = {key_of(word): k for k, word in enumerate(words)}
+    for one in owned:
+        if isinstance(one, str) and key_of(one) not in numbers:
+            require_name(f"class of {dataset.name},", one, words)
+        if isinstance(one, int) and numbers.get(str(one), one) != one:
+            raise SplitError(f"class {one} is a name in {dataset.name}, and not number {one}; write '{one}' in quotes")
+    return [numbers[key_of(one)] if isinstance(one, str) else one for one in owned]
+
+
+def limit_training_rows(shard: Shard, rows: int, rng: np.random.Generator) -> Shard:
+    """Returns one player's data (`shard`) with its training rows reduced to a random sample of at most `rows` rows.
+
+    The sample is uniform. The other training rows are added to the held-out rows. If the held-out rows must be
+    complete, rows with missing values are dropped instead of added.
+    """
+    order = rng.permutation(len(shard.train))
+    kept, surplus = np.sort(order[:rows]), np.sort(order[rows:])
+    gaps, held_gaps = shard.gaps, shard.holdout_gaps
+    if gaps is not None and held_gaps is not None:
+        held_gaps = np.concatenate([held_gaps, gaps[surplus]])
+    elif gaps is not None:
+        surplus = surplus[~gaps[surplus].any(axis=1)]
+    held = Batch.concatenate([shard.holdout, shard.train.select(surplus)])
+    gaps = None if gaps is None else gaps[kept]
+    if shard.train_indices is not None and shard.holdout_indices is not None:
+        held_indices = np.concatenate([shard.holdout_indices, shard.train_indices[surplus]])
+        shard = replace(shard, train_indices=shard.train_indices[kept], holdout_indices=held_indices)
+    return replace(shard, train=shard.train.select(kept), holdout=held, gaps=gaps, holdout_gaps=held_gaps)
+
+
+def _shard(
+    dataset: Dataset, rows: Rows, fraction: float, holdout_gaps: bool, rng: np.random.Generator, player: object
+) -> Shard:
+    gaps, held_gaps = dataset.gaps, None
+    try:
+        if dataset.held_out is None:
+            train, held = holdout(rows, fraction, rng, dataset.strata)
+        else:
+            train, held = rows[~dataset.held_out[rows]], rows[dataset.held_out[rows]]
+    except SplitError as error:
+        raise SplitError(f"player {player}: {error}") from error
+    if gaps is not None and holdout_gaps:
+        gaps, held_gaps = gaps[train], gaps[held]
+    elif gaps is not None:
+        lacking = gaps[held].any(axis=1)
+        train, held = np.sort(np.concatenate([train, held[lacking]])), held[~lacking]
+        gaps = gaps[train]
+    owner = None if dataset.owners is None else str(player)
+    return Shard(
+        dataset.batch.select(train),
+        dataset.batch.select(held),
+        gaps,
+        owner,
+        dataset.columns,
+        held_gaps,
+        rows,
+        train_indices=train,
+        holdout_indices=held,
+    )
+
+
+def holdout(
+    indices: ArrayLike, fraction: float, rng: np.random.Generator, labels: ArrayLike | None = None
+) -> tuple[Rows, Rows]:
+    """Splits one player's rows into training rows and held-out rows.
+
+    Of m rows, round(`fraction` · m) are held out. At least one row is held out if `fraction` > 0 and m > 1. With labels
+    the split is stratified, and each class keeps at least one training row.
+
+    Arguments:
+        indices: the indices of the player's rows, `[m]`.
+        fraction: the fraction to hold out, in [0, 1).
+        rng: the generator that selects the rows.
+        labels: the class of every row of the data set, `[n]`. This array is indexed by `indices`.
+
+    Returns:
+        The indices of the training rows and of the held-out rows.
+
+    Raises:
+        SplitError: `fraction` is outside [0, 1), or no training row is left.
+
+    >>> holdout([3, 5, 8, 9], 0.5, np.random.default_rng(0), labels=[0, 0, 0, 0, 0, 0, 1, 1, 1, 1])
+    (array([5, 9]), array([3, 8]))
+    """
+    if not 0 <= fraction < 1:
+        raise SplitError(f"the fraction to hold out is {fraction!r}, expected at least 0 and less than 1")
+    rows = np.asarray(indices, dtype=np.int64)
+    size = max(round(fraction * len(rows)), int(fraction > 0 and len(rows) > 1))
+    if size >= len(rows):
+        raise SplitError(f"holding out {fraction} of {len(rows)} rows leaves none to learn from; hold out less")
+    rows = rng.permutation(rows)
+    strata = np.zeros(len(rows), dtype=np.int64) if labels is None else np.asarray(labels)[rows]
+    _, stratum, counts = np.unique(strata, return_inverse=True, return_counts=True)
+    ties = rng.permutation(len(counts))
+    quota = np.minimum(_largest_remainders(size * counts / len(rows), size, ties), counts - 1)
+    held = np.zeros(len(rows), dtype=bool)
+    for k, few in enumerate(quota):
+        held[np.flatnonzero(stratum == k)[:few]] = True
+    return np.sort(rows[~held]), np.sort(rows[held])
+
+
+# --- tables that name the owner of each row ---------------------------------------------------------------------------
+
+
+def split_by_owner(
+    dataset: Dataset,
+    players: Sequence[str],
+    rng: np.random.Generator,
+    *,
+    holdout_fraction: float = 0.2,
+    holdout_gaps: bool = False,
+) -> list[Shard]:
+    """Gives each player its rows according to `Dataset.owners`, and holds out rows as `split_dataset` does.
+
+    Raises:
+        SplitError: the names of players and owners cannot be matched; see `owners_of`.
+    """
+    owners = owners_of(dataset, players)
+    return [
+        _shard(dataset, np.flatnonzero(dataset.owners == owner), holdout_fraction, holdout_gaps, rng, owner)
+        for owner in owners
+    ]
+
+
+def owners_of(dataset: Dataset, players: Sequence[str]) -> list[str]:
+    """Matches each player to an owner of rows in `Dataset.owners`, and returns the owners in the players' order.
+
+    Players and owners are matched by name. The comparison ignores case, surrounding spaces and Unicode normalisation.
+    If no name matches at all, the owners are assigned to the players in natural sort order (clinic 9 before clinic 10).
+
+    Raises:
+        SplitError: only some players match an owner, several players match the same owner, or no name matches and the
+            numbers of players and owners differ.
+
+    >>> data = Dataset.of({"site": ["OSLO", "Rome", "Rome"], "level": [1.5, 2.5, 3.5]}, player="site")
+    >>> owners_of(data, ["Rome", "Oslo"]), owners_of(data, ["0", "1"])
+    (['Rome', 'OSLO'], ['OSLO', 'Rome'])
+    """
+    assert dataset.owners is not None  # checked by the caller
+    owners = list(dict.fromkeys(dataset.owners.tolist()))
+    alike = {key_of(owner): owner for owner in owners}
+    matches = [player if player in owners else alike.get(key_of(player)) for player in players]
+    if not any(matches):
+        if len(owners) != len(players):
+            raise SplitError(
+                f"data set {dataset.name!r} has rows of {len(owners)} players ({name_some(owners)}), and the graph has "
+                f"{len(players)} ({name_some(players)}); give the graph the same names, or as many players, as with "
+                f"topology.arguments.n={len(owners)}"
+            )
+        return sorted(owners, key=natural_key)
+    lacking = [player for player, owner in zip(players, matches, strict=True) if owner is None]
+    if lacking:
+        others = [owner for owner in owners if owner not in matches]
+        hint = f" and its rows of {name_some(others)} belong to no player;" if others else ""
+        raise SplitError(
+            f"data set {dataset.name!r} has no rows of {name_some(lacking)},{hint} spell the names alike in graph and "
+            "table, or leave out players without rows"
+        )
+    twice = [owner for owner, count in Counter(matches).items() if count > 1]
+    if twice:
+        raise SplitError(f"several players are called {name_some(twice)}, ignoring letter case; rename them")
+    return [str(owner) for owner in matches]
+
+
+def owner_notes(dataset: Dataset, players: Sequence[str]) -> list[str]:
+    """Returns notes that tell the user how a table's owners were matched to the players.
+
+    One note reports owners that were assigned to players with other names. Another reports rows that belong to no
+    player.
+    """
+    if dataset.owners is None:
+        return []
+    counts, owners = Counter(dataset.owners.tolist()), owners_of(dataset, players)
+    notes = []
+    if not any(key_of(player) == key_of(owner) for player, owner in zip(players, owners, strict=True)):
+        notes.append(_assignment_note(dataset.name, dict(zip(players, owners, strict=True))))
+    others = sorted(set(counts) - set(owners), key=natural_key)
+    if others:
+        rows = sum(counts[owner] for owner in others)
+        notes.append(f"{rows:,} rows of {name_some(others)} are left out, as no player has that name")
+    return notes
+
+
+def _assignment_note(source: str, owners: Mapping[str, str]) -> str:
+    """States the owner of each player. Numbers from 0, as in a generated graph, are not names that failed to match."""
+    pairs = name_some([f"{owner} plays as {player}" for player, owner in owners.items()])
+    if set(owners) == set(map(str, range(len(owners)))):
+        return f"the sites in {source} get the graph's player numbers in order: {pairs}"
+    return f"the players' names do not occur in {source}, so owners are assigned in order: {pairs}"
+
+
+def natural_key(name: str) -> list[tuple[int, int, str]]:
+    """Returns a key for natural sorting, in which clinic 9 comes before clinic 10."""
+    return [(0, int(part), "") if part.isdecimal() else (1, 0, part) for part in re.split(r"(\d+)", name) if part]
+
+
+# --- the kinds of splits ----------------------------------------------------------------------------------------------
+
+
+def split_by_label(
+    labels: ArrayLike,
+    players: int,
+    rng: np.random.Generator,
+    *,
+    classes_per_player: int | None = None,
+    classes: int | None = None,
+    assignment: Sequence[Sequence[int]] | Literal["random", "niid-bench"] | None = None,
+) -> list[Rows]:
+    """Splits rows with label skew (non-IID), so that each player gets the rows of only some classes.
+
+    If several players own the same class, its rows are divided evenly among them.
+
+    By default, player i owns the classes i, i+1, …, i + `classes_per_player` - 1, modulo `classes`. This ties a
+    player's data to its position in the graph, so use `assignment="random"` to compare topologies. The rows of a class
+    without an owner are omitted. `class_counts` shows such classes.
+
+    Arguments:
+        labels: the class of each row, `[n]`, from 0 to `classes` - 1.
+        players: the number of players.
+        rng: the generator that shuffles the rows, and that draws a random assignment.
+        classes_per_player: the number of classes that each player owns.
+        classes: the number of classes; None for the largest label plus one.
+        assignment: the classes of each player, as an alternative to `classes_per_player`; or `random`, to draw
+            `classes_per_player` classes for each player. The numbers of owners of the classes that have rows then
+            differ by at most one. All of them have an owner if `players` · `classes_per_player` is at least their
+            number. With `niid-bench`, player i owns class i modulo the number of classes, and its other classes are
+            drawn uniformly and independently of the other players.
+
+    Returns:
+        The row indices of each player. The sets are disjoint.
+
+    Raises:
+        SplitError: more classes are requested than exist, a class has fewer rows than owners, or the assignment or the
+            labels are invalid.
+
+    Source: Q. Li, Y. Diao, Q. Chen and B. He, Federated Learning on Non-IID Data Silos: An Experimental Study, 2022
+    (NIID-Bench).
+
+    >>> split_by_label([0, 0, 1, 1, 2, 2], 3, np.random.default_rng(0), classes_per_player=2)
+    [array([0, 2]), array([3, 4]), array([1, 5])]
+    """
+    labels = _check_labels(labels)
+    _check_players(players)
+    number = int(labels.max()) + 1
+    classes = number if classes is None else classes
+    if classes < number:
+        raise SplitError(f"the labels hold class {number - 1}, expected 0 to {classes - 1}; correct classes")
+    if isinstance(assignment, str):
+        draw, present = _ASSIGNMENTS[require_name("assignment", assignment, _ASSIGNMENTS)], np.unique(labels)
+        if not isinstance(classes_per_player, int) or not 1 <= classes_per_player <= len(present):
+            raise SplitError(
+                f"classes_per_player is {classes_per_player}, expected 1 to {len(present)} (classes with rows) for a "
+                "random assignment"
+            )
+        assignment = draw(present, players, classes_per_player, rng)
+    elif assignment is None and classes_per_player is not None:
+        if not isinstance(classes_per_player, int) or not 1 <= classes_per_player <= classes:
+            raise SplitError(f"classes_per_player is {classes_per_player}, expected 1 to {classes} (classes)")
+        assignment = [[(i + k) % classes for k in range(classes_per_player)] for i in range(players)]
+    elif assignment is None or classes_per_player is not None:
+        raise SplitError("give exactly one of classes_per_player and assignment, unless assignment is random")
+    owners = _class_owners(assignment, players, classes)
+    parts: list[list[Rows]] = [[] for _ in range(players)]
+    for label, owning in enumerate(owners):
+        rows = np.flatnonzero(labels == label)
+        if len(rows) < len(owning):
+            raise SplitError(
+                f"class {label} has {len(rows)} rows, fewer than its {len(owning)} owners, the players"
+                f" {name_some(owning)}; give it to fewer players"
+            )
+        if owning:
+            for player, some in zip(owning, np.array_split(rng.permutation(rows), len(owning)), strict=True):
+                parts[player].append(some)
+    return [np.sort(np.concatenate(part)) for part in parts]
+
+
+def split_dirichlet(
+    labels: ArrayLike,
+    players: int,
+    rng: np.random.Generator,
+    *,
+    concentration: float,
+    minimum: int = 1,
+    capped: bool = False,
+) -> list[Rows]:
+    """Splits rows with Dirichlet label skew (non-IID): each class is divided in its own random proportions.
+
+    For each class c, the proportions are p_c ~ Dirichlet(a, …, a) over the players, and the numbers of rows are
+    multinomial(n_c, p_c). A small `concentration` a gives each class to few players, and a large one approaches an IID
+    split. The draw is repeated, up to 1,000 times, until every player has at least `minimum` rows, so the distribution
+    is conditioned on this minimum size.
+
+    Arguments:
+        labels, players, rng: the class of each row, the number of players and the random generator; see
+            `split_by_label`.
+        concentration: the parameter a of the Dirichlet distribution, above 0.
+        minimum: the smallest number of rows per player; 0 allows players without rows.
+        capped: whether to divide as NIID-Bench does. The classes are divided in order, and a player that already has
+            n / `players` rows gets no share of the remaining classes. The numbers of rows are the rounded proportions.
+
+    Returns:
+        The row indices of each player. Every row belongs to exactly one player.
+
+    Raises:
+        SplitError: a player stays below `minimum`, `concentration` is out of range, or there are too few rows.
+
+    Sources: T.-M. H. Hsu, H. Qi and M. Brown, Measuring the Effects of Non-Identical Data Distribution for Federated
+    Visual Classification, 2019; Q. Li, Y. Diao, Q. Chen and B. He, Federated Learning on Non-IID Data Silos: An
+    Experimental Study, 2022 (NIID-Bench).
+
+    >>> parts = split_dirichlet([0, 0, 0, 1, 1, 1], 2, np.random.default_rng(0), concentration=1.0)
+    >>> sorted(np.concatenate(parts).tolist())
+    [0, 1, 2, 3, 4, 5]
+    """
+    labels = _check_labels(labels)
+    _check_share(len(labels), players, minimum)
+    if not isinstance(capped, bool):
+        raise SplitError(f"capped is {capped!r}, expected true or false")
+    totals = np.unique(labels, return_counts=True)[1]
+    counts = _draw_counts(_capped_counts if capped else _free_counts, totals, players, rng, concentration, minimum)
+    order = rng.permutation(len(labels))
+    order = order[np.argsort(labels[order], kind="stable")]  # by class, shuffled within
+    owner = np.concatenate([np.repeat(np.arange(players), row) for row in counts])
+    return [np.sort(order[owner == player]) for player in range(players)]
+
+
+def split_quantity(
+    n: int,
+    players: int,
+    rng: np.random.Generator,
+    *,
+    exponent: float | None = None,
+    concentration: float | None = None,
+    minimum: int = 1,
+) -> list[Rows]:
+    """Splits rows with quantity skew: the players get different numbers of rows from the same distribution.
+
+    With `exponent`, the sizes follow a power law. Player i gets a fraction proportional to (i+1)^-`exponent`, rounded
+    by largest remainders, so player 0 gets the most. With `concentration` = a, the fractions are p ~ Dirichlet(a, …, a)
+    and the sizes are multinomial(n, p). This draw is repeated, up to 1,000 times, until every player has `minimum`
+    rows.
+
+    Arguments:
+        n: the number of rows.
+        players, rng: the number of players and the random generator.
+        exponent: the exponent of the power law, at least 0. With 0, all sizes are equal.
+        concentration: the parameter a of the Dirichlet distribution, above 0.
+        minimum: the smallest number of rows per player; 0 allows players without rows.
+
+    Returns:
+        The row indices of each player. Every row belongs to exactly one player.
+
+    Raises:
+        SplitError: a player stays below `minimum`, a value is out of range, or `exponent` and `concentration` are both
+            given or both missing.
+
+    Source: Q. Li, Y. Diao, Q. Chen and B. He, Federated Learning on Non-IID Data Silos: An Experimental Study, 2022
+    (the Dirichlet variant).
+
+    >>> [len(part) for part in split_quantity(22, 3, np.random.default_rng(0), exponent=1.0)]
+    [12, 6, 4]
+    """
+    _check_share(n, players, minimum)
+    if exponent is not None and concentration is None:
+        if not isinstance(exponent, int | float) or not 0 <= exponent < math.inf:
+            raise SplitError(f"exponent is {exponent!r}, expected a finite number, at least 0")
+        shares = np.arange(1.0, players + 1) ** -exponent
+        sizes = _largest_remainders(n * shares / shares.sum(), n, np.arange(players))
+        if sizes.min() < minimum:
+            raise _too_few(sizes, minimum, "lower exponent")
+    elif concentration is not None and exponent is None:
+        sizes = _draw_counts(_free_counts, np.array([n]), players, rng, concentration, minimum)[0]
+    else:
+        raise SplitError("give exactly one of exponent and concentration")
+    return [np.sort(part) for part in np.split(rng.permutation(n), np.cumsum(sizes)[:-1])]
+
+
+def split_iid(n: int, players: int, rng: np.random.Generator, *, rows: int | None = None) -> list[Rows]:
+    """Splits rows uniformly at random (IID) into parts of equal size.
+
+    Arguments:
+        n: the number of rows.
+        players, rng: the number of players and the random generator.
+        rows: the number of rows per player, with the remaining rows omitted; None to use all rows.
+
+    Returns:
+        The row indices of each player. The sets are disjoint, and their sizes differ by at most one.
+
+    Raises:
+        SplitError: there are fewer rows than players, or too few to give each player `rows`.
+
+    >>> split_iid(5, 2, np.random.default_rng(0))
+    [array([2, 3, 4]), array([0, 1])]
+    """
+    _check_share(n, players, 1 if rows is None else rows)
+    if rows is not None and rows < 1:
+        raise SplitError(f"rows is {rows}, expected at least 1 for each player")
+    dealt = rng.permutation(n)[: None if rows is None else players * rows]
+    return [np.sort(part) for part in np.array_split(dealt, players)]
+
+
+def split_few(labels: ArrayLike, players: int, rng: np.random.Generator, *, rows_per_class: int) -> list[Rows]:
+    """Gives each player the same number of rows from every class, without overlap. The remaining rows are omitted.
+
+    Arguments:
+        labels, players, rng: the class of each row, the number of players and the random generator; see
+            `split_by_label`.
+        rows_per_class: the number of rows of each class that each player gets.
+
+    Raises:
+        SplitError: `rows_per_class` or `players` is below 1, or a class has too few rows.
+
+    >>> split_few([0, 0, 0, 1, 1, 1], 2, np.random.default_rng(0), rows_per_class=1)
+    [array([2, 5]), array([0, 4])]
+    """
+    labels = np.asarray(labels)
+    if rows_per_class < 1 or players < 1:
+        raise SplitError(f"rows_per_class is {rows_per_class} for {players} players, expected at least 1 of both")
+    dealt = []  # one array per class, `[players, rows_per_class]`
+    for label in np.unique(labels):
+        rows = rng.permutation(np.flatnonzero(labels == label))
+        if len(rows) < rows_per_class * players:
+            raise SplitError(
+                f"class {label} has {len(rows)} rows, fewer than {rows_per_class} for each of {players} players; "
+                "make rows_per_class smaller"
+            )
+        dealt.append(rows[: players * rows_per_class].reshape(players, rows_per_class))
+    return list(np.sort(np.concatenate(dealt, axis=1), axis=1))
+
+
+def split_sizes(labels: ArrayLike, players: int, rng: np.random.Generator, *, sizes: Sequence[int]) -> list[Rows]:
+    """Gives each player a specified number of rows, without overlap, with classes as balanced as the data allows.
+
+    Arguments:
+        labels, players, rng: the class of each row, the number of players and the random generator; see
+            `split_by_label`.
+        sizes: the number of rows of each player, in order.
+
+    Raises:
+        SplitError: there is not one size per player, a size is below 1, or the sizes exceed the number of rows.
+
+    >>> split_sizes([0, 0, 0, 1, 1, 1], 2, np.random.default_rng(0), sizes=[2, 4])
+    [array([2, 3]), array([0, 1, 4, 5])]
+    """
+    labels = np.asarray(labels)
+    if len(sizes) != players or any(not isinstance(size, int) or size < 1 for size in sizes):
+        raise SplitError(f"sizes is {list(sizes)}, expected {players} whole numbers of at least 1, one per player")
+    if sum(sizes) > len(labels):
+        raise SplitError(f"sizes are {sum(sizes)} rows in all, but there are {len(labels)}; make them smaller")
+    order = rng.permutation(len(labels))
+    turn = np.empty(len(labels), np.int64)  # how many rows of the same class come before
+    for label in np.unique(labels):
+        rows = order[labels[order] == label]
+        turn[rows] = np.arange(len(rows))
+    dealt = order[np.argsort(turn[order], kind="stable")]
+    parts: dict[int, Rows] = {}
+    for player in sorted(range(players), key=lambda k: sizes[k]):  # smallest first, before classes run out
+        parts[player], dealt = np.sort(dealt[: sizes[player]]), dealt[sizes[player] :]
+    return [parts[player] for player in range(players)]
+
+
+def split_indices(
+    n: int,
+    players: int,
+    rng: np.random.Generator,
+    *,
+    indices: Sequence[ArrayLike] | Mapping[Any, ArrayLike] | None = None,
+    file: str | Path | None = None,
+    names: Sequence[str] | None = None,
+) -> list[Rows]:
+    """Gives each player the rows that a list names, as in the partitions of FedLab and NIID-Bench.
+
+    Arguments:
+        n, players: the number of rows and the number of players.
+        rng: unused, because the split is not random.
+        indices: a list of row indices from 0 for each player, in the players' order or in a mapping. The keys of a
+            mapping are the players' names. If they are numbers or other names, they are taken in natural sort order.
+        file: a JSON or `.npz` file that holds `indices`.
+        names: the names of the players; None for 0, 1, …. Experiments pass the names in the graph.
+
+    Raises:
+        SplitError: a list is missing or empty, or an index is out of range or occurs twice.
+        DatasetError: the file cannot be read.
+
+    >>> split_indices(4, 2, np.random.default_rng(0), indices={"client_10": [3, 0], "client_9": [1]})
+    [array([1]), array([0, 3])]
+    """
+    if (indices is None) == (file is None):
+        raise SplitError("give exactly one of indices and file")
+    names = [str(k) for k in range(players)] if names is None else names
+    where = "indices" if file is None else str(file)
+    lists = _lists_in_order(where, indices if file is None else read_index_lists(file), names)
+    owner, parts = np.full(n, -1), []
+    for k, (name, listed) in enumerate(zip(names, lists, strict=True)):
+        rows = _checked_indices(f"{where}: player {name}", listed, n)
+        if len(taken := rows[owner[rows] >= 0]):
+            raise SplitError(
+                f"{where}: players {names[owner[taken[0]]]} and {name} both have row {taken[0]}, expected one owner "
+                "for each row; remove it from one list"
+            )
+        owner[rows] = k
+        parts.append(rows)
+    return parts
+
+
+def _lists_in_order(where: str, lists: Any, names: Sequence[str]) -> list[Any]:
+    """Returns the index lists in the order of the players `names`; see `split_indices`."""
+    if isinstance(lists, str) or not (isinstance(lists, Mapping | Sequence) or np.ndim(lists)):
+        raise SplitError(f"{where} is {lists!r:.40}, expected a list of row indices for each player")
+    if len(lists) != len(names):
+        raise SplitError(f"{where} has {len(lists)} entries, expected a list for each of the {len(names)} players")
+    if not isinstance(lists, Mapping):
+        return list(lists)
+    keys, wanted = {key_of(str(key)): key for key in lists}, [key_of(name) for name in names]
+    if keys.keys() == set(wanted):
+        return [lists[keys[name]] for name in wanted]
+    if keys.keys() & set(wanted) and not all(map(str.isdecimal, keys)):
+        lacking = [name for name in names if key_of(name) not in keys]
+        raise SplitError(f"{where} has no list for {name_some(lacking)}; spell the names as in the graph")
+    return [lists[key] for key in sorted(lists, key=lambda key: natural_key(str(key)))]
+
+
+def _checked_indices(whose: str, listed: Any, n: int) -> Rows:
+    """Returns one player's indices in sorted order, after checking that they are distinct rows out of `n`."""
+    try:
+        rows = array_of_cells(listed, whose) if isinstance(listed, list) else np.asarray(listed)
+    except ValueError:  # lists of different lengths, or a very long text
+        rows = np.asarray(None)
+    if not rows.size:
+        raise SplitError(f"{whose} has no rows, expected at least one; give it rows, or take fewer players")
+    if rows.ndim != 1 or rows.dtype.kind not in "iu":
+        raise SplitError(f"{whose} has {listed!r:.40}, expected a list of integers")
+    if len(outside := rows[(rows < 0) | (rows >= n)]):
+        raise SplitError(
+            f"{whose} has index {outside[0]}, expected 0 to {n - 1}; load the rows for which the lists were made"
+        )
+    distinct, counts = np.unique(rows.astype(np.int64), return_counts=True)
+    if counts.max() > 1:
+        raise SplitError(f"{whose} has row {distinct[counts.argmax()]} more than once; remove the repetition")
+    return distinct
+
+
+def split_whole(n: int, players: int, rng: np.random.Generator) -> list[Rows]:
+    """Gives all rows to every player. This is the pooled-data baseline for players that train alone.
+
+    Arguments:
+        n, players: the number of rows and the number of players.
+        rng: unused, because the split is not random.
+
+    >>> split_whole(3, 2, np.random.default_rng(0))
+    [array([0, 1, 2]), array([0, 1, 2])]
+    """
+    return [np.arange(n) for _ in range(players)]
+
+
+_SPLITS: Mapping[str, Callable[..., list[Rows]]] = {
+    "label": split_by_label,
+    "dirichlet": split_dirichlet,
+    "quantity": split_quantity,
+    "iid": split_iid,
+    "few": split_few,
+    "sizes": split_sizes,
+    "indices": split_indices,
+    "whole": split_whole,
+}
+
+
+def class_counts(labels: ArrayLike, parts: Sequence[Rows], classes: int | None = None) -> NDArray[np.int64]:
+    """Returns how many rows each player has in each class, `[players, classes]`.
+
+    Arguments:
+        labels: the class of each row, `[n]`.
+        parts: the row indices of each player.
+        classes: the number of classes; None for the largest label plus one.
+
+    >>> class_counts([0, 0, 1, 2], [np.array([0]), np.array([1, 2])])
+    array([[1, 0, 0],
+           [1, 1, 0]])
+    """
+    labels = _check_labels(labels)
+    number = int(labels.max()) + 1 if classes is None else classes
+    return np.stack([np.bincount(labels[rows], minlength=number) for rows in parts])
+
+
+def _random_assignment(
+    classes: NDArray[np.int64], players: int, each: int, rng: np.random.Generator
+) -> list[list[int]]:
+    """Draws `each` of the `classes` for every player, always among the classes with the fewest owners so far."""
+    owners, drawn = np.zeros(len(classes), np.int64), []
+    for _ in range(players):
+        chosen = np.lexsort((rng.random(len(classes)), owners))[:each]
+        owners[chosen] += 1
+        drawn.append(classes[chosen].tolist())
+    return [drawn[k] for k in rng.permutation(players)]  # consecutive draws avoid each other's classes
+
+
+def _niid_bench_assignment(
+    classes: NDArray[np.int64], players: int, each: int, rng: np.random.Generator
+) -> list[list[int]]:
+    """Gives player i the class at position i modulo the number of `classes`, and `each` - 1 others at random."""
+    firsts = np.arange(players) % len(classes)
+    return [[int(classes[k]), *rng.choice(np.delete(classes, k), each - 1, replace=False).tolist()] for k in firsts]
+
+
+_ASSIGNMENTS = {"random": _random_assignment, "niid-bench": _niid_bench_assignment}
+
+
+def _class_owners(assignment: Sequence[Sequence[int]], players: int, classes: int) -> list[list[int]]:
+    """Validates `assignment`, which lists the classes of each player, and returns the players that own each class."""
+    if len(assignment) != players:
+        raise SplitError(f"assignment lists the classes of {len(assignment)} players, expected {players}")
+    empty = [player for player, owned in enumerate(assignment) if not len(owned)]
+    if empty:
+        raise SplitError(f"players {name_some(empty)} get no class, expected at least one each")
+    owners: list[list[int]] = [[] for _ in range(classes)]
+    for player, owned in enumerate(assignment):
+        for label in owned:
+            if not 0 <= label < classes:
+                raise SplitError(f"player {player} is given class {label}, expected 0 to {classes - 1}")
+            if player in owners[label]:
+                raise SplitError(f"player {player} is given class {label} twice")
+            owners[label].append(player)
+    return owners
+
+
+def _draw_counts(
+    draw: Callable[[NDArray[np.int64], int, np.random.Generator, float], NDArray[np.int64]],
+    totals: NDArray[np.int64],
+    players: int,
+    rng: np.random.Generator,
+    concentration: float,
+    minimum: int,
+) -> NDArray[np.int64]:
+    """Divides each row count in `totals` among the players, in proportions drawn from a Dirichlet distribution.
+
+    Returns the numbers of rows, `[len(totals), players]`. `draw` is repeated until every player has at least
+    `minimum` rows.
+    """
+    if not isinstance(concentration, int | float) or not 0 < concentration <= _MOST_CONCENTRATION:
+        raise SplitError(f"concentration is {concentration!r}, expected above 0, at most {_MOST_CONCENTRATION:g}")
+    for _ in range(_ATTEMPTS):
+        counts = draw(totals, players, rng, concentration)
+        sizes = counts.sum(axis=0)
+        if sizes.min() >= minimum:
+            return counts
+    raise _too_few(sizes, minimum, f"all {_ATTEMPTS} random draws failed: raise concentration")
+
+
+def _free_counts(
+    totals: NDArray[np.int64], players: int, rng: np.random.Generator, concentration: float
+) -> NDArray[np.int64]:
+    """Divides each total among all players, independently of the other totals."""
+    return rng.multinomial(totals, rng.dirichlet(np.full(players, concentration), size=len(totals)))
+
+
+def _capped_counts(
+    totals: NDArray[np.int64], players: int, rng: np.random.Generator, concentration: float
+) -> NDArray[np.int64]:
+    """Divides each total in turn among the players that have less than an equal share of all rows so far."""
+    counts = np.zeros((len(totals), players), np.int64)
+    for row, total in zip(counts, totals, strict=True):
+        below = np.flatnonzero(counts.sum(axis=0) * players < totals.sum())
+        # Renormalising some components of a Dirichlet vector gives a Dirichlet vector, so only these are drawn.
+        shares = rng.dirichlet(np.full(len(below), concentration))
+        row[below] = _largest_remainders(total * shares, int(total), below)
+    return counts
+
+
+def _too_few(sizes: NDArray[np.int64], minimum: int, remedy: str) -> SplitError:
+    short = np.flatnonzero(sizes < minimum).tolist()
+    what = "no rows" if minimum <= 1 else f"fewer than {minimum} rows"
+    return SplitError(f"players {name_some(short)} get {what}; {remedy}, or take fewer players")
+
+
+def _largest_remainders(exact: NDArray[np.float64], total: int, ties: NDArray[np.int64]) -> NDArray[np.int64]:
+    """Rounds the numbers `exact` to integers that sum to `total`, using the largest remainder method.
+
+    Among entries with equal remainders, those with lower values in `ties` are rounded up first.
+    """
+    whole = np.floor(exact).astype(np.int64)
+    most_first = np.lexsort((ties, whole - exact))
+    whole[most_first[: total - int(whole.sum())]] += 1
+    return whole
+
+
+def _check_labels(labels: ArrayLike) -> NDArray[Any]:
+    array = np.asarray(labels)
+    if array.ndim != 1 or array.dtype.kind not in "iu" or not len(array) or array.min() < 0:
+        raise SplitError(
+            f"the labels have shape {array.shape} and dtype {array.dtype}, expected [n] of integers 0, 1, …"
+        )
+    return array
+
+
+def _check_players(players: int) -> None:
+    if players < 1:
+        raise SplitError(f"there are {players} players, expected at least 1")
+
+
+def _check_share(n: int, players: int, minimum: int) -> None:
+    _check_players(players)
+    if not isinstance(minimum, int) or minimum < 0:
+        raise SplitError(f"minimum is {minimum!r}, expected a whole number of at least 0")
+    if n < players * max(minimum, 1):
+        raise SplitError(
+            f"{n} rows are too few for {players} players with at least {max(minimum, 1)} each;"
+            f" players {name_some(range(n // max(minimum, 1), players))} would get too few"
+        )

@@ -1,0 +1,1 @@
+"""Preprocessing, which turns raw values into variables with common kinds, categories and scales."""

@@ -1,0 +1,1 @@
+"""The kinds, categories and scales of the columns of a table."""

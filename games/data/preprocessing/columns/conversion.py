@@ -1,0 +1,184 @@
+"""Converts the selected columns of a table to variables."""
+
+from dataclasses import replace
+from typing import Any, final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ...errors import DatasetCorrupt, warn_misread
+from ...readers.strings import array_of_cells
+from ...reading_rules import DataRule, DataRules
+from ...values import Values
+from ..schemas.rule_check import add_rules
+from .columns import Column, Conventions, NumberReader, Table, conventions_of, key_of, words_of
+from .encoding import as_declared, with_constant
+from .gap_variables import gap_variable, with_units
+from .identifiers import is_saved_index
+from .inference import UndeclaredColumn
+from .selection import Selection
+from .stored_types import typed_column
+
+
+@final
+class Conversion:
+    """The parts of a data set, as they are collected from the columns of a table.
+
+    Attributes:
+        variables: the data of each variable. `read_columns` fills this list.
+        columns: the metadata of every column of the table, by name.
+        owners: the name of each row's owner, or None if the table has no player column.
+    """
+
+    def __init__(self, table: Table, selection: Selection, rules: DataRules) -> None:
+        self.variables: list[Values] = []
+        self.columns = {
+            name: Column(name, None, "dropped", note=f"{name}: left out, as requested")
+            for name in map(str, table.frame.columns)
+        }
+        self.owners: NDArray[np.str_] | None = None
+        self._table = table
+        self._selection = selection
+        self._rules = rules
+        self._cells = dict(selection.cells)
+        self._column_notes: list[str] = []
+        self._schema_notes: list[str] = []
+        self._owner_notes: list[str] = []
+        if selection.player is not None:
+            self._take_owners(selection.player)
+
+    @property
+    def notes(self) -> tuple[str, ...]:
+        """The sentences that describe how the table was interpreted."""
+        return (*self._column_notes, *self._schema_notes, *self._owner_notes, *self._table.notes)
+
+    def read_columns(self, decimal: str | None, day_first: bool | None) -> None:
+        """Encodes each column as the schema declares it, or else as its cells suggest; see `dataset_of`."""
+        declared = self._selection.declared
+        self._warn_of_filled_labels()
+        omitted = self._omitted_columns()
+        readers = {
+            name: NumberReader(cells, self._table.place, decimal, self._rules)
+            for name, cells in self._cells.items()
+            if name not in declared and name not in omitted
+        }
+        conventions = conventions_of(readers.values(), day_first)
+        for name in self._cells:
+            if name in declared:
+                self._add_declared(name, decimal)
+            elif name in omitted:
+                self._add(omitted[name], None)
+            else:
+                self._add_inferred(name, readers[name], conventions)
+        if not self.variables:
+            why = "; ".join(self._column_notes) or "it has only the player column"
+            raise DatasetCorrupt(f"{self._table.name} has no column to learn from: {why}")
+        if self._selection.schema.clauses:
+            self._schema_notes += add_rules(self.variables, self._selection.schema, self._table)
+
+    def add_gap_variables(self) -> None:
+        """Appends a gap variable, which marks missing cells, for each column that can have missing values.
+
+        The method also records the resolution and scale (`Units`) of each numeric variable.
+        """
+        declared = self._selection.declared
+        for k, (variable, values, missing) in enumerate(list(self.variables)):
+            name = variable.name
+            self.variables[k] = Values(with_units(variable, self.columns[name]), values, missing)
+            can_have_gaps = declared[name].fill is None if name in declared else missing.any()
+            if can_have_gaps:
+                self.columns[name], gap, states = gap_variable(
+                    self.columns[name], self._cells[name], missing, self.columns, declared=name in declared
+                )
+                self.variables.append(Values(gap, states, np.zeros(len(missing), bool)))
+
+    def _take_owners(self, name: str) -> None:
+        self.owners, self._owner_notes = _row_owners(self._table, self._cells.pop(name))
+        note = "; ".join([f"{name}: the owner of each row", *self._owner_notes])
+        self.columns[name] = Column(name, None, "player", note=note)
+
+    def _warn_of_filled_labels(self) -> None:
+        """Warns if unlabelled rows get the first class, which is the default of a schema."""
+        label = self._selection.label
+        if label is None or label not in self._selection.declared:
+            return
+        declared = self._selection.declared[label]
+        if declared.fill == 0 and self._cells[label].isna().any():
+            warn_misread(
+                f"the empty cells of the label {label!r} are read as {declared.column.words[0]!r}; if these rows have "
+                "no label, declare `gaps: true` for it in the schema"
+            )
+
+    def _omitted_columns(self) -> dict[str, Column]:
+        """Returns the metadata of nested columns and saved indices, unless the user has named them."""
+        named = self._selection.asked.union(self._selection.declared)
+        candidates = [name for name in self._cells if name not in named]
+        omitted = {}
+        for name in filter(self._is_nested, candidates):
+            note = f"{name}: left out, as it holds lists or objects; images need data.source=images, and arrays npz"
+            omitted[name] = Column(name, None, "dropped", note=note)
+        if omitted and len(omitted) == len(self._cells):
+            raise DatasetCorrupt(
+                f"{self._table.name} is nested: its cells hold lists or objects, as in LEAF files, expected one value "
+                "in each; save the rows of all users with numpy.savez('data.npz', x=x, y=y, owner=owner), and set "
+                "data.source=npz and data.player=owner"
+            )
+        for name in filter(self._is_index, candidates):
+            note = f"{name}: left out, as it is the index of a pandas frame; name it in the option columns to keep it"
+            omitted[name] = Column(name, None, "identifier", note=note)
+        return omitted
+
+    def _is_nested(self, name: str) -> bool:
+        cells = self._cells[name]
+        if DataRule.NESTED_CELLS not in self._rules or cells.dtype != object:
+            return False
+        return any(isinstance(cell, list | dict | np.ndarray) for cell in cells)
+
+    def _is_index(self, name: str) -> bool:
+        if DataRule.SAVED_INDEX not in self._rules:
+            return False
+        return name in self._table.index or is_saved_index(name, self._cells[name])
+
+    def _add_declared(self, name: str, decimal: str | None) -> None:
+        column, data, change = as_declared(self._selection.declared[name], self._cells[name], decimal, self._rules)
+        self._add(column, data)
+        if change:
+            self._schema_notes.append(change)
+
+    def _add_inferred(self, name: str, reader: NumberReader, conventions: Conventions) -> None:
+        undeclared = UndeclaredColumn(
+            self._table, reader, self._selection.kinds.get(name), asked=name in self._selection.asked
+        )
+        column, data = undeclared.convert(conventions)
+        if data is not None:
+            if DataRule.CONSTANT_COLUMNS in self._rules:
+                column = with_constant(column, self._cells[name], data)
+            if DataRule.STORED_TYPES in self._rules:
+                column = typed_column(column, self._cells[name], self._table.types.get(name, ""))
+        self._add(column, data)
+
+    def _add(self, column: Column, data: Values | None) -> None:
+        self.columns[column.name] = replace(column, source_dtype=self._table.source_dtypes.get(column.name, ""))
+        self._column_notes.append(column.note)
+        if data is not None:
+            self.variables.append(data)
+
+
+def _row_owners(table: Table, column: Any) -> tuple[NDArray[np.str_], list[str]]:
+    """Returns the name of each row's owner, and a list of notes that report which spellings were merged.
+
+    If names differ only in case, surrounding spaces or Unicode normalisation, they all get their most frequent
+    spelling. Names of a single letter are never merged.
+    """
+    words = words_of(column)
+    if (words.rows < 0).any():
+        place = table.place(int(np.flatnonzero(words.rows < 0)[0]))
+        raise DatasetCorrupt(f"{place} has no owner: its column {column.name!r} is empty")
+    counts = np.bincount(words.rows)
+    common: dict[str, str] = {}
+    for k in np.argsort(-counts, kind="stable").tolist():
+        common.setdefault(key_of(words.words[k]), words.words[k])
+    named = [word if len(word) == 1 else common[key_of(word)] for word in words.words]
+    merged = [f"{word!r} is read as {name!r}" for word, name in zip(words.words, named, strict=True) if word != name]
+    owners = [named[k] for k in words.rows.tolist()]
+    return array_of_cells(owners, f"column {column.name!r} of {table.name}"), merged

@@ -1,0 +1,138 @@
+"""Adds the variables and metadata that a model needs to reproduce a table's missing values (gaps) and decimals.
+
+Each column with missing values gets a categorical gap variable, which indicates whether a cell has a value, is empty,
+or contains a text such as `<5` or `?`. Each numeric variable gets its `Units`, which give its resolution and scale.
+"""
+
+from collections import Counter
+from collections.abc import Collection, Sequence
+from dataclasses import replace
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ....space import Batch, Space, Units, Variable
+from ..schemas.declared_rules import breaks_rules
+from ..schemas.grid import EMPTY, PRESENT
+from .columns import BOUND_SIGNS, Column, clean
+
+_REPEATED, _MOST_TEXTS = 3, 20
+"""The thresholds that decide whether a text such as `<5` becomes a category of a numeric column's gap variable.
+
+`_REPEATED` is the minimum number of occurrences of such a text, and `_MOST_TEXTS` is the maximum number of texts kept.
+Other texts count as empty cells.
+"""
+
+_LACKING = 0.01
+"""The significance level of the test of whether a group of rows lacks a column.
+
+The test applies if all of the group's cells in that column are empty.
+
+The probability that all these cells are empty by chance is computed from the fraction of filled cells in the other
+rows.
+"""
+
+
+def with_units(variable: Variable, column: Column) -> Variable:
+    """Returns a copy of a numeric variable that records the resolution, scale and bounds of its column as `Units`.
+
+    Other variables are returned unchanged.
+    """
+    if variable.kind not in ("real", "count"):
+        return variable
+    exact = column.date is not None or ((column.decimals or 0) <= 9 and column.offset is None)
+    step = resolution(column) if exact else 0.0
+
+    def scaled(bound: float | None) -> float | None:
+        if bound is None or (column.offset is not None and column.most is None):
+            return None
+        return (
+            float((bound if column.offset is None else np.log(bound + column.offset)) - column.mean) / column.deviation
+        )
+
+    unit = "date" if column.date else column.unit
+    return replace(
+        variable, units=Units(step, column.mean, column.deviation, unit, scaled(column.least), scaled(column.most))
+    )
+
+
+def resolution(column: Column) -> float:
+    """Returns the smallest difference between two numbers of a column. For dates, it is in days."""
+    if column.date is None:
+        return float(10.0 ** -(column.decimals or 0))
+    return 1 / 86_400 if any(part in column.date for part in ("%S", "%T")) else 1 / 1440 if "%M" in column.date else 1.0
+
+
+def gap_variable(
+    column: Column, cells: Any, missing: NDArray[np.bool_], taken: Collection[str], *, declared: bool
+) -> tuple[Column, Variable, NDArray[np.int32]]:
+    """Creates the gap variable of a column, a categorical variable that marks the column's missing cells.
+
+    Returns three values. The first is the column's metadata, with the name of the gap variable added. The second is the
+    gap variable, and the third is its value in each row.
+
+    Arguments:
+        column: a column that has missing values, or that a schema allows to have them.
+        cells: the column's cells as a pandas series.
+        missing: a mask of the cells that have no value, `[n]`.
+        taken: the names that are already in use. The gap variable must avoid these names.
+        declared: whether a schema declares the column. Texts such as `<5` then get no categories, because these
+            categories would reveal the content of the rows.
+    """
+    written = [clean(cell) if isinstance(cell, str) and not declared else "" for cell in cells[missing]]
+    counts = Counter(filter(None, written)).most_common(_MOST_TEXTS)
+    texts = tuple(sorted(text for text, count in counts if count >= _REPEATED))
+    numbers = {text: EMPTY + 1 + k for k, text in enumerate(texts)}
+    states = np.full(len(missing), PRESENT, np.int32)
+    states[missing] = [numbers.get(text, EMPTY) for text in written]
+    name = f"{column.name} (gap)"
+    while name in taken:
+        name += "'"
+    variable = Variable(name, "categorical", categories=EMPTY + 1 + len(texts), gap_of=column.variable)
+    return replace(column, gap_variable=name, gap_texts=texts), variable, states
+
+
+def without_gaps(batch: Batch, columns: Sequence[Column]) -> Batch:
+    """Returns a batch of generated rows with the missing cells of the given columns filled in.
+
+    A model generates a value for every cell, and a separate marker for whether the cell is missing. This function
+    clears the markers, so that the values appear. A cell stays as it is if it states a bound, such as `<5`, or if its
+    value would break a declared rule.
+    """
+    arrays = dict(batch.arrays)
+    for column in columns:
+        if (name := column.gap_variable) is not None and name in arrays:
+            gaps = [EMPTY + k for k, text in enumerate(("", *column.gap_texts)) if not text.startswith(BOUND_SIGNS)]
+            filled = np.where(np.isin(arrays[name], gaps), PRESENT, arrays[name])
+            if column.variable in batch.space and batch.space[str(column.variable)].rules:
+                filled = np.where(breaks_rules(batch.space.batch({**arrays, name: filled})), arrays[name], filled)
+            arrays[name] = filled
+    return batch.space.batch(arrays) if columns else batch
+
+
+def lacking_cells(
+    space: Space, arrays: Any, groups: Sequence[NDArray[Any]], public: Collection[str]
+) -> NDArray[np.bool_]:
+    """Finds the columns that a group of rows lacks entirely. A group consists of the rows of one owner or one file.
+
+    Each column with missing cells has a gap variable, which indicates these cells. If a group lacks the whole column,
+    the gap variable is treated as unknown in the group's rows. The result is a mask of these unknown values,
+    `[n, variables]`.
+
+    Arguments:
+        space, arrays: the variables of a table, and their values by name.
+        groups: the row indices of each owner or file.
+        public: the names of the variables that a schema declares. Their missing values always count as data, so that no
+            row affects how other rows are read.
+    """
+    lacking = np.zeros((len(arrays[space.names[0]]), len(space.names)), bool)
+    for k, variable in enumerate(space):
+        if variable.gap_of is None or variable.gap_of in public:
+            continue
+        filled = arrays[variable.name] == PRESENT
+        empty = [rows for rows in groups if not filled[rows].any() and len(np.unique(arrays[variable.name][rows])) == 1]
+        others = len(filled) - sum(map(len, empty))
+        for rows in empty:
+            lacking[rows, k] = others > 0 and (1 - filled.sum() / others) ** len(rows) < _LACKING
+    return lacking

@@ -1,0 +1,100 @@
+"""Resolves the options that select and describe the columns of a table."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from .....topology import require_name
+from ...errors import DatasetOptionError
+from ...readers.tables.column_names import require_few_columns
+from ..schemas.schema import DeclaredColumn, Schema
+from .columns import Table
+
+_KINDS = ("binary", "categorical", "count", "log", "real")
+
+
+@dataclass(frozen=True, eq=False)
+class Selection:
+    """What the user has specified about the columns of a table. All names are in the table's own spelling.
+
+    Arguments:
+        cells: the pandas series of each column that is kept, in the order of the table.
+        label, player, schema: see `dataset_of`.
+        declared: the columns that the schema declares.
+        kinds: the kinds that need not be inferred, by column.
+        asked: the columns that an option names. They are never omitted as identifiers.
+    """
+
+    cells: Mapping[str, Any]
+    label: str | None
+    player: str | None
+    schema: Schema
+    declared: Mapping[str, DeclaredColumn]
+    kinds: Mapping[str, str]
+    asked: frozenset[str]
+
+
+def select_columns(
+    table: Table,
+    *,
+    label: str | None,
+    player: str | None,
+    kinds: Mapping[str, str],
+    columns: Sequence[str] | None,
+    drop: Sequence[str],
+    schema: Mapping[str, Any] | None,
+) -> Selection:
+    """Finds the columns that the options of `dataset_of` name, and checks that the options agree with each other."""
+    for kind in kinds.values():
+        require_name("kind of column", kind, _KINDS)
+    kinds = {table.find(column): kind for column, kind in kinds.items()}
+    if label is not None:
+        label = table.find(label)
+    if player is not None:
+        player = table.find(player)
+    parsed = Schema({}) if schema is None else Schema.of(schema)
+    declared = _declared_columns(table, parsed, label, player, kinds)
+    if label is not None:
+        kinds[label] = "categorical"
+
+    asked = set(kinds)
+    if player is not None:
+        asked.add(player)
+    wanted = set(map(str, table.frame.columns))
+    if columns is not None:
+        asked.update(map(table.find, columns))
+        wanted = asked
+    dropped = set(map(table.find, drop))
+    if needed := dropped & {label, player}:
+        raise DatasetOptionError(f"drop names {', '.join(map(repr, needed))}, which is the label or the player column")
+    cells = _cells_of(table, wanted - dropped)
+    kinds = dict.fromkeys(table.codes, "categorical") | kinds
+    return Selection(cells, label, player, parsed, declared, kinds, frozenset(asked))
+
+
+def _cells_of(table: Table, kept: set[str]) -> dict[str, Any]:
+    require_few_columns(table.name, len(kept))
+    names = map(str, table.frame.columns)
+    return {name: table.frame.iloc[:, k].rename(name) for k, name in enumerate(names) if name in kept}
+
+
+def _declared_columns(
+    table: Table, schema: Schema, label: str | None, player: str | None, kinds: Mapping[str, str]
+) -> dict[str, DeclaredColumn]:
+    """Returns the columns that the schema declares, keyed by their names in the table.
+
+    The function first checks that the declarations agree with the options `label`, `player` and `kinds`.
+    """
+    declared: dict[str, DeclaredColumn] = {}
+    for given, one in schema.columns.items():
+        name, column = table.find(given), one.column
+        if name in declared:
+            raise DatasetOptionError(f"the schema declares column {name!r} twice; leave one out")
+        if name == player or name in kinds:
+            option = "player" if name == player else "kinds"
+            raise DatasetOptionError(f"column {name!r} is in the schema and in the option {option}; leave one out")
+        if name == label and column.kind != "categorical":
+            raise DatasetOptionError(f"the label {name!r} is not categorical in the schema; declare its categories")
+        note = name + column.note.removeprefix(given)
+        declared[name] = replace(one, column=replace(column, name=name, variable=column.variable and name, note=note))
+    return declared

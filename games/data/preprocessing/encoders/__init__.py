@@ -1,0 +1,1 @@
+"""Encoders, which turn recordings, images and texts into features."""

@@ -1,0 +1,199 @@
+"""Encoders: frozen public functions that turn recordings, images, texts or arrays into features."""
+
+import json
+import logging
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, fields, is_dataclass
+from importlib.metadata import version
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from .....topology import UnknownNameError
+from .....topology._support.plugins import Reference, load_plugin, split_reference
+from .....topology._support.user_code.identity import CodeIdentity, accept_side_effects, identify
+from ...errors import DatasetError
+from ...readers.media.values import RawValues
+from .feature_cache import FeatureCache
+from .log_mel import LogMel
+from .patches import Patches
+from .pixels import channels_of
+from .progress import progress
+
+BUNDLED_ENCODERS: Mapping[str, Callable[..., Any]] = {"log-mel": LogMel, "patches": Patches}
+"""The built-in encoders that need no download, by kind."""
+
+_MOST_ROWS, _MOST_VALUES = 32, 20_000_000
+"""An encoder is called as soon as this many rows, or this many decoded values, are waiting."""
+
+_PLURALS = {"audio": "recordings", "image": "images", "text": "texts", "array": "arrays"}
+
+
+class EncoderError(DatasetError):
+    """An encoder cannot be loaded, fails, or differs from that of another player.
+
+    It differs from `DatasetCorrupt`: the files may be valid.
+    """
+
+
+@dataclass(frozen=True)
+class Encoder:
+    """A loaded encoder.
+
+    Arguments:
+        identity: its name and options. Features are comparable only if their encoders have the same identity.
+        function: takes a list of n decoded values, and returns their features, `[n, *shape]`. Its optional attribute
+            `takes` names the only medium that it accepts, and `version` is a further key of its cache.
+        code: the identity of the function when it was loaded, so that an edit invalidates the cached features.
+    """
+
+    identity: str
+    function: Callable[[list[Any]], Any]
+    code: CodeIdentity
+
+    @property
+    def takes(self) -> str | None:
+        """The medium that the encoder accepts; None if it does not say."""
+        return getattr(self.function, "takes", None)
+
+    @property
+    def is_users(self) -> bool:
+        """Whether the encoder is not a built-in one."""
+        return type(self.function).__module__.partition(".")[0] != __name__.partition(".")[0]
+
+    def encode(self, variable: str, values: RawValues) -> NDArray[np.float64]:
+        """Returns the features of a variable's values, `[n, *shape]`. Only values that are not cached are decoded.
+
+        Raises:
+            EncoderError: the encoder takes another medium, fails, or returns invalid features.
+            DatasetNotFound, DatasetCorrupt: a file is missing, empty or damaged.
+        """
+        pictures = values.medium == "array" and self._is_image(values.items[0])
+        if self.takes not in (None, "image" if pictures else values.medium):
+            raise EncoderError(
+                f"the encoder {self.identity} takes {_PLURALS.get(str(self.takes), self.takes)}, but {variable} holds "
+                f"{_PLURALS[values.medium]}, such as {values.place(0)}; choose another encoder"
+            )
+        digests = [values.digest(k) for k in range(len(values.items))]
+        cache = FeatureCache(self._cache_key())
+        features = cache.read(digests)
+        waiting = list({digest: k for k, digest in enumerate(digests) if digest not in features}.values())
+        if values.medium == "text":
+            waiting.sort(key=lambda k: len(values.items[k]))  # texts of similar length need little padding
+        if waiting:
+            done = 0
+            with progress(f"encoding {variable}", len(waiting)) as report:
+                for rows, decoded in _chunks(values, waiting):
+                    arrays = self._features(decoded, [values.place(k) for k in rows])
+                    new = {digests[k]: array for k, array in zip(rows, arrays, strict=True)}
+                    cache.write(new)
+                    features |= new
+                    report(done := done + len(rows))
+            if self.is_users:
+                accept_side_effects(self.function, self.code)
+        for k, digest in enumerate(digests):
+            if features[digest].shape != features[digests[0]].shape:
+                raise EncoderError(
+                    f"the encoder {self.identity} gives the shape {features[digest].shape} for {values.place(k)}, and "
+                    f"{features[digests[0]].shape} for {values.place(0)}; it must give one shape for all rows"
+                )
+        return np.array([features[digest] for digest in digests], np.float64)
+
+    def _is_image(self, array: NDArray[Any]) -> bool:
+        if self.is_users:  # It expects only the two shapes to which image files are decoded.
+            return array.ndim == 2 or (array.ndim == 3 and len(array) == 3)
+        return channels_of(array) is not None
+
+    def _cache_key(self) -> str | None:
+        if self.code.doubt is not None:
+            logging.getLogger(__name__).warning(
+                "the encoder %s cannot be checked for edits (%s), so its features are not cached",
+                self.identity,
+                self.code.doubt,
+            )
+            return None
+        own_version = getattr(self.function, "version", None)
+        if self.is_users:
+            return repr((version("nashgossip"), self.identity, self.code.digest, self.code.source, own_version))
+        return repr((version("nashgossip"), own_version or self.identity))  # A network's version covers its options.
+
+    def _features(self, decoded: list[Any], places: Sequence[str]) -> NDArray[np.float32]:
+        where = places[0] if len(places) == 1 else f"{places[0]} and {len(places) - 1} more"
+        try:
+            result = self.function(decoded)
+            arrays = np.asarray(result.detach().cpu() if hasattr(result, "detach") else result, np.float32)
+        except EncoderError:
+            raise
+        except Exception as error:  # the user's code may raise anything
+            if len(decoded) > 1:  # finds the row that is to blame
+                for one, place in zip(decoded, places, strict=True):
+                    self._features([one], [place])
+            message = f"the encoder {self.identity} fails on {where} ({type(error).__name__}: {error!s:.200})"
+            if self.is_users:
+                message += "; it gets a list of values, and must return an array with one row of features for each"
+            raise EncoderError(message) from error
+        if arrays.shape[:1] != (len(decoded),) or not arrays.size:
+            raise EncoderError(
+                f"the encoder {self.identity} returns the shape {arrays.shape} for {where}, expected "
+                f"({len(decoded)}, features)"
+            )
+        for array, place in zip(arrays, places, strict=True):
+            if not np.isfinite(array).all():
+                raise EncoderError(f"the encoder {self.identity} returns NaN or an infinity for {place}")
+        return arrays
+
+
+def load_encoder(given: Reference, known: Mapping[str, Any] | None = None) -> Encoder:
+    """Loads an encoder from its name, or from `{kind: name, options: {...}}`. `known` adds further built-in kinds.
+
+    Raises:
+        UnknownNameError: the kind or an option is unknown, or the module is not trusted.
+        EncoderError: the encoder cannot be imported or created.
+
+    >>> load_encoder({"kind": "log-mel", "options": {"frames": 8}}).identity
+    'log-mel(bands=16, frames=8, highest=4000)'
+    """
+    kinds = {**BUNDLED_ENCODERS, **(known or {})}
+    kind, options = split_reference("encoder", given)
+    try:
+        function = load_plugin("encoder", given, kinds)
+    except UnknownNameError:
+        raise
+    except Exception as error:  # importing the user's module may raise anything
+        cause = error.__cause__ or error
+        raise EncoderError(f"the encoder {kind} cannot be loaded ({type(cause).__name__}: {cause!s:.300})") from error
+    if is_dataclass(function):  # so that an option with its default value does not change the identity
+        options = {one.name: getattr(function, one.name) for one in fields(function) if one.init}
+    texts = {name: json.dumps(value, sort_keys=True, default=str).strip('"') for name, value in options.items()}
+    listed = ", ".join(f"{name}={texts[name]}" for name in sorted(texts) if options[name] is not None)
+    return Encoder(f"{kind}({listed})" if listed else kind, function, identify(function))
+
+
+def require_same_encoders(holders: Mapping[Any, tuple[Sequence[str], Mapping[str, str]]]) -> None:
+    """Raises `EncoderError` if the rows of two holders have one variable from different encoders.
+
+    Arguments:
+        holders: for each player or file, the variables of its rows and the identities of their encoders.
+    """
+    first: dict[str, tuple[Hashable, str]] = {}
+    for holder, (variables, encoders) in holders.items():
+        for name in variables:
+            own = encoders.get(name, "no encoder")
+            other, theirs = first.setdefault(name, (holder, own))
+            if own != theirs:
+                raise EncoderError(
+                    f"variable {name!r} has {theirs} for {other}, but {own} for {holder}, so its values cannot be "
+                    f"compared; name one encoder in data.encoders.{name}, or give the variables different names"
+                )
+
+
+def _chunks(values: RawValues, rows: Sequence[int]) -> Iterator[tuple[list[int], list[Any]]]:
+    """Yields the indices and the decoded values of a few rows at a time, which bounds the memory."""
+    indices, decoded = list[int](), list[Any]()
+    for k in rows:
+        indices.append(k)
+        decoded.append(values.decoded(k))
+        if k == rows[-1] or len(indices) == _MOST_ROWS or sum(map(np.size, decoded)) >= _MOST_VALUES:
+            yield indices, decoded
+            indices, decoded = [], []

@@ -1,0 +1,127 @@
+"""Gives data sets that were read separately the same categories and kinds."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from ...space import COUNTS, INTEGERS, Space, Variable, holds_integers
+from ..dataset import Dataset
+from ..errors import DatasetCorrupt, abridged, numbered
+from .schemas.declared_rules import recoded_rules
+
+
+def with_same_words(datasets: Sequence[Dataset]) -> list[Dataset]:
+    """Recodes the data sets of several players so that each category label has the same code in all of them.
+
+    >>> north, south = (Dataset.of({"ill": words}) for words in (["angina", "flu"], ["cold", "flu"]))
+    >>> [data.batch["ill"].tolist() for data in with_same_words([north, south])]
+    [[0, 2], [1, 2]]
+    """
+    words: dict[str, set[str]] = {}
+    for column in (column for dataset in datasets for column in dataset.columns if column.words):
+        words.setdefault(str(column.variable), set()).update(column.words)
+    return [_with_words(dataset, {name: sorted(union) for name, union in words.items()}) for dataset in datasets]
+
+
+def with_same_kinds(datasets: Sequence[Dataset]) -> list[Dataset]:
+    """Widens the variables of several data sets, so that a variable does not depend on which values a file lacks.
+
+    A categorical variable gets the largest number of categories. A binary one becomes a count if it is one anywhere.
+    Integers that are read as real values get the most general type of any data set: counts, integers or floats.
+    """
+    spaces, widened = [dataset.batch.space for dataset in datasets], []
+    for dataset, space in zip(datasets, spaces, strict=True):
+        wide = Space(tuple(_widest(v, [other[v.name] for other in spaces if v.name in other]) for v in space))
+        widened.append(dataset if wide == space else replace(dataset, batch=wide.batch(dataset.batch.arrays)))
+    return widened
+
+
+def coded_like(tests: Dataset, private: Dataset) -> Dataset:
+    """Returns test rows from a separate file with the variables and categories of the data set `private`.
+
+    Raises:
+        DatasetCorrupt: the test rows lack a variable, or have other shapes or categories.
+    """
+    space, names = tests.batch.space, private.batch.space.names
+    if lacking := [name for name in names if name not in space]:
+        raise DatasetCorrupt(f"the test rows of {tests.name!r} lack {abridged(lacking, 6)}; name the arrays alike")
+    tests = replace(
+        tests,
+        batch=tests.batch.restrict(Space(tuple(space[name] for name in names))),
+        gaps=None if tests.gaps is None else tests.gaps[:, [space.names.index(name) for name in names]],
+        columns=tuple(column for column in tests.columns if column.variable in names),
+    )
+    words = {str(column.variable): column.words for column in private.columns if column.words}
+    for column in tests.columns:
+        if unknown := [word for word in column.words if word not in words.get(str(column.variable), ())]:
+            raise DatasetCorrupt(
+                f"the test rows of {tests.name!r} have {column.name} {abridged(unknown, 6)}, which {private.name!r} "
+                "lacks; spell the categories alike, or remove these rows"
+            )
+    if unnamed := sorted(words.keys() - {column.variable for column in tests.columns}):
+        raise DatasetCorrupt(
+            f"the test rows of {tests.name!r} number the categories of {abridged(unnamed, 6)}, but {private.name!r} "
+            "names them; save both alike"
+        )
+    tests = with_same_kinds([_with_words(tests, words), private])[0]
+    tests = with_number_types(tests, private.batch.space)
+    if odd := sorted({v.name for v in set(tests.batch.space) ^ set(private.batch.space)}):
+        raise DatasetCorrupt(
+            f"the test rows of {tests.name!r} differ from {private.name!r} in the shape, type or classes of "
+            f"{abridged(odd, 6)}; save both alike, or set the option classes or size"
+        )
+    return tests
+
+
+def with_number_types(tests: Dataset, private: Space) -> Dataset:
+    """Returns test rows whose real variables are marked as integers exactly if those of the private rows are.
+
+    The mark affects only generated values, so test rows may hold fractions or negative values all the same.
+    """
+    variables = {v.name: v for v in tests.batch.space}
+    for theirs in private:
+        own = variables.get(theirs.name)
+        if own is not None and own.kind == theirs.kind and any(map(holds_integers, (own, theirs))):
+            variables[own.name] = replace(own, units=theirs.units)
+    space = Space(tuple(variables.values()))
+    return tests if space == tests.batch.space else replace(tests, batch=space.batch(tests.batch.arrays))
+
+
+def _widest(variable: Variable, namesakes: Sequence[Variable]) -> Variable:
+    if variable.kind == "categorical":
+        return replace(variable, categories=max(other.categories or 0 for other in namesakes))
+    if any(map(holds_integers, namesakes)):
+        found = {other.units for other in namesakes if other.kind == "real"}
+        widest = next(units for units in (None, INTEGERS, COUNTS) if units in found)
+        return replace(variable, kind="real", units=widest)
+    counted = variable.kind == "binary" and any(other.kind == "count" for other in namesakes)
+    return replace(variable, kind="count") if counted else variable
+
+
+def _with_words(dataset: Dataset, words: Mapping[str, Sequence[str]]) -> Dataset:
+    """Renumbers the categories of a data set so that they follow new lists of category labels.
+
+    `words` maps each categorical variable to its new list, which must include all of the variable's current labels.
+    """
+    space = dataset.batch.space
+    notes = list(dataset.notes)
+    recoded = {}
+    variables, columns = {v.name: v for v in space}, list(dataset.columns)
+    for k, column in enumerate(columns):
+        name = str(column.variable)
+        if not column.words or tuple(words[name]) == column.words:
+            continue
+        numbers = np.array([words[name].index(word) for word in column.words], np.int32)
+        recoded[name] = numbers[dataset.batch[name]]
+        categories = max(len(words[name]), variables[name].categories or 0)
+        variables[name] = replace(
+            variables[name], categories=categories, rules=recoded_rules(variables[name], words[name])
+        )
+        note = f"{column.name}: {len(words[name])} categories of all players ({numbered(words[name])})"
+        notes = [note if old == column.note else old for old in notes]
+        columns[k] = replace(column, words=tuple(words[name]), note=note, constant="")
+    if columns == list(dataset.columns):
+        return dataset
+    batch = Space(tuple(variables.values())).batch({**dataset.batch.arrays, **recoded})
+    return replace(dataset, batch=batch, notes=tuple(notes), columns=tuple(columns))

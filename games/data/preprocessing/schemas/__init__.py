@@ -1,0 +1,1 @@
+"""The declared columns of a table, and the rules between its columns."""

@@ -1,0 +1,147 @@
+"""Reads the items of a torch `Dataset`, or of any object with its protocol, without importing torch."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from itertools import islice
+from numbers import Integral
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ...coding import numbered_alike
+from ...dataset import Dataset
+from ...errors import DatasetCorrupt, abridged, warn_misread
+from ..tables.hugging_face import class_names, is_hugging_face
+from .conversion import dataset_of_arrays
+
+
+def dataset_of_items(
+    items: Any,
+    *,
+    label: str | None = None,
+    player: str | None = None,
+    classes: int | None = None,
+    binarize: float | None = None,
+) -> Dataset:
+    """Converts a torch `Dataset` to a data set; see `arrays_of_items` for its items and `load_npz` for the options.
+
+    The label defaults to the variable `label`, if there is one.
+    """
+    arrays = arrays_of_items(items)
+    label = "label" if label is None and "label" in arrays else label
+    path = Path(type(items).__name__)
+    dataset = dataset_of_arrays(path, arrays, label, player=player, classes=classes, binarize=binarize)
+    if label is None:
+        return dataset
+    return replace(dataset, coding=replace(dataset.coding, classes=class_numbers(items, arrays[label])))
+
+
+def arrays_of_items(items: Any) -> dict[str, NDArray[Any]]:
+    """Reads each item once, and returns one array `[n, *shape]` for each variable.
+
+    An item is a pair of `x` and `label`, only `x`, or a mapping from names to values. A value is a tensor, an array, a
+    Pillow image, a number or a string.
+
+    Raises:
+        DatasetCorrupt: there is no item, an item cannot be read, or the items differ in their variables or shapes.
+
+    >>> arrays_of_items([([0.5, 1.5], 0), ([2.5, 3.5], 1)])["label"]
+    array([0, 1])
+    """
+    name = type(items).__name__
+    if not hasattr(items, "__len__") or not len(items):
+        raise DatasetCorrupt(f"{name} has no items or no __len__, expected a known number of items, at least one")
+    stream = islice(items, len(items)) if hasattr(items, "__iter__") else map(items.__getitem__, range(len(items)))
+    columns: dict[str, list[NDArray[Any]]] = {}
+    for k in range(len(items)):
+        try:
+            row = {key: _array_of(value) for key, value in _by_name(next(stream)).items()}
+        except Exception as error:  # the user's code may raise anything
+            raise DatasetCorrupt(
+                f"item {k} of {name} cannot be read ({type(error).__name__}: {error!s:.200})"
+            ) from error
+        shapes = {key: value.shape for key, value in row.items()}
+        if k and shapes != (first := {key: values[0].shape for key, values in columns.items()}):
+            raise DatasetCorrupt(
+                f"item {k} of {name} has the shapes {shapes}, and item 0 has {first}; resize or pad the items alike"
+            )
+        for key, value in row.items():
+            columns.setdefault(key, []).append(value)
+    return {key: np.stack(values) for key, values in columns.items()}
+
+
+def class_numbers(items: Any, labels: NDArray[Any]) -> dict[str, int]:
+    """Returns the label of each class name that a data set publishes in `class_to_idx` or `classes`.
+
+    The result is empty if there are no names, or if they do not describe `labels`, the labels of the items.
+    """
+    numbering = _published(items)
+    described = labels.dtype.kind in "iu" and np.isin(labels, list(numbering.values())).all()
+    return numbering if described and numbered_alike([numbering]) else {}
+
+
+def warn_of_numberings(
+    holders: str, numberings: Sequence[Mapping[str, int]], remedy: str = "give them the same classes"
+) -> None:
+    """Warns if a label stands for different class names in some data sets, or a name has different labels."""
+    if numbered_alike(numberings):
+        return
+    named = [numbering.items() for numbering in numberings if numbering]
+    differences = []
+    for pairs in named:
+        own = [f"{label} {name}" for name, label in pairs if any((name, label) not in other for other in named)]
+        differences.append(f"({abridged(own, 4)})")
+    warn_misread(
+        f"{holders} number their classes differently: {abridged(differences, 3)}; the numbers are used as they are, so "
+        f"if they mean different classes, {remedy}"
+    )
+
+
+def _published(items: Any) -> dict[str, int]:
+    """Returns the numbering of classes that a data set has, or that the data sets inside it have."""
+    if getattr(items, "target_transform", None) is not None:  # The labels are no longer the published ones.
+        return {}
+    numbering = getattr(items, "class_to_idx", None)
+    if isinstance(numbering, Mapping) and all(isinstance(label, Integral) for label in numbering.values()):
+        return {str(name): int(label) for name, label in numbering.items()}
+    names = getattr(items, "classes", None)
+    if is_hugging_face(items) and len(columns := class_names(items)) == 1:
+        (names,) = columns.values()
+    if isinstance(names, list | tuple | np.ndarray) and all(isinstance(name, str) for name in names):
+        return {str(name): label for label, name in enumerate(names)}
+    inner = [_published(part) for part in _wrapped(items)]
+    warn_of_numberings(f"the parts of a {type(items).__name__}", inner)
+    if not all(inner) or not numbered_alike(inner):
+        return {}
+    return {name: label for part in inner for name, label in part.items()}
+
+
+def _wrapped(items: Any) -> list[Any]:
+    """Returns the data sets inside torch's `Subset` or `ConcatDataset`. Other wrappers may change the labels."""
+    if type(items).__module__ != "torch.utils.data.dataset":
+        return []
+    if type(items).__name__ == "Subset":
+        return [items.dataset]
+    return list(items.datasets) if type(items).__name__ == "ConcatDataset" else []
+
+
+def _by_name(item: Any) -> dict[str, Any]:
+    if isinstance(item, Mapping):
+        return {str(key): value for key, value in item.items()}
+    values = item if isinstance(item, tuple | list) else (item,)
+    if len(values) not in (1, 2):
+        raise ValueError(f"it has {len(values)} values, expected (x, label) or a dictionary that names them")
+    return dict(zip(("x", "label"), values, strict=False))
+
+
+def _array_of(value: Any) -> NDArray[Any]:
+    if hasattr(value, "detach"):
+        value = value.detach().cpu().numpy()
+    elif hasattr(value, "getpalette") and value.mode == "P":  # its pixels are indices of colours
+        value = value.convert("RGB")
+    array = np.array(value)  # a copy, because the data set may reuse its buffer
+    if array.dtype.kind not in "biufUS":
+        raise ValueError(f"it holds a {type(value).__name__}, expected tensors, arrays, images, numbers or strings")
+    return array

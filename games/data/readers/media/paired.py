@@ -1,0 +1,133 @@
+"""Loads a table whose columns may hold file paths or texts, on a scale that does not depend on its rows."""
+
+from collections.abc import Collection, Mapping
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ....space import Variable
+from ...coding import INTENSITIES, Coding
+from ...dataset import Dataset, dataset_of, values_of
+from ...errors import DatasetCorrupt, is_whole, require_option
+from ...preprocessing.columns.columns import Table, key_of
+from ...preprocessing.columns.gap_variables import with_units
+from ...preprocessing.encoders.encoder import Encoder
+from ...values import Values, batch_with_gaps
+from ..tables.cells import read_cells
+from ..tables.table import reading_options
+from .images import check_image_options, medium_of_paths
+from .values import Medium, RawValues
+from .variables import converted
+
+_FILLER = "\x01filler"
+"""The name of a constant column that stands in while the ordinary columns are read, as there may be none."""
+
+
+def load_paired_table(
+    file: str | Path,
+    label: str | None = None,
+    *,
+    encoders: Mapping[str, Encoder | None] | None = None,
+    size: int | None = None,
+    binarize: float | None = None,
+    colour: bool | None = None,
+    length: int = 200,
+    **options: Any,
+) -> Dataset:
+    """Loads a table in which a column may hold texts, or the paths of recordings or images relative to the table.
+
+    Paths are recognised by their suffixes. Any other column in `encoders` holds texts. An empty cell is a missing
+    value. The remaining columns are read as by `load_table`, but numbers keep their own units unless a schema declares
+    them, so that the tables of several players agree without being read together.
+
+    Arguments:
+        encoders: the encoder of each column by name, or None for the default; see `converted`.
+        size, binarize, colour: how images are read; see `load_folder`.
+        length: the number of bytes of a text without an encoder.
+        label, options: see `load_table`. A schema may declare columns that this table lacks.
+    """
+    check_image_options(size, binarize, colour)
+    require_option("length", length, is_whole(length, 1, 100_000), "a number of bytes from 1 to 100,000")
+    how = {key: options.pop(key) for key in ("header", "encoding", "sheet") if key in options}
+    table = read_cells(file, **how, **reading_options(options))
+    options.pop("blind", None)
+    spelled = {key_of(name): name for name in (*(encoders or {}), *([label] if label else []))}
+    table = table.renamed({name: spelled.get(key_of(name), name) for name in table.frame.columns})
+    if (schema := options.get("schema")) is not None:
+        present = {key_of(name) for name in table.frame.columns}
+        declared = {name: one for name, one in schema["columns"].items() if key_of(str(name)) in present}
+        options["schema"] = {**schema, "columns": declared} if declared else None
+    listed = options.pop("columns", None)
+    dropped = set(map(table.find, options.pop("drop", ())))
+    roles = {table.find(name) for name in (label, options.get("player")) if name is not None}
+    kept = [name for name in (table.frame.columns if listed is None else map(table.find, listed)) if name not in roles]
+    media = media_columns(table, [name for name in kept if name not in dropped], encoders or {})
+    ordinary = replace(table, frame=table.frame.drop(columns=list(media)).assign(**{_FILLER: "x"}))
+    columns = None if listed is None else [*(name for name in kept if name not in media), _FILLER]
+    dataset = dataset_of(ordinary, label, columns=columns, drop=sorted(dropped), **options)
+    dataset = _in_own_units(dataset, {table.find(name) for name in options.get("kinds") or ()})
+    parts = [part for part in values_of(dataset) if part.variable.name != _FILLER]
+    notes, identities = [note for note in dataset.notes if not note.startswith(_FILLER)], dict[str, str]()
+    for name, medium in media.items():
+        raw, missing = column_values(table, name, medium, Path(file).parent)
+        raw = replace(raw, size=size, binarize=binarize, colour=colour) if medium == "image" else raw
+        values, note, own = converted(name, raw, (encoders or {}).get(name), missing, length=length)
+        parts.append(values)
+        notes.append(note)
+        identities |= own
+    if not parts:
+        raise DatasetCorrupt(f"{table.name} has no column to learn from: {'; '.join(notes)}")
+    batch, gaps = batch_with_gaps(parts)
+    described = tuple(column for column in dataset.columns if column.name != _FILLER)
+    coding = Coding(scales={name: INTENSITIES for name in media if media[name] == "image" and binarize is None})
+    return replace(
+        dataset, batch=batch, gaps=gaps, notes=tuple(notes), columns=described, encoders=identities, coding=coding
+    )
+
+
+def media_columns(table: Table, names: Collection[str], encoders: Mapping[str, Encoder | None]) -> dict[str, Medium]:
+    """Returns the medium of each column among `names` that holds paths, or that has an entry in `encoders`."""
+    media: dict[str, Medium] = {}
+    for name in names:
+        column = table.frame[name]
+        if medium := medium_of_paths(column):
+            media[name] = medium
+        elif name in encoders and any(str(cell).strip() for cell in column.dropna()):
+            takes = getattr(encoders[name], "takes", None)
+            media[name] = "audio" if takes == "audio" else "image" if takes == "image" else "text"
+    return media
+
+
+def column_values(table: Table, name: str, medium: Medium, folder: Path) -> tuple[RawValues, NDArray[np.bool_]]:
+    """Returns the values in the filled cells of a column, and a mask of its empty cells, `[n]`."""
+    column = table.frame[name]
+    cells = [str(cell).strip() if filled else "" for cell, filled in zip(column, column.notna(), strict=True)]
+    rows, missing = [k for k, cell in enumerate(cells) if cell], np.array([not cell for cell in cells])
+    if medium == "text":
+        return RawValues(medium, [cells[k] for k in rows], lambda k: f"{name} in {table.place(rows[k])}"), missing
+    paths = [folder / cells[k].replace("\\", "/") for k in rows]
+    return RawValues(medium, paths, lambda k: f"{paths[k]} ({name} in {table.place(rows[k])})"), missing
+
+
+def _in_own_units(dataset: Dataset, asked: Collection[str]) -> Dataset:
+    """Undoes the standardisation of the undeclared columns. Counts become real values unless they are in `asked`."""
+    parts = {part.variable.name: part for part in values_of(dataset)}
+    columns, notes = list(dataset.columns), list(dataset.notes)
+    for k, column in enumerate(columns):
+        counted = column.kind == "count" and column.name not in asked
+        if column.public or column.most is not None or not (column.kind == "real" or counted):
+            continue
+        variable, values, missing = parts[column.name]
+        note = f"{column.note}; not standardised"
+        columns[k] = replace(column, kind="real", mean=0.0, deviation=1.0, constant="", note=note)
+        notes = [note if old == column.note else old for old in notes]
+        plain = Variable(column.name, "real")
+        numbers = np.where(missing, 0.0, values * column.deviation + column.mean)
+        parts[column.name] = Values(
+            plain if variable.units is None else with_units(plain, columns[k]), numbers, missing
+        )
+    batch, gaps = batch_with_gaps(list(parts.values()))
+    return replace(dataset, batch=batch, gaps=gaps, notes=tuple(notes), columns=tuple(columns))

@@ -1,0 +1,93 @@
+"""Converts recordings, images and texts to variables, and passes the variables of a data set through encoders."""
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any, NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ....space import Variable, is_text
+from ...dataset import Dataset, values_of
+from ...preprocessing.encoders.encoder import Encoder, EncoderError, load_encoder
+from ...values import Values, batch_with_gaps
+from ..texts import decode_texts, encode_texts, text_variable
+from .images import read_pictures
+from .values import RawValues
+
+
+class Converted(NamedTuple):
+    """A variable with its values, a note that describes it, and the identity of its encoder under its name, if any."""
+
+    values: Values
+    note: str
+    encoders: dict[str, str]
+
+
+def converted(
+    name: str, raw: RawValues, encoder: Encoder | None, missing: NDArray[np.bool_] | None = None, *, length: int = 200
+) -> Converted:
+    """Converts raw values to a variable.
+
+    Without an encoder, recordings become log-mel features, images become pixels, and texts become `length` bytes.
+
+    Arguments:
+        missing: a mask of the rows that have no value, `[n]`. `raw` holds the values of the other rows.
+    """
+    if encoder is None and raw.medium == "audio":
+        encoder = load_encoder("log-mel")
+    array: NDArray[Any]
+    if encoder is not None:
+        array = encoder.encode(name, raw)
+        variable = Variable(name, "real", array.shape[1:])
+        note = f"{variable.size} features from {encoder.identity}"
+    elif raw.medium == "text":
+        array, variable, note = encode_texts(raw.items, length), text_variable(length, name), f"{length} bytes of text"
+    else:
+        for k, item in enumerate(raw.items):
+            if not isinstance(item, bytes):
+                raw.require_file(k)
+        array, _ = read_pictures(raw.items, raw.place, raw.size, raw.binarize, colour=bool(raw.colour))
+        shape = array.shape[1:]
+        bits = raw.binarize is not None
+        variable = Variable(name, "binary", shape) if bits else Variable(name, "real", shape, low=0.0, high=1.0)
+        note = f"images of {'×'.join(map(str, shape))} pixels"
+    missing = np.zeros(len(array), bool) if missing is None else missing
+    if missing.any():
+        present, array = array, np.zeros((len(missing), *variable.shape), array.dtype)
+        array[~missing] = present
+        note += f", {int(missing.sum())} gaps"
+    identities = {} if encoder is None else {name: encoder.identity}
+    return Converted(Values(variable, array, missing), f"{name}: {note}", identities)
+
+
+def with_encoders(dataset: Dataset, encoders: Mapping[str, Encoder | None]) -> Dataset:
+    """Replaces each variable that has an encoder with its features, unless it is already encoded.
+
+    Raises:
+        EncoderError: an encoder fails, or is meant for the label.
+    """
+    parts = {part.variable.name: part for part in values_of(dataset)}
+    for name, (variable, array, missing) in parts.items():
+        if (encoder := encoders.get(name)) is None or name in dataset.encoders:
+            continue
+        if name == dataset.label:
+            raise EncoderError(f"{name} is the label of {dataset.name}, which cannot have an encoder; leave it out")
+        parts[name], note, identities = converted(name, _raw(dataset.name, variable, array, missing), encoder, missing)
+        batch, gaps = batch_with_gaps(list(parts.values()))
+        dataset = replace(
+            dataset,
+            batch=batch,
+            gaps=gaps,
+            notes=(*(old for old in dataset.notes if not old.startswith(f"{name}: ")), note),
+            columns=tuple(column for column in dataset.columns if column.variable != name),
+            encoders={**dataset.encoders, **identities},
+            origins={**dataset.origins, name: replace(dataset.origin(name), bounds=None)},
+        )
+    return dataset
+
+
+def _raw(title: str, variable: Variable, array: NDArray[Any], missing: NDArray[np.bool_]) -> RawValues:
+    rows = np.flatnonzero(~missing)
+    items = decode_texts(array[rows]) if is_text(variable) else [array[row] for row in rows]
+    return RawValues("text" if is_text(variable) else "array", items, lambda k: f"row {rows[k] + 1} of {title}")

@@ -1,0 +1,1 @@
+"""Readers of the cells of tables, with one module for each family of formats."""

@@ -1,0 +1,95 @@
+"""Reads tables from workbooks, Parquet files and the files of statistical packages."""
+
+import io
+from typing import Any
+
+import numpy as np
+
+from ...errors import DatasetCorrupt, DatasetOptionError
+from ...preprocessing.columns.columns import Table, key_of
+from ...preprocessing.columns.identifiers import is_saved_index
+from ...reading_rules import DataRule
+from .column_names import distinct
+from .layout import SAMPLE_ROWS, find_layout, finished_table, with_empty_rows
+from .statistical_files import read_statistical
+from .table_file import TableFile
+from .value_labels import with_amounts
+
+
+def read_workbook(file: TableFile) -> Table:
+    """Reads one sheet of a workbook, by default the one with the most cells."""
+    import pandas as pd
+
+    sheets = pd.read_excel(
+        io.BytesIO(file.data), sheet_name=None, header=None, dtype=object, na_filter=False, engine="calamine"
+    )
+    sheets = {name: sheet.where(sheet != "", None) for name, sheet in sheets.items()}
+    filled = {name: cells for name, sheet in sheets.items() if (cells := int(sheet.count().sum()))}
+    if file.sheet is not None and file.sheet not in filled:
+        raise DatasetOptionError(f"{file.name} has no sheet {file.sheet!r} with cells; it has {', '.join(filled)}")
+    if not filled:
+        raise DatasetCorrupt(f"{file.name} holds no cell")
+    name = file.sheet or max(filled, key=filled.__getitem__)
+    note = f"{file.name} has several sheets ({', '.join(filled)}), and {name} was read; the option sheet names another"
+    grid = sheets[name]
+    layout = find_layout(file, [(k + 1, row) for k, row in enumerate(grid.head(SAMPLE_ROWS).to_numpy().tolist())])
+    begin = layout.rows[0][0] - 1 if layout.rows else len(grid)
+    rows = grid.iloc[begin:].dropna(how="all")
+    lines = rows.index.to_numpy(np.int64) + 1
+    frame = rows.reset_index(drop=True).infer_objects()
+    if file.keeps_empty_rows:
+        frame, lines = with_empty_rows(frame, lines, layout, range(len(grid)))
+    return finished_table(file, frame, lines, layout, [note] if len(filled) > 1 and file.sheet is None else [])
+
+
+def read_parquet(file: TableFile) -> Table:
+    """Reads a Parquet file."""
+    import pyarrow as pa
+    import pyarrow.parquet as pq
+
+    table = pq.ParquetFile(io.BytesIO(file.data)).read()
+    columns = [column.cast(pa.float64()) if pa.types.is_decimal(column.type) else column for column in table.columns]
+    names = distinct(table.column_names)
+    frame = pa.table(columns, [str(k) for k in range(len(names))]).to_pandas(date_as_object=False)
+    frame = frame.set_axis(names, axis=1)
+    dtypes = _pandas_dtypes(table, frame)
+    if DataRule.STORED_TYPES not in file.rules:
+        return Table(file.name, frame, source_dtypes=dtypes)
+    types = {}
+    for name, column in zip(names, table.columns, strict=True):
+        whole = pa.types.is_integer(column.type) or (pa.types.is_decimal(column.type) and column.type.scale == 0)
+        if whole and frame[name].dtype.kind == "f":  # gaps have turned the numbers into floats
+            types[name] = "integer"
+            if (frame[name].abs() >= 2**53).any():
+                frame[name] = np.array([None if cell is None else int(cell) for cell in column.to_pylist()], object)
+        elif pa.types.is_date(column.type):
+            types[name] = "date"
+    index = (table.schema.pandas_metadata or {}).get("index_columns", ())
+    saved_index = frozenset(name for name in names if name in index)
+    return Table(file.name, frame, types=types, index=saved_index, source_dtypes=dtypes)
+
+
+def _pandas_dtypes(table: Any, frame: Any) -> dict[str, str]:
+    """Returns the data types that the columns had in the frame that was saved, or else those that they have now."""
+    saved = {}
+    for column in (table.schema.pandas_metadata or {}).get("columns", ()):
+        is_category = column.get("pandas_type") == "categorical"
+        saved[column.get("name")] = "category" if is_category else column.get("numpy_type")
+    return {name: str(saved.get(name) or dtype.name) for name, dtype in frame.dtypes.items()}
+
+
+def read_labelled(file: TableFile) -> Table:
+    """Reads a file of Stata, SAS or SPSS, with its value labels."""
+    raw, frame, notes = read_statistical(file.name, file.suffix, file.data, file.encoding)
+    declared = {key_of(name): one.column for name, one in file.schema.columns.items()} if file.schema else {}
+    for name in frame.columns if DataRule.LABELLED_AMOUNTS in file.rules else ():
+        if raw[name].dtype.kind in "iuf" and frame[name].dtype.kind == "O":
+            frame[name], note = with_amounts(raw[name], frame[name], declared.get(key_of(name)))
+            notes += (note,) if note else ()
+    # `DataFrame.to_stata` writes the index as a first column of this name.
+    index = [
+        name
+        for name in frame.columns[:1]
+        if name == "index" and frame[name].is_unique and is_saved_index("", frame[name])
+    ]
+    return Table(file.name, frame, notes=notes, index=frozenset(index))

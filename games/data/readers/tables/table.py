@@ -1,0 +1,205 @@
+"""Loads a user's table files as data sets."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from itertools import chain
+from pathlib import Path
+from statistics import mode
+from typing import Any
+
+import numpy as np
+
+from ...dataset import Dataset, dataset_of, with_lacking_columns
+from ...errors import DatasetCorrupt, DatasetOptionError, warn_misread
+from ...origin import Origin
+from ...preprocessing.columns.columns import Table, key_of
+from ...preprocessing.schemas.schema import Schema
+from ...reading_rules import ALL_DATA_RULES
+from ..media.images import medium_of_paths
+from .cells import read_cells
+
+
+def load_table(
+    file: str | Path,
+    label: str | None = None,
+    *,
+    header: bool | None = None,
+    encoding: str | None = None,
+    sheet: str | None = None,
+    **options: Any,
+) -> Dataset:
+    """Loads a table from a file, with one variable per column; see `dataset_of` for how columns are interpreted.
+
+    The separator, the encoding and the header are detected. Titles above the header, empty lines and empty columns are
+    skipped. `Dataset.notes` lists what was skipped or guessed.
+
+    Arguments:
+        file: a `.csv`, `.tsv`, `.txt`, `.xlsx`, `.xls`, `.ods`, `.parquet`, `.json`, `.jsonl`, `.dta`, `.sav`,
+            `.zsav`, `.sas7bdat` or `.xpt` file, optionally compressed as `.gz`.
+        header: whether the first line names the columns; None to detect it. Without a header the columns are called
+            `column 1`, `column 2` and so on.
+        encoding: the encoding of a text file, such as `cp1252`; None to detect it. With a `schema`, only Unicode
+            encodings are detected.
+        sheet: the sheet of a workbook; None for the sheet with the most cells.
+        label, options: see `dataset_of`.
+
+    Raises:
+        DatasetNotFound: the file cannot be opened.
+        DatasetCorrupt: the file does not contain a valid table.
+        DatasetOptionError, UnknownNameError: see `dataset_of`.
+    """
+    wide = options.get("columns") is not None or bool(options.get("drop"))
+    cells = read_cells(file, header=header, encoding=encoding, sheet=sheet, wide=wide, **reading_options(options))
+    options.pop("blind", None)
+    dataset = dataset_of(cells, label, **options)
+    _warn_of_paths(cells, dataset)
+    return dataset
+
+
+_OF_FILES = ("file", "header", "encoding", "sheet")
+
+
+def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
+    """Loads several files as parts of one table, so that they share their categories and their scaling.
+
+    Arguments:
+        files: the arguments of `load_table` for each file. The label column and the player column get the names that
+            they have in the first file. If a file lacks a column, that column is empty in the file's rows.
+
+    Raises:
+        DatasetOptionError: the files have different options for interpreting the columns.
+        DatasetNotFound, DatasetCorrupt, UnknownNameError: see `load_table`.
+    """
+    options = _common_options(files)
+    wide = bool(options.keys() - {"model_gaps", "rules"})
+    tables: list[Table] = []
+    for one in files:
+        how = {key: one[key] for key in _OF_FILES if key in one}
+        table = read_cells(**how, wide=wide, **reading_options(one))
+        spellings = tables[0].frame.columns if tables else ()
+        tables.append(_named_alike(table, spellings, _role_names(one, files[0])))
+    joined = _joined(tables)
+    dataset = dataset_of(joined, files[0].get("label"), player=files[0].get("player"), **options)
+    _warn_of_paths(joined, dataset)
+    return _by_file(dataset, tables)
+
+
+def reading_options(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns the options of `read_cells` that follow from the options of `dataset_of`.
+
+    Experiments add the option `blind` if no row's values may decide whether it counts as a row; see `data.blind`.
+    """
+    schema = options.get("schema")
+    blind = bool(options.get("blind")) and schema is not None
+    return {
+        "blind": blind,
+        "keeps_empty_rows": blind and options.get("player") is None,  # A line without an owner is no one's row.
+        "schema": None if schema is None else Schema.of(schema),
+        "decimal": options.get("decimal"),
+        "rules": options.get("rules", ALL_DATA_RULES),
+    }
+
+
+def _common_options(files: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
+    """Returns the options for interpreting the columns, after checking that all files have the same."""
+    options = [{key: one[key] for key in one if key not in (*_OF_FILES, "label", "player", "blind")} for one in files]
+    if all(one == options[0] for one in options):
+        return options[0]
+    rules = [set(one.pop("rules", ALL_DATA_RULES)) for one in options]
+    for one, own in zip(options, rules, strict=True):
+        if further := own - set.intersection(*rules):
+            one["rules"] = sorted(map(str, further))
+    raise DatasetOptionError(
+        "tables of several players are read as one, so that only file, label, player, header, encoding and sheet "
+        f"may differ between them, but the other options are {options}"
+    )
+
+
+def _role_names(own: Mapping[str, Any], first: Mapping[str, Any]) -> dict[str, str]:
+    """Maps the label and the player column in the options of a file to their names in those of the first file."""
+    return {own[role]: first.get(role) or own[role] for role in ("label", "player") if own.get(role) is not None}
+
+
+def _named_alike(table: Table, spellings: Iterable[str], renamed: Mapping[str, str]) -> Table:
+    """Gives the columns of a table their new names in `renamed`, or else the `spellings` that match their names."""
+    by_key = {key_of(column): column for column in spellings}
+    names = {column: by_key.get(key_of(column), column) for column in table.frame.columns}
+    for old, new in renamed.items():
+        names[table.find(old)] = new
+    if len(set(names.values())) < len(names):
+        raise DatasetCorrupt(f"{table.name} has two columns for {mode(names.values())!r}")
+    return table.renamed(names)
+
+
+def _joined(tables: Sequence[Table]) -> Table:
+    """Concatenates the rows of several tables."""
+    import pandas as pd
+
+    file_names = dict.fromkeys(table.name for table in tables)
+    if not set.intersection(*(set(table.frame.columns) for table in tables)):
+        raise DatasetCorrupt(f"{' and '.join(file_names)} have no column in common")
+    frame = pd.concat([table.frame for table in tables], ignore_index=True)
+    return Table(
+        ", ".join(file_names),
+        frame,
+        notes=_joined_notes(tables, frame.columns),
+        units={name: unit for table in tables for name, unit in table.units.items()},
+        codes=frozenset(name for table in tables for name in table.codes),
+        types=_common_types(tables, frame.columns),
+        index=frozenset(name for table in tables for name in table.index),
+        source_dtypes=_common_source_dtypes(tables),
+    )
+
+
+def _common_source_dtypes(tables: Sequence[Table]) -> dict[str, str]:
+    """Returns the pandas data types of the columns that have the same one in all tables with these columns."""
+    dtypes = {name: dtype for table in tables for name, dtype in table.source_dtypes.items()}
+    for table in tables:
+        for name in table.frame.columns:
+            if table.source_dtypes.get(name) != dtypes.get(name):
+                dtypes.pop(name, None)
+    return dtypes
+
+
+def _joined_notes(tables: Sequence[Table], columns: Iterable[str]) -> tuple[str, ...]:
+    """Returns a note on each column that a table lacks, followed by the tables' own notes."""
+    lacking = [
+        f"{table.name} has no column {column!r}, which other files have"
+        for column in columns
+        for table in tables
+        if column not in table.frame.columns
+    ]
+    return tuple(dict.fromkeys(chain(lacking, *(table.notes for table in tables))))
+
+
+def _common_types(tables: Sequence[Table], columns: Iterable[str]) -> dict[str, str]:
+    """Returns the data type of each column on which the tables that have it agree."""
+    types = {}
+    for column in columns:
+        found = {table.types.get(column, "") for table in tables if column in table.frame.columns}
+        if len(found) == 1:
+            types[column] = found.pop()
+    return types
+
+
+def _by_file(dataset: Dataset, tables: Sequence[Table]) -> list[Dataset]:
+    """Divides the data set of the joined tables into one data set for each table."""
+    parts = np.split(np.arange(len(dataset)), np.cumsum([len(table.frame) for table in tables[:-1]]))
+    dataset = with_lacking_columns(dataset, parts)
+    datasets = []
+    for table, rows in zip(tables, parts, strict=True):
+        origins = {} if dataset.label is None else {dataset.label: Origin(absent=dataset.label not in table.frame)}
+        datasets.append(replace(dataset.select(rows), name=table.name, origins=origins))
+    return datasets
+
+
+def _warn_of_paths(table: Table, dataset: Dataset) -> None:
+    """Warns of each column that names images or recordings, unless the user has dropped or declared it."""
+    for column in dataset.columns:
+        if column.public or column.name == dataset.label or column.kind not in ("identifier", "categorical"):
+            continue
+        if medium := medium_of_paths(table.frame[column.name]):
+            warn_misread(
+                f"column {column.name!r} of {table.name} names {medium} files, which are not opened; to learn from "
+                f"them, set data.encoders={{{column.name!r}: null}}, or else list the column in data.drop"
+            )

@@ -1,0 +1,49 @@
+"""The input of the readers of all table formats."""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+
+from .....topology._support.encodings import encoding_of
+from ...errors import DatasetOptionError
+from ...preprocessing.schemas.schema import Schema
+from ...reading_rules import ALL_DATA_RULES, DataRule, DataRules
+
+
+@dataclass(frozen=True)
+class TableFile:
+    """The content of a file and the options for reading it; see `load_table`."""
+
+    name: str
+    suffix: str
+    data: bytes
+    header: bool | None = None
+    encoding: str | None = None
+    sheet: str | None = None
+    wide: bool = True
+    """Whether the file may have more columns than models can handle, because some columns are dropped later."""
+    schema: Schema | None = None
+    """The declared schema. If there is one, no row may affect how other rows are decoded."""
+    decimal: str | None = None
+    rules: DataRules = ALL_DATA_RULES
+    is_header: Callable[[Sequence[str]], bool] | None = None
+    """A function that decides whether the first row is a header. If given, it replaces the automatic detection."""
+    separator: str | None = None
+    comments: bool = False
+    """Whether a line is skipped if it begins with `#`."""
+    blind: bool = False
+    """Whether a last row stays if it begins with a declared category, such as `Total`."""
+    keeps_empty_rows: bool = False
+    """Whether a line of empty cells between the header and the last row is a row."""
+
+    def found_encoding(self) -> str | None:
+        """Returns the file's text encoding as the user specified it, or else as detected from the content.
+
+        The result is None if no encoding was specified and the content is not text.
+        """
+        encoding = self.encoding or encoding_of(self.data, european_first=DataRule.EUROPEAN_ENCODINGS in self.rules)
+        if self.schema and self.encoding is None and encoding is not None and not encoding.startswith("utf"):
+            raise DatasetOptionError(
+                f"{self.name} is not UTF-8, and with a schema its encoding is not guessed from the rows; set the "
+                f"option encoding, perhaps to {encoding}"
+            )
+        return encoding

@@ -1,1 +1,0 @@
-"""Reading of tables, and the rules that their rows obey."""

@@ -1,1 +1,0 @@
-"""Reads the raw cells of a table from each file format."""

@@ -5,7 +5,7 @@ from . import theory as theory
 from .adversaries import Defence as Defence
 from .adversaries import Verifier as Verifier
 from .data.dataset import Dataset as Dataset
-from .data.partition.splits import split_dataset as split_dataset
+from .data.partition.dividing import split_dataset as split_dataset
 from .data.sets.registry import load_dataset as load_dataset
 from .errors import GameError as GameError
 from .exchange.context import ExchangeContext as ExchangeContext

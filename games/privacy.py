@@ -9,8 +9,8 @@ from hashlib import blake2b
 import numpy as np
 
 from ..topology._support.extras import missing_extra
-from .data.errors import abridged
 from .data.preprocessing.columns.columns import Column
+from .data.preprocessing.inferences import of_columns
 from .families.base import Array, ExponentialFamily
 from .releases.secret_noise import SecretGenerator
 from .space import Batch
@@ -119,15 +119,7 @@ def inferred_columns(columns: Iterable[Column]) -> tuple[str, ...]:
     The caveat is one sentence in a tuple, and names the columns that no reviewed schema declares. The tuple is empty if
     there is no such column.
     """
-    names = [column.name for column in columns if not column.public and column.kind not in ("player", "dropped")]
-    if not names:
-        return ()
-    return (
-        f"ε does not cover the kinds, categories, scales and decimals of the column{'s' * (len(names) > 1)} "
-        f"{abridged(names, 8)}, which were taken from the private rows; declare them in data.schema (`nashgossip data "
-        "TABLE --draft-schema` prints a draft, which counts once you have reviewed it and deleted `draft: true`), or "
-        "load a built-in table with `declared: true`.",
-    )
+    return tuple(inference.caveat() for inference in of_columns(columns))
 
 
 def noise_generator(privacy: Privacy, words: Sequence[int], query: object) -> np.random.Generator:

@@ -85,7 +85,10 @@ MODULES: dict[str, str] = {
     "games.data.quotes": "games.data.readers.tables.quotes",
     "games.data.registry": "games.data.sets.registry games.data.sets.bundled",
     "games.data.schema": "games.data.preprocessing.schemas.schema",
-    "games.data.splits": "games.data.partition.splits",
+    "games.data.splits": (
+        "games.data.partition.splits games.data.partition.dividing games.data.partition.owners "
+        "games.data.partition.shards"
+    ),
     "games.data.statistical_files": "games.data.readers.tables.statistical_files",
     "games.data.stored_types": "games.data.preprocessing.columns.stored_types",
     "games.data.strings": "games.data.readers.strings",

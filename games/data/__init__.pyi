@@ -2,10 +2,10 @@ from .errors import DatasetCorrupt as DatasetCorrupt
 from .errors import DatasetError as DatasetError
 from .errors import DatasetNotFound as DatasetNotFound
 from .errors import DatasetOptionError as DatasetOptionError
-from .partition.splits import Shard as Shard
+from .partition.shards import Shard as Shard
+from .partition.shards import holdout as holdout
 from .partition.splits import SplitError as SplitError
 from .partition.splits import class_counts as class_counts
-from .partition.splits import holdout as holdout
 from .partition.splits import split_by_label as split_by_label
 from .partition.splits import split_dirichlet as split_dirichlet
 from .partition.splits import split_few as split_few

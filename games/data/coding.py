@@ -76,15 +76,17 @@ INTENSITIES = Scale(0.0, 1.0, 1.0, intensities=True)
 
 @dataclass(frozen=True)
 class Coding:
-    """How a source expressed its data in numbers. It depends on private rows, so it is neither sent nor stored.
+    """How a source expressed its data in numbers. It depends on private rows, so it is never sent.
 
     Arguments:
         classes: the label of each class name, if the source has numeric labels and publishes their names.
         scales: the scale of each array variable, by name.
+        decimal: the decimal separator of a table, if its cells or its options show one.
     """
 
     classes: Mapping[str, int] = field(default_factory=dict)
     scales: Mapping[str, Scale] = field(default_factory=dict)
+    decimal: str | None = None
 
 
 def numbered_alike(numberings: Sequence[Mapping[str, int]]) -> bool:

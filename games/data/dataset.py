@@ -51,6 +51,8 @@ class Dataset:
         coding: the loader's record of class names and scales, with which experiments compare several sources.
         missing_cells: a mask `[n, *shape]` of the cells that were NaN, for each array that some rows have only in part.
             It omits rows without any value of the array.
+        row_keys: the patient, speaker or other group of each row, `[n]`, by the name of its column. An empty text is
+            no group. Keys are not variables, and only decide which rows stay together.
 
     Raises:
         DatasetOptionError: `label` is not a scalar categorical variable of the batch.
@@ -70,9 +72,10 @@ class Dataset:
     missing_cells: Mapping[str, NDArray[np.bool_]] = field(
         default_factory=dict, kw_only=True, repr=False, compare=False
     )
+    row_keys: Mapping[str, NDArray[Any]] = field(default_factory=dict, kw_only=True, repr=False, compare=False)
 
     def __setstate__(self, state: dict[str, Any]) -> None:
-        vars(self).update(encoders={}, origins={}, coding=Coding(), missing_cells={})  # older pickles lack these
+        vars(self).update(encoders={}, origins={}, coding=Coding(), missing_cells={}, row_keys={})  # for older pickles
         vars(self).update(state)
 
     def __post_init__(self) -> None:
@@ -131,7 +134,9 @@ class Dataset:
         batch = self.batch.select(rows)
         # A program may have replaced the batch without knowing of the masks.
         cells = {name: mask[rows] for name, mask in self.missing_cells.items() if len(mask) == len(self)}
-        return replace(self, batch=batch, gaps=gaps, owners=owners, held_out=held_out, missing_cells=cells)
+        keys = {name: own[rows] for name, own in self.row_keys.items() if len(own) == len(self)}
+        selected = replace(self, batch=batch, gaps=gaps, owners=owners, held_out=held_out)
+        return replace(selected, missing_cells=cells, row_keys=keys)
 
     def table(self, batch: Batch | None = None) -> Any:
         """Returns rows as a pandas frame with the user's own columns, category labels and units.
@@ -289,7 +294,8 @@ def dataset_of(
     batch, gaps = batch_with_gaps(conversion.variables)
     owners = conversion.owners
     described = tuple(conversion.columns.values())
-    dataset = Dataset(table.name, batch, selection.label, gaps, owners, conversion.notes, described)
+    coding = Coding(decimal=conversion.conventions.decimal)
+    dataset = Dataset(table.name, batch, selection.label, gaps, owners, conversion.notes, described, coding=coding)
     if owners is None or not model_gaps:
         return dataset
     return with_lacking_columns(dataset, [np.flatnonzero(owners == owner) for owner in np.unique(owners)])

@@ -24,6 +24,13 @@ class DatasetOptionError(DatasetError):
     """
 
 
+class DataSpecError(DatasetError):
+    """The settings of the data conflict with each other, or with the files. Experiments raise it as `ExperimentError`.
+
+    It differs from `DatasetOptionError`: each option may be valid on its own.
+    """
+
+
 class DatasetNotFound(DatasetError):
     """The files of a data set are in none of the searched folders, cannot be opened, or cannot be downloaded.
 

@@ -68,6 +68,8 @@ class DataRule(StrEnum):
     """Players with separate files are all tested on the rows that `data.test_share` takes from these files."""
     KNOWN_TEST_COLUMNS = auto()
     """A test table gets the kinds and categories of its player's table, also if each source is read on its own."""
+    STANDARDISED_WITH_CLASSES = auto()
+    """Tables with the same ordinary columns are standardised together, also if `data.classes` lists their classes."""
 
     # From the data to the models
     BOUNDS_IN_FILE_UNITS = auto()

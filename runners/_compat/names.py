@@ -203,9 +203,24 @@ MODULES: dict[str, str] = {
     "runners.experiments.quantities": "runners.experiments.files.quantities",
     "runners.experiments.recurring": "runners.experiments.sections.changes.recurring",
     "runners.experiments.sections": "runners.experiments.experiment",
+    "runners.experiments.sections.data.agreement": "games.data.preprocessing.agreement.sources",
+    "runners.experiments.sections.data.blind": "runners.experiments.sections.data.entries",
+    "runners.experiments.sections.data.class_numbers": "games.data.preprocessing.agreement.class_numbers",
+    "runners.experiments.sections.data.common_tests": "games.data.partition.common_tests",
+    "runners.experiments.sections.data.evaluation_rows": "runners.experiments.sections.data.loading",
+    "runners.experiments.sections.data.imputation": "games.data.preprocessing.imputation",
+    "runners.experiments.sections.data.integers": "games.data.preprocessing.integers",
+    "runners.experiments.sections.data.label_values": "games.data.preprocessing.agreement.label_values",
     "runners.experiments.sections.data.loading": (
-        "runners.experiments.sections.data.evaluation_rows runners.experiments.sections.data.parts"
+        "runners.experiments.sections.data.entries games.data.preprocessing.noise games.data.readers.options"
     ),
+    "runners.experiments.sections.data.parts": "games.data.partition.parts runners.experiments.sections.data.loading",
+    "runners.experiments.sections.data.pixel_scales": "games.data.preprocessing.agreement.pixel_scales",
+    "runners.experiments.sections.data.private_rows": (
+        "games.data.partition.private_rows runners.experiments.sections.data.family_rows"
+    ),
+    "runners.experiments.sections.data.sources": "runners.experiments.sections.data.entries",
+    "runners.experiments.sections.data.streams": "games.data.streams",
     "runners.experiments.timeline": "runners.experiments.sections.network.timeline",
     "runners.experiments.understood": "runners.experiments.data_view",
     "runners.figure_graph": "runners",
@@ -230,7 +245,8 @@ MODULES: dict[str, str] = {
     "runners.runs.conditions": "runners.runs.trained.conditions",
     "runners.runs.generate": "runners.runs.trained.generate",
     "runners.runs.meanwhile": "runners.runs.progress",
-    "runners.runs.new_rows": "runners.runs.trained.new_rows",
+    "runners.runs.new_rows": "games.data.new_rows",
+    "runners.runs.trained.new_rows": "games.data.new_rows",
     "runners.runs.personal": "runners.runs.trained.personal",
     "runners.runs.run": "runners.runs.directory runners.runs.provenance runners.runs.writer",
     "runners.runs.stored_models": "runners.runs.trained.stored_models",

@@ -20,7 +20,6 @@ from ...games.families.composite import ClassConditional
 from ...games.game import privacy_caveats
 from ...games.player_spec import exchangeable_rows
 from ..engines.published import NoBatchesError, PublishedBatch, PublishedBatches, read_published
-from ..experiments.building import build_game
 from ..experiments.engine_settings import twin
 from ..experiments.experiment import Experiment
 from ..experiments.files.loading import load_stored, written_content
@@ -29,6 +28,7 @@ from ..experiments.sections.audit.canaries import canaries_of
 from ..experiments.sections.model.devices import on_present_devices
 from ..experiments.sections.privacy.budgets import with_new_noise
 from ..runs.run import Run
+from ..runs.trained.preprocessors import game_with_rows
 from ..storage.stored import Stored
 from .findings import (
     ATTACKS,
@@ -128,8 +128,7 @@ def audit_run(
             "--set audit.batches=20"
         )
     experiment, notes = on_present_devices(load_stored(directory.folder))
-    here = experiment.data.model_copy(update={"where": "driver"})  # even if the players loaded the rows in the run
-    game = build_game(experiment.model_copy(update={"data": here}))
+    game = game_with_rows(directory.folder, experiment)
     assert isinstance(game, Game)  # only the fleet engine plays a `FleetGame`
     kept = read_published(directory.folder, game)
     audit = audit_batches(experiment, game, kept, shadows=shadows, seed=seed, on_step=on_step)

@@ -7,7 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...games import Batch, Space
-from ..experiments.sections.data.private_rows import by_variables
+from ...games.data.partition.private_rows import by_variables
 
 _BLOCK = 1 << 21
 """The maximum number of distances that are computed at a time."""

@@ -8,6 +8,9 @@ import numpy as np
 
 from ...agents.garbage import allocating_in_bulk
 from ...games import FleetGame, Game, PlayerSpec
+from ...games.data.checks.findings import findings_of
+from ...games.data.pipeline import PreparedData
+from ...games.data.streams import Purpose, spawned_rng
 from ...games.fleet.game import synthetic_fleet
 from ...games.fleet.graphs import ARRAY_GRAPHS, array_graph
 from ...games.game import ROWS_OF
@@ -17,10 +20,9 @@ from .conditions import require_game
 from .derived.choice import DerivedSettings, derive_settings
 from .derived.notice import tell_caller
 from .experiment import Experiment, ExperimentError, inputs_of, releases_folder
-from .players import specs_and_parts
-from .sections.data.parts import Part
-from .sections.data.private_rows import family_of_synthetic
-from .sections.data.streams import Purpose, spawned_rng
+from .players import specs_and_data
+from .sections.data.family_rows import family_of_synthetic
+from .sections.data.loading import warn_of
 from .sections.topology.graph import data_inputs, graph_with_alpha, topology_graph
 from .sections.topology.overlays import designed_graph
 
@@ -29,23 +31,26 @@ def build_game(experiment: Experiment) -> Game | FleetGame:
     """Builds the game of an experiment, with derived values for the settings that it leaves out.
 
     The random streams for the data and the split are spawned from the experiment's seed, and are independent of those
-    used in play. The derived settings are logged as a warning, once per process.
+    used in play. The derived settings are logged as a warning, once per process. Each finding of the checks of the data
+    is a `DatasetWarning`.
 
     Raises:
         ExperimentError: `data.where` is `players`; see `build_lean_game`.
         ValueError: `topology` or `games` rejects a setting, and the message gives the reason.
     """
-    game, _, derived = game_and_parts(experiment)
+    game, prepared, derived = game_and_data(experiment)
+    if prepared is not None:
+        warn_of(findings_of(prepared))
     of_game = {key: value for key, value in derived.play.items() if key != "moves"}  # The caller chooses the length.
     tell_caller(replace(derived, play=of_game).notes())
     return game
 
 
 @allocating_in_bulk()
-def game_and_parts(experiment: Experiment) -> tuple[Game | FleetGame, dict[int, Part], DerivedSettings]:
+def game_and_data(experiment: Experiment) -> tuple[Game | FleetGame, PreparedData | None, DerivedSettings]:
     """Builds the game of an experiment as `build_game` does, and also returns the data that was loaded for it.
 
-    The result is the game, each player's part of the data set by position, and the settings that were derived.
+    The result is the game, its data unless that is synthetic, and the settings that were derived.
     """
     if experiment.data.where == "players":
         raise ExperimentError(
@@ -53,12 +58,12 @@ def game_and_parts(experiment: Experiment) -> tuple[Game | FleetGame, dict[int, 
         )
     require_game(experiment)
     if experiment.topology.generator in ARRAY_GRAPHS:
-        return _array_game(experiment), {}, DerivedSettings()
+        return _array_game(experiment), None, DerivedSettings()
     with inputs_of(experiment).naming_places():
         graph = topology_graph(experiment)
-        specs, parts = specs_and_parts(experiment, list(graph), range(len(graph)))
+        specs, prepared = specs_and_data(experiment, list(graph), range(len(graph)))
         game, derived = derived_game(experiment, graph, specs)
-        return game, parts, derived
+        return game, prepared, derived
 
 
 def derived_game(experiment: Experiment, graph: Any, specs: Mapping[Any, PlayerSpec]) -> tuple[Game, DerivedSettings]:
@@ -105,10 +110,10 @@ def _array_game(experiment: Experiment) -> FleetGame:
     return synthetic_fleet(
         family_of_synthetic(experiment),
         shares,
-        spawned_rng(experiment, Purpose.SYNTHETIC),
+        spawned_rng(experiment.seed, Purpose.SYNTHETIC),
         self_weight=cast("float", alpha.self_weight),  # see `require_game`
         samples=play.samples,
-        rows=max(1, round(data.rows * (1 - data.holdout))),
+        rows=max(1, round(data.rows * (1 - data.holdout_share))),
         spread=data.spread,
         smoothing=model.smoothing,
         step_size=model.step.size,

@@ -9,6 +9,7 @@ from typing import Any, TypeAlias
 from ...agents.exchange.unused_settings import review_personal_settings
 from ...games import FleetGame, Game, Gossip
 from ...games.data.sets.registry import DATA_SETS
+from ...games.data.spec import OWN_FILES
 from ...games.game import sampling_warning
 from ...games.spreading import spreading_warning
 from ...topology import require_name
@@ -17,7 +18,6 @@ from ..network.durations import Duration
 from ..network.public_networks import GENERATED, PUBLIC_NETWORKS
 from .capabilities import require_buildable, require_capabilities, review_capabilities
 from .experiment import Experiment, ExperimentError
-from .sections.data.keys import OWN_FILES
 from .sections.network.coverage import review_times
 from .sections.network.keys import SitesSection
 from .sections.network.timeline import Timeline, read_timeline

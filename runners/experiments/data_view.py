@@ -1,8 +1,8 @@
 """A description of how the data of an experiment was read, for `nashgossip data` and the start of a run."""
 
 from collections import Counter
-from collections.abc import Hashable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
 from typing import Any
@@ -10,24 +10,26 @@ from typing import Any
 import numpy as np
 
 from ...games import Batch, Dataset, FleetGame, Game
-from ...games.data.errors import PICKLE_SUFFIXES
-from ...games.data.partition.splits import owner_notes
+from ...games.data.checks.findings import findings_of
+from ...games.data.errors import PICKLE_SUFFIXES, numbered
+from ...games.data.partition.owners import owner_notes
+from ...games.data.partition.parts import Part
+from ...games.data.pipeline import PreparedData
+from ...games.data.preprocessing.classes import class_names
 from ...games.data.preprocessing.schemas.grid import UNKNOWN, Grid
 from ...games.data.preprocessing.schemas.rules import find_rules
 from ...games.data.readers.arrays.npz import UNUSED_PARTS
 from ...games.data.readers.media.images import media_type
 from ...games.data.readers.media.parquet_images import has_images
 from ...games.data.readers.tables.cells import TABLE_SUFFIXES
+from ...games.data.spec import OWN_FILES, Source
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game import privacy_caveats, title_of
 from .conditions import require_game
 from .experiment import Experiment, ExperimentError, inputs_of
 from .files.loading import experiment_of
-from .sections.data.keys import OWN_FILES
-from .sections.data.loading import groups_of, load_data
-from .sections.data.parts import Part, parts_of
-from .sections.data.private_rows import synthetic_shards
-from .sections.data.sources import is_table, reads_own_census
+from .sections.data.family_rows import synthetic_shards
+from .sections.data.loading import load_data, prepared_data, warn_of
 from .sections.model.lookup import unavailable_kinds
 from .sections.topology.graph import topology_graph
 
@@ -52,6 +54,8 @@ class DataView:
         unplayed: for each data owner that is not assigned to any player, the number of its rows.
         spare: the number of rows that are test rows, or that the split assigns to no player.
         source: the value of `data.source`.
+        preparation: the fields of the `DataSpec` that decide how rows are converted and divided.
+        inferred: what was taken from the rows, and was not declared.
     """
 
     datasets: tuple[Dataset, ...]
@@ -60,6 +64,8 @@ class DataView:
     unplayed: Mapping[str, int]
     spare: int
     source: str = ""
+    preparation: Mapping[str, Any] = field(default_factory=dict)
+    inferred: tuple[str, ...] = ()
 
     @cached_property
     def rules(self) -> tuple[str, ...]:
@@ -78,7 +84,12 @@ class DataView:
             data.append({"name": dataset.name, "rows": len(dataset), "label": dataset.label, "columns": columns})
         rows, unplayed = dict(self.rows), dict(self.unplayed)
         described = {"data": data, "notes": list(self.notes), "rows": rows, "unplayed": unplayed, "spare": self.spare}
-        return {**described, "rules": list(self.rules)}
+        return {
+            **described,
+            "rules": list(self.rules),
+            "preparation": dict(self.preparation),
+            "inferred": list(self.inferred),
+        }
 
 
 def view_data(plan: Experiment) -> DataView:
@@ -97,25 +108,33 @@ def _view_data(plan: Experiment) -> DataView:
     require_game(plan)
     players = [str(player) for player in topology_graph(plan)]
     if plan.data.source == "synthetic":
-        shards = [shard for _, shard in synthetic_shards(plan, len(players), range(len(players))).values()]
-        batch = Batch.concatenate([rows for shard in shards for rows in (shard.train, shard.holdout)])
-        synthetic = Dataset(f"made for the family {plan.model.family}", batch)
-        parts = {k: Part(synthetic, shard) for k, shard in enumerate(shards)}
-    else:
-        parts = parts_of(plan, players, range(len(players)))
-    datasets = tuple({id(part.dataset): part.dataset for part in parts.values()}.values())
+        return _view_synthetic(plan, players)
+
+    prepared = prepared_data(plan, players)
+    warn_of(findings_of(prepared))
+    datasets = tuple(prepared.datasets)
     unplayed = Counter(owner for dataset in datasets if dataset.owners is not None for owner in dataset.owners.tolist())
     rows = {}
-    for player, part in zip(players, parts.values(), strict=True):
+    for player, part in zip(players, prepared.parts.values(), strict=True):
         title = player if part.shard.owner in (None, player) else f"{player} {part.shard.owner}"
         rows[title] = len(part.shard.train) + len(part.shard.holdout)
         unplayed.pop(part.shard.owner, None)
-    spare = sum(map(len, datasets)) - sum(rows.values()) - sum(unplayed.values())
-    notes = _remarks(datasets, data_notes(plan, players, parts))
-    if any(is_table(plan, part.entry) for part in parts.values()):
+    spare = max(0, sum(map(len, datasets)) - sum(rows.values()) - sum(unplayed.values()))
+
+    notes = _remarks(datasets, data_notes(prepared))
+    if any(source.kind == "table" for source in prepared.spec.sources):
         for kind in unavailable_kinds(plan):
             notes += (f"The model {kind} is not trusted or not installed, and may read codes and gaps differently.",)
-    return DataView(datasets, notes, rows, dict(unplayed), max(0, spare), plan.data.source)
+    inferred = dict.fromkeys(one.subject for part in prepared.parts.values() for one in part.inferred)
+    switches = prepared.spec.switches()
+    return DataView(datasets, notes, rows, dict(unplayed), spare, plan.data.source, switches, tuple(inferred))
+
+
+def _view_synthetic(plan: Experiment, players: Sequence[str]) -> DataView:
+    shards = [shard for _, shard in synthetic_shards(plan, len(players), range(len(players))).values()]
+    batch = Batch.concatenate([rows for shard in shards for rows in (shard.train, shard.holdout)])
+    rows = {player: len(shard.train) + len(shard.holdout) for player, shard in zip(players, shards, strict=True)}
+    return DataView((Dataset(f"made for the family {plan.model.family}", batch),), (), rows, {}, 0, plan.data.source)
 
 
 def view_file(file: str, settings: Sequence[str] = ()) -> DataView:
@@ -138,28 +157,43 @@ def view_file(file: str, settings: Sequence[str] = ()) -> DataView:
     return DataView((dataset,), _remarks((dataset,), dataset.notes), owners, {}, 0, plan.data.source)
 
 
-def data_notes(experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part]) -> tuple[str, ...]:
-    """Returns notes on how a user's data file was interpreted, and on rows that no player owns. No file is opened.
+def data_notes(prepared: PreparedData) -> tuple[str, ...]:
+    """Returns notes on how a user's data was interpreted, and on rows that no player owns. No file is opened."""
+    parts = prepared.parts
+    notes = [note for part in parts.values() for note in part.notes]
+    if all(source.is_public for source in prepared.spec.sources):
+        return tuple(dict.fromkeys(notes))
 
-    Arguments:
-        players: all nodes of the graph, in its order.
-        parts: the loaded part of every player by position, as `parts_of` and `game_and_parts` return them.
-    """
-    notes = list(dict.fromkeys(note for part in parts.values() for note in part.notes))
-    if experiment.data.sources.isdisjoint(OWN_FILES) and not reads_own_census(experiment):
-        return tuple(notes)
-    for own, members in groups_of(experiment, players):
-        dataset = parts[members[0]].dataset
-        test = own.get("test", experiment.data.test)
-        tests_on_part = isinstance(test, dict) and "part" in test
+    reads_files = any(_is_users_file(source) for source in prepared.spec.sources)
+    for source, dataset in zip(prepared.spec.sources, prepared.datasets, strict=True):
+        notes += _label_notes(dataset)
+        if not reads_files:
+            continue
+        tests_on_part = source.test is not None and source.test.options.get("part") != source.options.get("part")
         notes += [note for note in dataset.notes if not (tests_on_part and note.startswith(UNUSED_PARTS))]
-        notes += owner_notes(dataset, [str(players[k]) for k in members])
-        if dataset.classed.any() and any(_has_unlabelled_rows(parts[k]) for k in members):
+        notes += owner_notes(dataset, [parts[k].player.name for k in source.players])
+        if dataset.classed.any() and any(_has_unlabelled_rows(parts[k]) for k in source.players):
             count = int((~dataset.classed).sum())
             notes.append(
                 f"{count:,} rows have no {dataset.label}: players learn from them, but they count towards no class"
             )
     return tuple(dict.fromkeys(notes))
+
+
+def _is_users_file(source: Source) -> bool:
+    return source.kind in OWN_FILES or (source.kind == "census" and not source.is_public)
+
+
+def _label_notes(dataset: Dataset) -> list[str]:
+    """Returns the note that lists the classes, or nothing if the data set has no label."""
+    if dataset.label is None:
+        return []
+    if notes := [note for note in dataset.notes if note.startswith(f"{dataset.label}: ")]:
+        return notes
+    names = class_names(dataset.columns, dataset.batch.space[dataset.label])
+    if isinstance(names, int):
+        return [f"{dataset.label}: classes 0 to {names - 1}"]
+    return [f"{dataset.label}: {len(names)} classes ({numbered(names)})"]
 
 
 def _has_unlabelled_rows(part: Part) -> bool:
@@ -173,8 +207,8 @@ def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: in
 
     The description has at most `most` lines, and is followed by the privacy caveats.
 
-    If the notes do not all fit, the notes on omissions and decisions take precedence over descriptions of ordinary
-    columns.
+    If the notes do not all fit, the label's comes first, and those on omissions and decisions take precedence over
+    descriptions of ordinary columns.
 
     Arguments:
         game: the game whose players hold the rows.
@@ -183,9 +217,11 @@ def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: in
     """
     if not notes or isinstance(game, FleetGame):
         return []
-    plain = {c.note for spec in game.specs.values() for c in spec.columns if c.variable is not None}
+    labels = tuple({f"{spec.label}: " for spec in game.specs.values() if spec.label is not None})
+    columns = {c.note for spec in game.specs.values() for c in spec.columns if c.variable is not None}
+    plain = {note for note in columns if not note.startswith(labels)}
     room = most - 1 if len(notes) < most else most - 2  # one line is for the rows, and one for "and more"
-    first = sorted(range(len(notes)), key=lambda k: notes[k] in plain)[:room]
+    first = sorted(range(len(notes)), key=lambda k: (not notes[k].startswith(labels), notes[k] in plain))[:room]
     lines = [notes[k] if notes[k] not in plain else shorten(notes[k], _WIDE) for k in sorted(first)]
     if len(first) < len(notes):
         lines.append(f"and {len(notes) - len(first)} lines more: {more}")

@@ -7,6 +7,7 @@ from pydantic import PrivateAttr, model_validator
 
 from ...games import Gossip
 from ...games.data.reading_rules import DataRule
+from ...games.data.spec import Preprocessing
 from .._compat.rule_versions import without_versions
 from ..evaluation.quality.gain_summary import CaresAbout
 from ..storage.paths import RunPath
@@ -91,11 +92,13 @@ class Experiment(Section):
 
     _inputs: Inputs = PrivateAttr(default_factory=Inputs)
     _releases: RunPath | None = PrivateAttr(default=None)
+    _preprocessing: Preprocessing | None = PrivateAttr(default=None)
     _left_out: LeftOut = PrivateAttr(default_factory=LeftOut)
 
     def __setstate__(self, state: dict[Any, Any]) -> None:
         private = state.get("__pydantic_private__") or {"_inputs": Inputs()}  # Pickles of released versions have none.
-        super().__setstate__({**state, "__pydantic_private__": {"_releases": None, "_left_out": LeftOut(), **private}})
+        defaults = {"_releases": None, "_preprocessing": None, "_left_out": LeftOut()}
+        super().__setstate__({**state, "__pydantic_private__": {**defaults, **private}})
 
     @model_validator(mode="before")
     @classmethod
@@ -195,3 +198,15 @@ def bound_to_run(experiment: Experiment, folder: RunPath) -> Experiment:
 def releases_folder(experiment: Experiment) -> RunPath | None:
     """Returns the folder of the run whose releases an experiment must use, or None if it draws its own."""
     return experiment._releases
+
+
+def read_in_driver(experiment: Experiment, preprocessing: Preprocessing) -> Experiment:
+    """Returns an experiment whose rows are all read here, but with the `preprocessing` of the run that played it."""
+    here = experiment.model_copy(update={"data": experiment.data.model_copy(update={"where": "driver"})})
+    here._preprocessing = preprocessing
+    return here
+
+
+def stored_preprocessing(experiment: Experiment) -> Preprocessing | None:
+    """Returns the preprocessing that `read_in_driver` has set, or None if it follows from the keys."""
+    return experiment._preprocessing

@@ -15,7 +15,16 @@ from ...agents import HasClasses, Source
 from ...agents.models.protocol import UnsuitableDataError, predicted_classes
 from ...agents.personal.building import PersonalModel, personal_model_of
 from ...games import Batch, Dataset, Exchange, Gossip, PlayerSpec, Privacy
+from ...games.data.partition.parts import Part
+from ...games.data.partition.private_rows import (
+    PrivateRows,
+    holdouts_with_gaps,
+    pooled_rows,
+    private_rows,
+)
+from ...games.data.pipeline import PreparedData
 from ...games.data.reading_rules import DataRule
+from ...games.data.streams import Purpose, spawned_rng
 from ...games.model_traits import ModelFactory
 from ...games.peer_sampling import SAMPLERS
 from ...games.personal import SAME
@@ -26,17 +35,8 @@ from ...topology._support.plugins import load_plugin
 from .experiment import Experiment, ExperimentError
 from .sections.audit.canaries import plant_canaries
 from .sections.conduct import attacks_of
-from .sections.data.parts import Part, parts_of
-from .sections.data.private_rows import (
-    FamilyShard,
-    PrivateRows,
-    family_shards,
-    holdouts_with_gaps,
-    pooled_rows,
-    private_rows,
-    synthetic_shards,
-)
-from .sections.data.streams import Purpose, spawned_rng
+from .sections.data.family_rows import FamilyShard, family_shards, synthetic_shards
+from .sections.data.loading import as_experiment_errors, prepared_data
 from .sections.defence import defences_of
 from .sections.model.black_boxes import black_box
 from .sections.model.bounds import public_bounds, unconverted_bounds
@@ -61,19 +61,19 @@ def player_specs(
     Raises:
         ValueError: `games` or a model rejects a setting, and the message gives the reason.
     """
-    return specs_and_parts(experiment, players, range(len(players)) if wanted is None else wanted)[0]
+    return specs_and_data(experiment, players, range(len(players)) if wanted is None else wanted)[0]
 
 
-def specs_and_parts(
+def specs_and_data(
     experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int]
-) -> tuple[dict[Hashable, PlayerSpec], dict[int, Part]]:
+) -> tuple[dict[Hashable, PlayerSpec], PreparedData | None]:
     """Builds the player specifications as `player_specs` does, and also returns the data that was loaded for them.
 
-    The result is a pair of mappings. The first maps each player to its specification. The second maps each player's
-    position to its part of the data set, and is empty for synthetic data, because such data is sampled and not loaded.
+    The data is None if it is synthetic, because such data is sampled and not loaded.
     """
     budgets = budgets_of(experiment, players)
-    specs, parts = _models_and_rows(experiment, players, wanted, budgets.keys())
+    specs, prepared = _models_and_rows(experiment, players, wanted, budgets.keys())
+    parts = {} if prepared is None else prepared.parts
     specs = _with_behaviour(experiment, players, specs, {players[k]: part for k, part in parts.items()}, budgets)
     if experiment.data.stream is not None and experiment.data.stream.shared:
         specs = _with_shared_rows(specs)
@@ -83,7 +83,7 @@ def specs_and_parts(
         if player in personal:
             dataset = parts[k].dataset if k in parts else None
             specs[player] = with_personal(experiment, personal[player], k, specs[player], dataset)
-    return plant_canaries(experiment, players, specs), parts
+    return plant_canaries(experiment, players, specs), prepared
 
 
 def model_factories(
@@ -128,15 +128,15 @@ def model_factories(
 
 def _models_and_rows(
     experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int], with_budget: Collection[Hashable]
-) -> tuple[dict[Hashable, PlayerSpec], dict[int, Part]]:
+) -> tuple[dict[Hashable, PlayerSpec], PreparedData | None]:
     """Returns specifications that have only a model and rows, and the data that was loaded for them."""
     has_family = experiment.model.family is not None
     if has_family and experiment.data.source == "synthetic":
-        return _family_specs(experiment, players, synthetic_shards(experiment, len(players), wanted)), {}
-    parts = parts_of(experiment, players, wanted)
+        return _family_specs(experiment, players, synthetic_shards(experiment, len(players), wanted)), None
+    prepared = prepared_data(experiment, players, wanted)
     if has_family:
-        return _family_specs(experiment, players, family_shards(experiment, parts)), parts
-    return _black_box_specs(experiment, players, parts, with_budget), parts
+        return _family_specs(experiment, players, family_shards(experiment, prepared.parts)), prepared
+    return _black_box_specs(experiment, players, prepared, with_budget), prepared
 
 
 def _with_behaviour(
@@ -219,12 +219,13 @@ def _family_specs(
 
 
 def _black_box_specs(
-    experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part], with_budget: Collection[Hashable]
+    experiment: Experiment, players: Sequence[Hashable], prepared: PreparedData, with_budget: Collection[Hashable]
 ) -> dict[Any, PlayerSpec]:
     """Builds the specifications of players with black-box models.
 
     A player's rows are restricted to the variables that are in both its model and its data set.
     """
+    parts = prepared.parts
     offers = offers_of(experiment, players, parts, with_budget)
     datasets = {k: offer.dataset for k, offer in offers.items()}
     factories = model_factories(experiment, players, datasets)
@@ -234,9 +235,10 @@ def _black_box_specs(
         raise ExperimentError(str(error)) from None
     except (TypeError, AttributeError, KeyError, RuntimeError) as error:
         raise ExperimentError(f"an option of the model has an invalid value: {error}") from None
-    rows = private_rows(experiment, players, parts, spaces)
+    with as_experiment_errors():
+        rows = private_rows(parts, spaces, prepared.spec)
+        with_gaps = holdouts_with_gaps(parts, [holdout for _, holdout in rows], prepared.spec)
     data = [train for train, _ in rows]
-    with_gaps = holdouts_with_gaps(experiment, players, parts, [holdout for _, holdout in rows])
     sizes = [sum(map(len, own)) if isinstance(own, tuple) else len(own) for own in data]
     if private := private_learning(experiment, players, dict(zip(parts, sizes, strict=True))):
         # The factories are built again, as a privacy plan needs the row count, which depends on the model's variables.
@@ -316,7 +318,7 @@ def _teacher(experiment: Experiment, players: Sequence[Hashable], k: int, datase
     model = experiment.model
     kind = by_player(model.players, players, "model.players").get(players[k], {}).get("kind", model.kind)
     section = personal_sections(experiment, players).get(players[k])
-    rng = spawned_rng(experiment, Purpose.TEACHING, k)
+    rng = spawned_rng(experiment.seed, Purpose.TEACHING, k)
     teacher: PersonalModel
     if kind_finder(experiment)(kind, ("learns",)).takes("learns"):
         (factory,) = model_factories(experiment, players, {k: dataset}, learns="classifier", generator=None)

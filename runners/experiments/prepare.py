@@ -2,7 +2,7 @@
 
 from collections.abc import Hashable, Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from inspect import signature
 from typing import Any, Literal
 
@@ -12,6 +12,13 @@ from ...agents.exchange.plan import require_exchange
 from ...agents.models.text_judge import LanguageIdentifier
 from ...agents.personal.building import require_personal
 from ...games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space
+from ...games.data.checks.findings import findings_of
+from ...games.data.partition.private_rows import by_variables
+from ...games.data.pipeline import PreparedData
+from ...games.data.preprocessing.noise import unbounded
+from ...games.data.preprocessing.preprocessor import Preprocessor
+from ...games.data.readers.parsed_files import forget_parsed, parsing_once
+from ...games.data.streams import Purpose, spawned_rng
 from ...games.fleet.game import as_arrays
 from ...games.fleet.prediction import FleetSchedule
 from ...games.game import with_exchange
@@ -32,7 +39,7 @@ from ..evaluation.columns import metric_names
 from ..evaluation.quality.examiner import Examiner, References
 from ..network.settings import edges_of
 from ..playing import Playthrough
-from .building import game_and_parts
+from .building import game_and_data
 from .capabilities import simulates_time
 from .conditions import require_game, require_play, review_for_game, review_settings, warnings_of
 from .data_view import data_notes
@@ -42,10 +49,9 @@ from .remote_rows import SpecReader, forget_specs, lean_plan_and_game, spec_sour
 from .sections.changes.building import build_changes as build_changes
 from .sections.changes.graph_files import contact_notes
 from .sections.changes.recurring import on_mean_graph
-from .sections.data.evaluation_rows import load_tests
-from .sections.data.loading import entries_of, groups_of, lexicon_of, load_data, unbounded
-from .sections.data.private_rows import by_variables
-from .sections.data.streams import Purpose, spawned_rng
+from .sections.data.entries import entries_of, groups_of
+from .sections.data.loading import checked_tests, lexicon_of, load_data, load_tests, warn_of
+from .sections.data.preprocessors import summarised_preprocessors
 from .sections.model.black_boxes import judge_of
 from .sections.network.building import build_network as build_network
 from .sections.network.building import network_notes
@@ -76,6 +82,8 @@ class Prepared:
         notes: sentences on how the user's data file was interpreted, and on rows that no player owns.
         timing_notes: the clock of `ray`, how the network and the event files were read, and which events are covered.
         derived: the values that were chosen for keys that the experiment left out.
+        preprocessors: the fitted preprocessor of each data source.
+        findings: the warnings of the checks of the data.
     """
 
     plan: Experiment
@@ -87,6 +95,8 @@ class Prepared:
     notes: tuple[str, ...] = ()
     timing_notes: tuple[str, ...] = ()
     derived: DerivedSettings = field(default_factory=DerivedSettings)
+    preprocessors: tuple[Preprocessor, ...] = field(default=(), repr=False)
+    findings: tuple[str, ...] = ()
 
     @property
     def options(self) -> dict[str, Any]:
@@ -117,7 +127,7 @@ def prepare(
 ) -> Prepared:
     """Builds the game, the engine and the evaluation of an experiment, and reports errors before any file is written.
 
-    Each setting without effect causes an `IgnoredSettingWarning`.
+    Each setting without effect causes an `IgnoredSettingWarning`, and each finding in the data a `DatasetWarning`.
 
     Arguments:
         plan: the experiment.
@@ -129,17 +139,19 @@ def prepare(
         ExperimentError: a key conflicts with others. The message names the remedy.
         ValueError: an error of `topology`, `games` or the engines.
     """
-    with inputs_of(plan).naming_places():
-        return _prepare(plan, read, game, examined=examined)
+    with inputs_of(plan).naming_places(), parsing_once():
+        ready = _prepare(plan, read, game, examined=examined)
+        forget_parsed()
+    return ready
 
 
 def _prepare(plan: Experiment, read: SpecReader | None, game: Game | FleetGame | None, *, examined: bool) -> Prepared:
     of_keys = warnings_of(review_settings(plan))
     supplied = game is not None
-    notes: tuple[str, ...] = ()
+    data = None
     derived = DerivedSettings()
     if game is None:
-        plan, game, derived, notes = _build_game(plan, read)
+        plan, game, derived, data = _build_game(plan, read)
     elif isinstance(game, Game):
         game = with_exchange(game, plan.play.exchange)
     metric_names(game)
@@ -165,29 +177,45 @@ def _prepare(plan: Experiment, read: SpecReader | None, game: Game | FleetGame |
         *event_notes(plan, timeline),
         *contact_notes(plan, timeline.contacts),
     )
+    ready = Prepared(plan, game, engine, Measurements(plan.play.measure), None, ignored, (), timing, derived)
+    if not supplied:
+        ready = _with_data(ready, data)
     if isinstance(game, FleetGame) or not examined:
-        return Prepared(plan, game, engine, Measurements(plan.play.measure), None, ignored, notes, timing, derived)
-    measurements = build_measurements(plan, game.players)
-    return Prepared(plan, game, engine, measurements, build_examiner(plan, game), ignored, notes, timing, derived)
+        return ready
+
+    tests, findings = checked_tests(plan, game.players, data)
+    return replace(
+        ready,
+        measurements=_measurements(plan, game.players, tests),
+        examiner=build_examiner(plan, game, None if data is None else data.datasets[0]),
+        findings=(*ready.findings, *(finding.message for finding in findings)),
+    )
+
+
+def _with_data(ready: Prepared, data: PreparedData | None) -> Prepared:
+    """Checks the data, and adds the notes on it and its preprocessors."""
+    if data is None:
+        return replace(ready, preprocessors=summarised_preprocessors(ready.plan, ready.game))
+    findings = findings_of(data)
+    warn_of(findings)
+    messages = tuple(finding.message for finding in findings)
+    return replace(ready, notes=data_notes(data), preprocessors=tuple(data.preprocessors), findings=messages)
 
 
 def _build_game(
     plan: Experiment, read: SpecReader | None
-) -> tuple[Experiment, Game | FleetGame, DerivedSettings, tuple[str, ...]]:
-    """Returns the experiment as it is played, its game, its derived settings, and the notes on its data.
-
-    The players have copies of their rows, so the whole data set is freed on return, before test rows are loaded.
-    """
+) -> tuple[Experiment, Game | FleetGame, DerivedSettings, PreparedData | None]:
+    """Returns the experiment as it is played, its game, its derived settings, and its data if that was read here."""
     if plan.data.where == "driver":
-        game, parts, derived = game_and_parts(plan)
-        return derived.applied_to(plan), game, derived, data_notes(plan, game.players, parts)
+        game, data, derived = game_and_data(plan)
+        return derived.applied_to(plan), game, derived, data
     if read is None:
         raise ExperimentError(
             "data.where is 'players', but no process was given to read the players' data; call build_lean_game "
             "with a `SpecReader`, or set data.where=driver"
         )
     plan, game, derived = lean_plan_and_game(plan, read)
-    return plan, game, derived, ()
+    return plan, game, derived, None
 
 
 def _clock_notes(engine: BaseEngine) -> list[str]:
@@ -316,11 +344,16 @@ def fleet_options(plan: Experiment) -> dict[str, Any]:
 
 def build_measurements(experiment: Experiment, players: Sequence[Hashable]) -> Measurements:
     """Builds the measurement settings of an experiment, with each player's test rows."""
+    return _measurements(experiment, players, load_tests(experiment, players))
+
+
+def _measurements(
+    experiment: Experiment, players: Sequence[Hashable], datasets: Sequence[Dataset | None] | None
+) -> Measurements:
     play = experiment.play
     # With `pool` and `distil` a player's rows include those of others, so training on them is not training alone.
     mixed = experiment.data.pool or experiment.data.distil
     baseline = False if mixed or others_train_on_held_out_rows(experiment, players) else play.baseline
-    datasets = load_tests(experiment, players)
     if datasets is None:
         return Measurements(play.measure, play.measurements, play.regret_steps, baseline=baseline)
     tests, label = _tests_and_label(experiment, players, datasets)
@@ -367,7 +400,7 @@ def _test_rows(experiment: Experiment, dataset: Dataset) -> Batch | tuple[Batch,
     """
     if not len(dataset):
         raise ExperimentError(f"no test row of {dataset.name!r} has a {dataset.label}; use a larger test set")
-    chosen = np.sort(spawned_rng(experiment, Purpose.REFERENCES).permutation(len(dataset))[:_MOST_TESTS])
+    chosen = np.sort(spawned_rng(experiment.seed, Purpose.REFERENCES).permutation(len(dataset))[:_MOST_TESTS])
     rows = unbounded(dataset.batch.space).batch(dataset.batch.select(chosen).arrays)
     name = experiment.data.test_groups
     if name is None:
@@ -382,8 +415,11 @@ def _test_rows(experiment: Experiment, dataset: Dataset) -> Batch | tuple[Batch,
     return tuple(rows.select(np.flatnonzero(rows[name] == value)).restrict(others) for value in np.unique(rows[name]))
 
 
-def build_examiner(experiment: Experiment, game: Game) -> Examiner:
-    """Builds the `Examiner`, which evaluates generated rows. With `data.judge` it gets an evaluation classifier."""
+def build_examiner(experiment: Experiment, game: Game, dataset: Dataset | None = None) -> Examiner:
+    """Builds the `Examiner`, which evaluates generated rows.
+
+    With `data.judge` it gets an evaluation classifier of all rows. `dataset` saves reading these again.
+    """
     if not experiment.data.judge:
         return Examiner(game, label=_ambiguous_label(experiment, game))
     if experiment.data.source == "words":
@@ -391,7 +427,8 @@ def build_examiner(experiment: Experiment, game: Game) -> Examiner:
         lexicon = lexicon_of(experiment)
         drawn = lexicon.dataset(_MOST_REFERENCES, seed=Purpose.REFERENCES.value)
         return Examiner(game, LanguageIdentifier.train(drawn.batch, str(drawn.label)), alphabets=lexicon.alphabets)
-    dataset = load_data(experiment)
+    if dataset is None:
+        dataset = load_data(experiment)
     if _has_labelled_words(dataset):
         return Examiner(game, LanguageIdentifier.train(dataset.batch, str(dataset.label)))
     return Examiner(game, _references(experiment, dataset), dataset.label)
@@ -420,7 +457,7 @@ def _references(experiment: Experiment, dataset: Dataset) -> References:
     """Returns the evaluation classifier of a data set, with its features of a sample of real rows."""
     judge, name = judge_of(dataset)
     classes = np.asarray(dataset.labels, np.int64)
-    chosen = spawned_rng(experiment, Purpose.REFERENCES).permutation(len(classes))[:_MOST_REFERENCES]
+    chosen = spawned_rng(experiment.seed, Purpose.REFERENCES).permutation(len(classes))[:_MOST_REFERENCES]
     features = judge.features(dataset.batch[name][chosen])
     return References(judge, name, features, classes[chosen], _class_names(dataset))
 

@@ -10,6 +10,7 @@ from typing import Any, TypeAlias
 
 from ...agents.releases import release_of
 from ...games import Game, PlayerSpec
+from ...games.data.checks.findings import findings_of
 from ...games.player_spec import with_release, without_rows
 from ...topology.graph import first_names
 from .building import derived_game, game_of
@@ -18,9 +19,10 @@ from .derived.choice import DerivedSettings
 from .experiment import Experiment, ExperimentError, releases_folder
 from .files.loading import parse_experiment, reloadable_content
 from .files.plain_yaml import dump_yaml
-from .players import player_specs
-from .sections.data.agreement import agreed_classes, require_summaries_agree
-from .sections.data.loading import groups_of, reads_separately
+from .players import player_specs, specs_and_data
+from .sections.data.entries import groups_of, reads_separately
+from .sections.data.loading import warn_of
+from .sections.data.summaries import agreed_classes, require_summaries_agree
 from .sections.player_names import players_named
 from .sections.topology.graph import topology_graph
 
@@ -130,7 +132,7 @@ def summaries(experiment_yaml: str, draws: bool = True) -> list[PlayerSpec]:
         ValueError: the experiment, a loader, the split or a model rejects a setting.
     """
     plan, players, _ = _read_plan(experiment_yaml)
-    return [_summary(spec, draws) for spec in player_specs(plan, players).values()]
+    return [_summary(spec, draws) for spec in _checked_specs(plan, players, range(len(players))).values()]
 
 
 def summary_here(experiment_yaml: str, player: Hashable, draws: bool = True) -> PlayerSpec:
@@ -141,7 +143,10 @@ def summary_here(experiment_yaml: str, player: Hashable, draws: bool = True) -> 
     Raises:
         ValueError: the experiment, a loader, the split or a model rejects a setting, or no player has this name.
     """
-    return _summary(_read_spec(experiment_yaml, player, {}), draws)
+    plan, players, groups = _read_plan(experiment_yaml)
+    [node] = players_named([str(player)], players, "data.where")
+    members = next(members for members in groups if players.index(node) in members)
+    return _summary(_checked_specs(plan, players, members)[node], draws)
 
 
 def spec_sources(experiment: Experiment) -> Callable[[Hashable], Callable[[], PlayerSpec]]:
@@ -175,6 +180,14 @@ def spec_here(experiment_yaml: str, player: Hashable) -> PlayerSpec:
 def forget_specs() -> None:
     """Clears the rows that `spec_here` has cached in this process."""
     _spec_cache.cache_clear()
+
+
+def _checked_specs(plan: Experiment, players: Sequence[Hashable], wanted: Sequence[int]) -> dict[Hashable, PlayerSpec]:
+    """Builds specifications, and warns of findings in this process, because the driver must not learn them."""
+    specs, prepared = specs_and_data(plan, players, wanted)
+    if prepared is not None:
+        warn_of(findings_of(prepared))
+    return specs
 
 
 def _summary(spec: PlayerSpec, draws: bool) -> PlayerSpec:

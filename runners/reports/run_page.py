@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 from rich.filesize import decimal
 
 from ...games import Exchange, Gossip
+from ...games.data.spec import OWN_FILES
 from ...games.game import titles_of
 from ...topology._support.characters import escaped
 from ...topology._support.plugins import split_reference
@@ -26,7 +27,6 @@ from ..evaluation.reference.costs import honesty_sentence, privacy_sentence, unp
 from ..evaluation.reference.long_run import LONG_RUN_NOTES, reference_name
 from ..experiments.sections.changes.keys import RECURRING_KINDS
 from ..experiments.sections.changes.recurring import shown_graph
-from ..experiments.sections.data.keys import OWN_FILES
 from ..runs.axes import timeline_of
 from ..runs.length import length_text
 from ..runs.records import evenly_spaced

@@ -10,6 +10,9 @@ from typing import Any
 from ..storage.credentials import without_credentials, without_folders
 from ..storage.directory import FORMAT
 
+FINDINGS = "data_warnings"
+"""An optional key of `about.json`. It holds the findings of the checks of the data."""
+
 IGNORED = "ignored_settings"
 """An optional key of `about.json`. It holds the warnings about settings that have no effect."""
 

@@ -36,7 +36,7 @@ from .directory import INCOMPLETE, QUALITY, RESEMBLANCE, UNFULFILLED, WRITTEN, R
 from .directory import RunDirectoryError as RunDirectoryError
 from .length import position_of
 from .private_copy import PrivateCopy
-from .provenance import IGNORED
+from .provenance import FINDINGS, IGNORED
 from .records import (
     DISTANCE_SCHEMA,
     EXPECTED_SCHEMA,
@@ -239,8 +239,8 @@ class Run:
 
     @property
     def notes(self) -> tuple[str, ...]:
-        """Warnings about the run, with one sentence for each ignored setting and each unusable part of the records."""
-        return (*self.about.get(IGNORED, ()), *self._rows.notes)
+        """Warnings about the run, on ignored settings, findings in its data and unusable parts of the records."""
+        return (*self.about.get(IGNORED, ()), *self.about.get(FINDINGS, ()), *self._rows.notes)
 
     @cached_property
     def measurements(self) -> tuple[Measurement, ...]:

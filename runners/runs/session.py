@@ -10,6 +10,7 @@ from ...agents.personal.trial_fit import require_fit
 from ...agents.releases import releases_of
 from ...agents.saved_rows import sharing_rows
 from ...games import Game, Prediction
+from ...games.data.readers.parsed_files import parsing_once
 from ...games.privacy import PrivacyError
 from .._compat.upgrade import upgrade_run
 from ..engines.base import BaseEngine
@@ -52,7 +53,8 @@ from .run import Run
 from .samples import Story, draw_sheet, write_sheet
 from .trackers import Observer, PlayerMetrics, open_observers
 from .trained.personal import keep_personal
-from .trained.stored_models import keep_columns, keep_models
+from .trained.preprocessors import keep_preprocessors
+from .trained.stored_models import keep_models
 from .writer import RunWriter, unwritten
 
 _FEW = 20
@@ -92,9 +94,10 @@ def run_experiment(
         ModelError: a model failed.
         OSError: a part of the run cannot be written, for example on a full disk. The run can be resumed later.
     """
-    plan = load_experiment(source, settings)
-    with reading(plan) as read:
-        ready = prepare(plan, read)
+    with contextlib.ExitStack() as stack:
+        with parsing_once():  # The default model may depend on the columns of a table.
+            plan = load_experiment(source, settings)
+            ready = prepare(plan, stack.enter_context(reading(plan)))
         with new_run(ready, out) as run, optional_display(wanted=progress) as display:
             if not isinstance(display, ProgressDisplay):  # A display shows them with the other notes.
                 tell_caller(ready.derived.notes())
@@ -119,8 +122,11 @@ def new_run(ready: Prepared, out: RunPath | str | None, requests: Collection[Req
     with writer.lock():
         text = without_credentials(dump_experiment(ready.plan))
         ignored = list(ready.ignored.values())
+        findings = () if ready.plan.privacy.has_budget else ready.findings  # No budget covers them.
         clock = Clock.of(ready.engine)
-        writer.describe(text, ready.game, ready.plan.seed, ignored=ignored, clock=clock, requests=requests)
+        writer.describe(
+            text, ready.game, ready.plan.seed, ignored=ignored, findings=findings, clock=clock, requests=requests
+        )
         try:
             record_encoders(run.folder, ready.plan)
             _record_inputs(run, ready.plan)
@@ -272,7 +278,7 @@ class Session:
         self._files.mark_incomplete()
         self._files.reopen(anew=self._resume is None)
         introduce(self._ready, self._run.path, self._progress)
-        keep_columns(self._run.folder, self._game)
+        keep_preprocessors(self._run.folder, self._ready.preprocessors, self._game)
 
     def _showing_play(self) -> contextlib.AbstractContextManager[Callable[[float, str], None]]:
         specs = self._game.specs.values() if isinstance(self._game, Game) else ()

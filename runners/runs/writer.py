@@ -27,7 +27,7 @@ from ..storage.journal import append_line
 from ..storage.paths import StorageError, remove_folder, set_aside
 from ..storage.releases import write_releases
 from .directory import DRIVER_SCORES, INCOMPLETE, PERSONAL_MODELS, UNFULFILLED, WRITTEN
-from .provenance import IGNORED, about
+from .provenance import FINDINGS, IGNORED, about
 from .records import (
     MOST_PLAYERS,
     expected_errors,
@@ -90,14 +90,15 @@ class RunWriter:
         seed: int,
         *,
         ignored: Sequence[str] = (),
+        findings: Sequence[str] = (),
         clock: Clock | None = None,
         requests: Collection[Request] = (),
     ) -> None:
         """Writes the files that describe a run before play starts: the experiment, versions, seed and graph.
 
-        `experiment` is YAML text. `ignored` holds the warnings about settings without effect, which `Run.notes` later
-        returns. `clock` holds the time units. For a `FleetGame` with more than 10,000 players, the graph is omitted,
-        since it can be regenerated from the experiment.
+        `experiment` is YAML text. `ignored` and `findings` hold the warnings about settings without effect and about
+        the data, which `Run.notes` later returns. `clock` holds the time units. For a `FleetGame` with more than 10,000
+        players, the graph is omitted, since it can be regenerated from the experiment.
 
         The releases of players with secret noise are stored first, so that every run that can be resumed has them.
         """
@@ -111,6 +112,8 @@ class RunWriter:
             facts |= asdict(clock)
         if ignored:
             facts[IGNORED] = list(ignored)
+        if findings:
+            facts[FINDINGS] = list(findings)
         if requests:
             facts[REQUESTS] = sorted(requests)
         self._write("about.json", facts)

@@ -11,12 +11,12 @@ from typer.testing import CliRunner
 from nashgossip.agents import Message
 from nashgossip.games import FleetGame
 from nashgossip.games.data import DatasetCorrupt, load_npz
+from nashgossip.games.data.readers.options import naming_options
 from nashgossip.runners import build_game, run_path
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.files.loading import parse_experiment
 from nashgossip.runners.experiments.files.plain_yaml import YamlError, read_yaml
-from nashgossip.runners.experiments.sections.data.loading import naming_options
 from nashgossip.runners.exports.report import write_report
 from nashgossip.runners.storage.paths import StorageError
 from nashgossip.topology import GeneratorError, GraphFileError, generate_graph, read_graph

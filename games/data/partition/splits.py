@@ -1,22 +1,17 @@
-"""Splits of the rows of a data set among players."""
+"""The kinds of splits, each of which assigns row indices to players."""
 
-import inspect
 import math
 import re
-from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Literal
 
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
-from ....topology import named, require_name
+from ....topology import require_name
 from ....topology.graph import name_some
-from ...space import Batch
-from ..dataset import Dataset
-from ..preprocessing.columns.columns import Column, key_of
+from ..preprocessing.columns.columns import key_of
 from ..readers.strings import array_of_cells
 from .index_lists import read_index_lists
 
@@ -30,316 +25,6 @@ class SplitError(ValueError):
 
     It differs from `DatasetError`: the rows themselves are valid.
     """
-
-
-@dataclass(frozen=True)
-class Shard:
-    """One player's rows, divided into the disjoint sets `train` for training and `holdout` for evaluation.
-
-    `gaps` marks the missing values of `train`, `[n, variables]`. Rows with missing values are used for training.
-    `holdout_gaps` marks the missing values of `holdout`, and is None if only complete rows were held out. `owner` is
-    the player's name in the table's player column, or None without such a column. `columns` describes the columns of
-    the table. `indices` lists the rows of the data set that the split gave to the player, or is None without a split.
-    `train_indices` and `holdout_indices` list those of `train` and of `holdout`, in their order.
-    """
-
-    train: Batch
-    holdout: Batch
-    gaps: NDArray[np.bool_] | None = field(default=None, repr=False)
-    owner: str | None = None
-    columns: tuple[Column, ...] = field(default=(), repr=False)
-    holdout_gaps: NDArray[np.bool_] | None = field(default=None, repr=False)
-    indices: Rows | None = field(default=None, repr=False)
-    train_indices: Rows | None = field(default=None, repr=False, kw_only=True)
-    holdout_indices: Rows | None = field(default=None, repr=False, kw_only=True)
-
-
-def split_dataset(
-    dataset: Dataset,
-    players: int,
-    rng: np.random.Generator,
-    *,
-    kind: str,
-    holdout_fraction: float = 0.2,
-    holdout_gaps: bool = False,
-    **options: Any,
-) -> list[Shard]:
-    """Splits a data set among the players, and each player's part into training rows and held-out rows.
-
-    Arguments:
-        players: the number of players.
-        rng: the random generator. It is used first for the split, and then to choose each player's held-out rows in
-            turn. The held-out rows are stratified by class if the data set has a label.
-        kind: the name of the split function. The built-in names are `label`, `dirichlet`, `quantity`, `iid`, `few`,
-            `sizes`, `indices` and `whole`, which select `split_by_label` and the other functions of this module.
-            `my_module:function` selects a function of a trusted module. That function must have the signature of a
-            built-in split function.
-        holdout_fraction: the fraction of each player's rows that is held out, unless `Dataset.held_out` is set.
-        holdout_gaps: whether rows with missing values can be held out. If False, they are all training rows.
-        options: keyword arguments of the split function.
-
-    Raises:
-        UnknownNameError: the kind or an option is unknown. The message suggests the nearest name.
-        SplitError: an option is missing, the split needs labels that the data set lacks, or the split function failed.
-
-    >>> from nashgossip.games.data import load_digits
-    >>> rng = np.random.default_rng(0)
-    >>> shards = split_dataset(load_digits(binarize=0.5), 10, rng, kind="label", classes_per_player=2)
-    >>> [np.unique(shard.train["label"]).tolist() for shard in shards[:3]], len(shards[0].holdout)
-    ([[0, 1], [1, 2], [2, 3]], 36)
-    """
-    split = named("split", kind, _SPLITS)
-    parameters = inspect.signature(split).parameters
-    keywords = [name for name, p in parameters.items() if p.kind is p.KEYWORD_ONLY]
-    for option in options:
-        require_name(f"option of split {kind!r},", option, keywords)
-    for name in keywords:
-        if parameters[name].default is inspect.Parameter.empty and name not in options:
-            raise SplitError(f"split {kind!r} needs the option {name!r}")
-    if isinstance(options.get("assignment"), list | tuple):
-        options["assignment"] = [_classes_named(dataset, owned) for owned in options["assignment"]]
-    if dataset.owners is not None:
-        raise SplitError(f"data set {dataset.name!r} already names each row's owner; omit `player` to split the rows")
-    if "classes" in keywords:
-        options.setdefault("classes", dataset.classes)
-    if "labels" not in parameters:
-        parts = split(len(dataset), players, rng, **options)
-    elif dataset.labels is None:
-        raise SplitError(f"split {kind!r} needs labels, and data set {dataset.name!r} has none")
-    else:
-        classed = np.flatnonzero(dataset.classed)  # rows without a class go to no player
-        parts = [classed[rows] for rows in split(dataset.labels[classed], players, rng, **options)]
-    return [_shard(dataset, rows, holdout_fraction, holdout_gaps, rng, player) for player, rows in enumerate(parts)]
-
-
-def unowned_notes(dataset: Dataset, shards: Sequence[Shard]) -> list[str]:
-    """Returns a note on the rows that `split_dataset` gave to no player, or an empty list if every row has an owner.
-
-    The note names the classes that no player owns, and counts the omitted rows that have no class.
-    """
-    owned = np.zeros(len(dataset), bool)
-    for shard in shards:
-        owned[np.asarray(shard.indices, np.int64)] = True
-    if owned.all():
-        return []
-    count = int((~owned).sum())
-    note = f"the split gives {count:,} of {len(owned):,} rows ({100 * count / len(owned):.3g} %) to no player"
-    if dataset.labels is not None:
-        words, labels, classed = _class_names(dataset), dataset.labels, dataset.classed
-        if lost := [words[c] if words else c for c in np.setdiff1d(labels[classed], labels[classed & owned]).tolist()]:
-            note += f"; no player owns the class{'es' * (len(lost) > 1)} {name_some(lost)}"
-        if unlabelled := int((~classed & ~owned).sum()):
-            note += f"; {unlabelled:,} of the omitted rows have no {dataset.label}"
-    return [note]
-
-
-def _class_names(dataset: Dataset) -> Sequence[str]:
-    """Returns the names of a data set's classes. The result is empty if they have none."""
-    return next((column.words for column in dataset.columns if column.variable == dataset.label), ())
-
-
-def _classes_named(dataset: Dataset, owned: Any) -> Any:
-    """Returns a player's list of classes with each class name replaced by the index of that class."""
-    words = _class_names(dataset)
-    if not words or not isinstance(owned, list | tuple):
-        return owned
-    numbers = {key_of(word): k for k, word in enumerate(words)}
-    for one in owned:
-        if isinstance(one, str) and key_of(one) not in numbers:
-            require_name(f"class of {dataset.name},", one, words)
-        if isinstance(one, int) and numbers.get(str(one), one) != one:
-            raise SplitError(f"class {one} is a name in {dataset.name}, and not number {one}; write '{one}' in quotes")
-    return [numbers[key_of(one)] if isinstance(one, str) else one for one in owned]
-
-
-def limit_training_rows(shard: Shard, rows: int, rng: np.random.Generator) -> Shard:
-    """Returns one player's data (`shard`) with its training rows reduced to a random sample of at most `rows` rows.
-
-    The sample is uniform. The other training rows are added to the held-out rows. If the held-out rows must be
-    complete, rows with missing values are dropped instead of added.
-    """
-    order = rng.permutation(len(shard.train))
-    kept, surplus = np.sort(order[:rows]), np.sort(order[rows:])
-    gaps, held_gaps = shard.gaps, shard.holdout_gaps
-    if gaps is not None and held_gaps is not None:
-        held_gaps = np.concatenate([held_gaps, gaps[surplus]])
-    elif gaps is not None:
-        surplus = surplus[~gaps[surplus].any(axis=1)]
-    held = Batch.concatenate([shard.holdout, shard.train.select(surplus)])
-    gaps = None if gaps is None else gaps[kept]
-    if shard.train_indices is not None and shard.holdout_indices is not None:
-        held_indices = np.concatenate([shard.holdout_indices, shard.train_indices[surplus]])
-        shard = replace(shard, train_indices=shard.train_indices[kept], holdout_indices=held_indices)
-    return replace(shard, train=shard.train.select(kept), holdout=held, gaps=gaps, holdout_gaps=held_gaps)
-
-
-def _shard(
-    dataset: Dataset, rows: Rows, fraction: float, holdout_gaps: bool, rng: np.random.Generator, player: object
-) -> Shard:
-    gaps, held_gaps = dataset.gaps, None
-    try:
-        if dataset.held_out is None:
-            train, held = holdout(rows, fraction, rng, dataset.strata)
-        else:
-            train, held = rows[~dataset.held_out[rows]], rows[dataset.held_out[rows]]
-    except SplitError as error:
-        raise SplitError(f"player {player}: {error}") from error
-    if gaps is not None and holdout_gaps:
-        gaps, held_gaps = gaps[train], gaps[held]
-    elif gaps is not None:
-        lacking = gaps[held].any(axis=1)
-        train, held = np.sort(np.concatenate([train, held[lacking]])), held[~lacking]
-        gaps = gaps[train]
-    owner = None if dataset.owners is None else str(player)
-    return Shard(
-        dataset.batch.select(train),
-        dataset.batch.select(held),
-        gaps,
-        owner,
-        dataset.columns,
-        held_gaps,
-        rows,
-        train_indices=train,
-        holdout_indices=held,
-    )
-
-
-def holdout(
-    indices: ArrayLike, fraction: float, rng: np.random.Generator, labels: ArrayLike | None = None
-) -> tuple[Rows, Rows]:
-    """Splits one player's rows into training rows and held-out rows.
-
-    Of m rows, round(`fraction` · m) are held out. At least one row is held out if `fraction` > 0 and m > 1. With labels
-    the split is stratified, and each class keeps at least one training row.
-
-    Arguments:
-        indices: the indices of the player's rows, `[m]`.
-        fraction: the fraction to hold out, in [0, 1).
-        rng: the generator that selects the rows.
-        labels: the class of every row of the data set, `[n]`. This array is indexed by `indices`.
-
-    Returns:
-        The indices of the training rows and of the held-out rows.
-
-    Raises:
-        SplitError: `fraction` is outside [0, 1), or no training row is left.
-
-    >>> holdout([3, 5, 8, 9], 0.5, np.random.default_rng(0), labels=[0, 0, 0, 0, 0, 0, 1, 1, 1, 1])
-    (array([5, 9]), array([3, 8]))
-    """
-    if not 0 <= fraction < 1:
-        raise SplitError(f"the fraction to hold out is {fraction!r}, expected at least 0 and less than 1")
-    rows = np.asarray(indices, dtype=np.int64)
-    size = max(round(fraction * len(rows)), int(fraction > 0 and len(rows) > 1))
-    if size >= len(rows):
-        raise SplitError(f"holding out {fraction} of {len(rows)} rows leaves none to learn from; hold out less")
-    rows = rng.permutation(rows)
-    strata = np.zeros(len(rows), dtype=np.int64) if labels is None else np.asarray(labels)[rows]
-    _, stratum, counts = np.unique(strata, return_inverse=True, return_counts=True)
-    ties = rng.permutation(len(counts))
-    quota = np.minimum(_largest_remainders(size * counts / len(rows), size, ties), counts - 1)
-    held = np.zeros(len(rows), dtype=bool)
-    for k, few in enumerate(quota):
-        held[np.flatnonzero(stratum == k)[:few]] = True
-    return np.sort(rows[~held]), np.sort(rows[held])
-
-
-# --- tables that name the owner of each row ---------------------------------------------------------------------------
-
-
-def split_by_owner(
-    dataset: Dataset,
-    players: Sequence[str],
-    rng: np.random.Generator,
-    *,
-    holdout_fraction: float = 0.2,
-    holdout_gaps: bool = False,
-) -> list[Shard]:
-    """Gives each player its rows according to `Dataset.owners`, and holds out rows as `split_dataset` does.
-
-    Raises:
-        SplitError: the names of players and owners cannot be matched; see `owners_of`.
-    """
-    owners = owners_of(dataset, players)
-    return [
-        _shard(dataset, np.flatnonzero(dataset.owners == owner), holdout_fraction, holdout_gaps, rng, owner)
-        for owner in owners
-    ]
-
-
-def owners_of(dataset: Dataset, players: Sequence[str]) -> list[str]:
-    """Matches each player to an owner of rows in `Dataset.owners`, and returns the owners in the players' order.
-
-    Players and owners are matched by name. The comparison ignores case, surrounding spaces and Unicode normalisation.
-    If no name matches at all, the owners are assigned to the players in natural sort order (clinic 9 before clinic 10).
-
-    Raises:
-        SplitError: only some players match an owner, several players match the same owner, or no name matches and the
-            numbers of players and owners differ.
-
-    >>> data = Dataset.of({"site": ["OSLO", "Rome", "Rome"], "level": [1.5, 2.5, 3.5]}, player="site")
-    >>> owners_of(data, ["Rome", "Oslo"]), owners_of(data, ["0", "1"])
-    (['Rome', 'OSLO'], ['OSLO', 'Rome'])
-    """
-    assert dataset.owners is not None  # checked by the caller
-    owners = list(dict.fromkeys(dataset.owners.tolist()))
-    alike = {key_of(owner): owner for owner in owners}
-    matches = [player if player in owners else alike.get(key_of(player)) for player in players]
-    if not any(matches):
-        if len(owners) != len(players):
-            raise SplitError(
-                f"data set {dataset.name!r} has rows of {len(owners)} players ({name_some(owners)}), and the graph has "
-                f"{len(players)} ({name_some(players)}); give the graph the same names, or as many players, as with "
-                f"topology.arguments.n={len(owners)}"
-            )
-        return sorted(owners, key=natural_key)
-    lacking = [player for player, owner in zip(players, matches, strict=True) if owner is None]
-    if lacking:
-        others = [owner for owner in owners if owner not in matches]
-        hint = f" and its rows of {name_some(others)} belong to no player;" if others else ""
-        raise SplitError(
-            f"data set {dataset.name!r} has no rows of {name_some(lacking)},{hint} spell the names alike in graph and "
-            "table, or leave out players without rows"
-        )
-    twice = [owner for owner, count in Counter(matches).items() if count > 1]
-    if twice:
-        raise SplitError(f"several players are called {name_some(twice)}, ignoring letter case; rename them")
-    return [str(owner) for owner in matches]
-
-
-def owner_notes(dataset: Dataset, players: Sequence[str]) -> list[str]:
-    """Returns notes that tell the user how a table's owners were matched to the players.
-
-    One note reports owners that were assigned to players with other names. Another reports rows that belong to no
-    player.
-    """
-    if dataset.owners is None:
-        return []
-    counts, owners = Counter(dataset.owners.tolist()), owners_of(dataset, players)
-    notes = []
-    if not any(key_of(player) == key_of(owner) for player, owner in zip(players, owners, strict=True)):
-        notes.append(_assignment_note(dataset.name, dict(zip(players, owners, strict=True))))
-    others = sorted(set(counts) - set(owners), key=natural_key)
-    if others:
-        rows = sum(counts[owner] for owner in others)
-        notes.append(f"{rows:,} rows of {name_some(others)} are left out, as no player has that name")
-    return notes
-
-
-def _assignment_note(source: str, owners: Mapping[str, str]) -> str:
-    """States the owner of each player. Numbers from 0, as in a generated graph, are not names that failed to match."""
-    pairs = name_some([f"{owner} plays as {player}" for player, owner in owners.items()])
-    if set(owners) == set(map(str, range(len(owners)))):
-        return f"the sites in {source} get the graph's player numbers in order: {pairs}"
-    return f"the players' names do not occur in {source}, so owners are assigned in order: {pairs}"
-
-
-def natural_key(name: str) -> list[tuple[int, int, str]]:
-    """Returns a key for natural sorting, in which clinic 9 comes before clinic 10."""
-    return [(0, int(part), "") if part.isdecimal() else (1, 0, part) for part in re.split(r"(\d+)", name) if part]
-
-
-# --- the kinds of splits ----------------------------------------------------------------------------------------------
 
 
 def split_by_label(
@@ -510,7 +195,7 @@ def split_quantity(
         if not isinstance(exponent, int | float) or not 0 <= exponent < math.inf:
             raise SplitError(f"exponent is {exponent!r}, expected a finite number, at least 0")
         shares = np.arange(1.0, players + 1) ** -exponent
-        sizes = _largest_remainders(n * shares / shares.sum(), n, np.arange(players))
+        sizes = largest_remainders(n * shares / shares.sum(), n, np.arange(players))
         if sizes.min() < minimum:
             raise _too_few(sizes, minimum, "lower exponent")
     elif concentration is not None and exponent is None:
@@ -698,7 +383,7 @@ def split_whole(n: int, players: int, rng: np.random.Generator) -> list[Rows]:
     return [np.arange(n) for _ in range(players)]
 
 
-_SPLITS: Mapping[str, Callable[..., list[Rows]]] = {
+SPLITS: Mapping[str, Callable[..., list[Rows]]] = {
     "label": split_by_label,
     "dirichlet": split_dirichlet,
     "quantity": split_quantity,
@@ -725,6 +410,11 @@ def class_counts(labels: ArrayLike, parts: Sequence[Rows], classes: int | None =
     labels = _check_labels(labels)
     number = int(labels.max()) + 1 if classes is None else classes
     return np.stack([np.bincount(labels[rows], minlength=number) for rows in parts])
+
+
+def natural_key(name: str) -> list[tuple[int, int, str]]:
+    """Returns a key for natural sorting, in which clinic 9 comes before clinic 10."""
+    return [(0, int(part), "") if part.isdecimal() else (1, 0, part) for part in re.split(r"(\d+)", name) if part]
 
 
 def _random_assignment(
@@ -807,7 +497,7 @@ def _capped_counts(
         below = np.flatnonzero(counts.sum(axis=0) * players < totals.sum())
         # Renormalising some components of a Dirichlet vector gives a Dirichlet vector, so only these are drawn.
         shares = rng.dirichlet(np.full(len(below), concentration))
-        row[below] = _largest_remainders(total * shares, int(total), below)
+        row[below] = largest_remainders(total * shares, int(total), below)
     return counts
 
 
@@ -817,7 +507,7 @@ def _too_few(sizes: NDArray[np.int64], minimum: int, remedy: str) -> SplitError:
     return SplitError(f"players {name_some(short)} get {what}; {remedy}, or take fewer players")
 
 
-def _largest_remainders(exact: NDArray[np.float64], total: int, ties: NDArray[np.int64]) -> NDArray[np.int64]:
+def largest_remainders(exact: NDArray[np.float64], total: int, ties: NDArray[np.int64]) -> NDArray[np.int64]:
     """Rounds the numbers `exact` to integers that sum to `total`, using the largest remainder method.
 
     Among entries with equal remainders, those with lower values in `ties` are rounded up first.

@@ -12,6 +12,7 @@ from ...space import Space, Variable
 from ..dataset import Dataset, values_of
 from ..errors import DatasetCorrupt, DatasetOptionError, abridged, numbered
 from ..origin import Origin
+from ..spec import DataSpec
 from ..values import Values, batch_with_gaps
 from .columns.columns import Column, alike
 from .schemas.declared_rules import recoded_rules
@@ -23,6 +24,13 @@ _INTEGER = "integer"
 def class_names(columns: Sequence[Column], label: Variable) -> tuple[str, ...] | int:
     """Returns the names of the classes of a label, or their number if they have no names."""
     return next((c.words for c in columns if c.variable == label.name and c.words), label.categories or 0)
+
+
+def classes_in(dataset: Dataset) -> set[int]:
+    """Returns the labels that occur in a data set."""
+    if dataset.labels is None:
+        return set()
+    return set(np.unique(dataset.labels[dataset.classed]).tolist())
 
 
 def common_classes(found: Mapping[str, tuple[str, ...] | int]) -> tuple[str, ...] | int:
@@ -155,6 +163,35 @@ def without_class(dataset: Dataset, name: str) -> Dataset:
     gaps = np.stack([part.missing for part in values_of(dataset)], axis=1)
     gaps[dataset.batch[label] == names.index(name), dataset.batch.space.names.index(label)] = True
     return with_classes(replace(dataset, gaps=gaps), label, [other for other in names if other != name])
+
+
+def without_placeholder(dataset: Dataset, placeholder: str, spec: DataSpec) -> Dataset:
+    """Returns a data set in which the rows of the class `placeholder` have no label.
+
+    If all rows are of this class, the label is removed, unless the specification is blind and declares its classes.
+    """
+    classes = spec.classes
+    label = dataset.label
+    if label is not None and placeholder.isdecimal() and spec.preprocessing.label_values:
+        dataset = _without_number(dataset, label, int(placeholder))
+    if label is None or not classes or not spec.preprocessing.blind:
+        return without_class(dataset, placeholder)
+    if class_names(dataset.columns, dataset.batch.space[label]) == (placeholder,):
+        names = map(str, range(classes)) if isinstance(classes, int) else classes
+        dataset = with_classes(dataset, label, [*names, placeholder])
+    return without_class(dataset, placeholder)
+
+
+def _without_number(dataset: Dataset, label: str, number: int) -> Dataset:
+    """Marks the label `number` as missing, if the classes have no names."""
+    if not isinstance(class_names(dataset.columns, dataset.batch.space[label]), int):
+        return dataset
+    parts = {part.variable.name: part for part in values_of(dataset)}
+    variable, values, missing = parts[label]
+    missing = missing | (values == number)
+    parts[label] = Values(variable, np.where(missing, 0, values), missing)
+    batch, gaps = batch_with_gaps(list(parts.values()))
+    return replace(dataset, batch=batch, gaps=gaps)
 
 
 def renamed(dataset: Dataset, old: str, new: str) -> Dataset:

@@ -24,6 +24,17 @@ def with_same_words(datasets: Sequence[Dataset]) -> list[Dataset]:
     return [_with_words(dataset, {name: sorted(union) for name, union in words.items()}) for dataset in datasets]
 
 
+def with_known_words(tests: Dataset, private: Dataset) -> Dataset:
+    """Recodes each variable of test rows whose category labels all occur in `private`."""
+    known = {str(column.variable): column.words for column in private.columns if column.words}
+    words = {}
+    for column in tests.columns:
+        name = str(column.variable)
+        is_known = name in known and set(column.words) <= set(known[name])
+        words[name] = known[name] if is_known else column.words
+    return _with_words(tests, words)
+
+
 def with_same_kinds(datasets: Sequence[Dataset]) -> list[Dataset]:
     """Widens the variables of several data sets, so that a variable does not depend on which values a file lacks.
 

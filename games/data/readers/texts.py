@@ -10,6 +10,7 @@ from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -27,6 +28,7 @@ from ..preprocessing.columns.columns import Table, words_of
 from ..reading_rules import ALL_DATA_RULES, DataRule, DataRules, check_rules
 from .folder_parts import warn_of_parts
 from .media.images import check_media, media_type, name_files
+from .parsed_files import parsed
 from .strings import array_of_cells
 from .tables.cells import TABLE_SUFFIXES, read_cells
 
@@ -116,7 +118,7 @@ def load_texts(
     check_rules(rules)
     if by == "length" and long == "cut":
         raise DatasetOptionError("long is cut, but by is length, which splits texts wherever a row is full; drop one")
-    table = _from_hugging_face(hub, stored=False) if hub is not None else _read_path(Path(str(file)), encoding, rules)
+    table = _table_of(file, hub, encoding, rules)
     frame, column = table.frame, table.find(column)
     if label is None and "folder" in frame and frame["folder"].nunique() > 1:
         label = "folder"
@@ -133,6 +135,19 @@ def load_texts(
     texts = [_normalised(text) for text in frame[column][whole].astype(str)]
     dataset = _text_dataset(table.name, texts, kinds, owners, by=by, length=length, long=long)
     return replace(dataset, notes=(*dataset.notes, *notes))
+
+
+def text_columns(arguments: Mapping[str, Any]) -> list[str]:
+    """Returns the columns among which the options of `load_texts` may choose, given its arguments."""
+    table = _table_of(arguments.get("file"), arguments.get("hub"), arguments.get("encoding"), arguments["rules"])
+    return list(table.frame.columns)
+
+
+def _table_of(file: str | Path | None, hub: str | None, encoding: str | None, rules: DataRules) -> Table:
+    key = ("texts", str(file), hub, encoding, frozenset(rules))
+    if hub is not None:
+        return parsed(key, partial(_from_hugging_face, hub, stored=False))
+    return parsed(key, partial(_read_path, Path(str(file)), encoding, rules))
 
 
 def read_text(file: Path) -> str:

@@ -84,3 +84,6 @@ DATA_SETS: Mapping[str, Callable[..., Dataset]] = {
     "zipf": load_zipf,
 }
 """The loader of each built-in data set, by name."""
+
+DECLARABLE = ("adult", "breast-cancer", "census", "mfeat")
+"""The built-in data sets whose loaders have the option `declared`. The others have only one form."""

@@ -1,5 +1,6 @@
 """The terminal tables that show how data was interpreted."""
 
+import json
 from collections.abc import Iterator
 
 from rich.table import Table
@@ -37,3 +38,5 @@ def data_parts(data: DataView) -> Iterator[Table | str]:
         yield rows_line(data.rows)
     if data.spare:
         yield f"{data.spare:,} rows are kept for tests, or belong to no player"
+    if data.preparation:
+        yield f"preparation: {', '.join(f'{name}={json.dumps(value)}' for name, value in data.preparation.items())}"

@@ -15,30 +15,30 @@ from ....agents.models.protocol import predicted_classes
 from ....games import Dataset, Space, Variable
 from ....games.data.coding import Scale
 from ....games.data.errors import warn_misread
+from ....games.data.new_rows import NewRows, Rows
 from ....games.data.preprocessing.classes import class_names
 from ....games.data.preprocessing.columns.columns import Column
 from ....games.data.preprocessing.encoders.encoder import Encoder, EncoderError, load_encoder
-from ....games.data.values import batch_with_gaps
-from ....topology import require_name
-from ....topology.graph import first_names
-from ...experiments.experiment import Experiment
-from ...experiments.files.encoder_record import without_recorded_options
-from ...experiments.sections.data.encoders import encoders_of
-from ...experiments.sections.data.imputation import (
+from ....games.data.preprocessing.imputation import (
     ROW_MEAN,
     Medians,
     cells_to_impute,
     imputation_notes,
-    uses_medians,
     with_row_means,
 )
-from ...experiments.sections.data.loading import entries_of
-from ...experiments.sections.data.sources import options_of
+from ....games.data.preprocessing.preprocessor import Preprocessor
+from ....games.data.readers.options import encoders_of
+from ....games.data.spec import Preprocessing
+from ....games.data.values import batch_with_gaps
+from ....topology import require_name
+from ....topology.graph import first_names
+from ...experiments.files.encoder_record import without_recorded_options
+from ...experiments.sections.data.preprocessors import template_of, unfitted_preprocessors
 from ...experiments.sections.model.personal import personal_sections
 from ...storage.stored import Stored
 from ..run import Run
-from .new_rows import NewRows, Rows
 from .personal import load_personal
+from .preprocessors import read_preprocessors
 from .stored_models import StoredPlayer, stored_players
 
 _LOG = logging.getLogger(__name__)
@@ -83,7 +83,8 @@ def classify(
     """
     paths = _paths_of(files)
     needs = ("model.", "data.encoders.", "data.players.*.encoders.")
-    plan, players, columns, _ = stored_players(Run.existing(run), needs)
+    directory = Run.existing(run)
+    plan, players, columns, _ = stored_players(directory, needs)
     names = [one.name for one in players]
     chosen = _find_player(players, str(player))
     personal = chosen.name in personal_sections(plan, names)
@@ -93,12 +94,14 @@ def classify(
     label = _predicted_variable(model, chosen.label, player)
 
     inputs = _input_space(chosen, model.space)
-    entries = [own or {} for _, own in entries_of("data.players", plan.data.players, names)]
-    own = entries[chosen.position]
+    preprocessors = read_preprocessors(directory.folder, plan, names) or unfitted_preprocessors(plan, names)
+    own = next(one for one in preprocessors if chosen.position in one.source.players)
     identities = _encoder_identities(players, inputs)
-    encoders = _encoders(plan, [own, *entries], identities)
-    impute = partial(_imputed, plan, chosen, identities)
-    reader = NewRows(inputs, columns, encoders, options_of(plan, own), variable, own.get("variable"), impute)
+    encoders = _encoders([own, *preprocessors], identities)
+    # The model may also take variables that only other players have.
+    template = replace(template_of(inputs, None, columns, identities), coding=own.template.coding)
+    impute = partial(_imputed, own.spec.preprocessing, chosen, identities)
+    reader = NewRows(replace(own, template=template), encoders, variable, impute)
     groups = reader.read(paths)
     _warn_of_scales(chosen, groups, encoders)
 
@@ -145,14 +148,12 @@ def _encoder_identities(players: Sequence[StoredPlayer], inputs: Space) -> dict[
     return {name: identity for one in players for name, identity in one.encoders.items() if name in inputs}
 
 
-def _encoders(
-    plan: Experiment, entries: Sequence[Mapping[str, Any]], identities: Mapping[str, str]
-) -> dict[str, Encoder]:
+def _encoders(preprocessors: Sequence[Preprocessor], identities: Mapping[str, str]) -> dict[str, Encoder]:
     """Loads the encoders that the run used, and checks that they are still the same."""
     encoders = {}
     for name, identity in identities.items():
-        own = next((entry for entry in entries if name in entry.get("encoders", {})), {})
-        encoder = encoders[name] = encoders_of(plan, own).get(name) or load_encoder("log-mel")
+        own = next((one for one in preprocessors if name in one.source.encoders), preprocessors[0])
+        encoder = encoders[name] = encoders_of(own.source, own.spec).get(name) or load_encoder("log-mel")
         if without_recorded_options(encoder.identity) != without_recorded_options(identity):
             raise EncoderError(
                 f"the run encoded {name} with {identity}, but that is now {encoder.identity}; restore it"
@@ -160,17 +161,17 @@ def _encoders(
     return encoders
 
 
-def _imputed(plan: Experiment, player: StoredPlayer, encoders: Mapping[str, str], rows: Dataset) -> Dataset:
+def _imputed(how: Preprocessing, player: StoredPlayer, encoders: Mapping[str, str], rows: Dataset) -> Dataset:
     """Imputes the missing cells of new rows. Generated rows stand in for the private rows, which are not stored."""
-    rows = with_row_means(plan, rows)
+    rows = with_row_means(rows, how)
     as_encoded = replace(rows, encoders=encoders)
-    masks = cells_to_impute(plan, as_encoded)
+    masks = cells_to_impute(as_encoded, how)
     method = ROW_MEAN
-    if masks and uses_medians(plan) and player.state is not None:
+    if masks and how.imputation == "median" and player.state is not None:
         generated = player.model().generate(_MEDIAN_ROWS, np.random.default_rng(0))
         rows = replace(rows, batch=Medians.of(Dataset("generated rows", generated)).fill(rows.batch, masks))
         method = f"the median of their column in rows that player {player.title} generates"
-    for note in imputation_notes(plan, as_encoded, method):
+    for note in imputation_notes(as_encoded, how, method):
         _LOG.warning(note)
     return rows
 

@@ -1,6 +1,5 @@
 """Storing the final models of a run, and restoring them without the private rows."""
 
-import json
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import asdict, dataclass
 from functools import partial
@@ -15,7 +14,6 @@ from ....agents.garbage import allocating_in_bulk
 from ....games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space, Variable, family_for
 from ....games.data.preprocessing.columns.columns import Column
 from ....games.data.preprocessing.columns.gap_variables import without_gaps
-from ....topology._support.json_text import load_json
 from ..._compat.upgrade import upgraded_checkpoint
 from ...engines.observation import Observation
 from ...evaluation.quality.examiner import table_columns
@@ -26,16 +24,14 @@ from ...experiments.files.loading import load_stored
 from ...experiments.players import model_factories
 from ...experiments.sections.model.devices import on_present_devices
 from ...experiments.sections.player_names import by_player
-from ...storage.atomic import write_whole
 from ...storage.checkpoints import CheckpointStore, stores_in
 from ...storage.paths import RunPath
 from ..records import MOST_PLAYERS
-from ..run import Run, RunDirectoryError
+from ..run import Run
 from .conditions import rows_given
+from .preprocessors import read_columns, read_preprocessors
 from .synthetic import GenerationError
 from .within_rules import rows_within_rules
-
-_COLUMNS = "columns.json"
 
 _MODELS = "models"
 
@@ -44,16 +40,6 @@ _GENERATE = 1041
 
 _AT_ONCE = 10_000
 """The number of rows that a model generates in one call."""
-
-
-def keep_columns(run: RunPath, game: Game | FleetGame) -> None:
-    """Writes the column descriptions of a user's table to `columns.json`. No rows are written.
-
-    Nothing is written if the data do not come from such a table.
-    """
-    if columns := table_columns(game):
-        text = json.dumps([column.as_json() for column in columns], ensure_ascii=False, indent=2)
-        write_whole(run / _COLUMNS, f"{text}\n".encode())
 
 
 @allocating_in_bulk()
@@ -185,8 +171,7 @@ def _model_state(player_state: Mapping[str, Any] | None) -> Any:
 def _from_models(run: Run, plan: Experiment, tree: Mapping[str, Any]) -> tuple[list[StoredPlayer], tuple[Column, ...]]:
     """Restores the players and the table columns of a run from its stored models.
 
-    `tree` is the data that `keep_models` wrote. The columns are read from `columns.json`, and are empty if the run has
-    no such file.
+    `tree` is the data that `keep_models` wrote.
     """
     spaces = [[Variable(**{**v, "shape": tuple(v["shape"])}) for v in space] for space in tree["spaces"]]
     names, players = [entry["name"] for entry in tree["players"]], []
@@ -196,11 +181,7 @@ def _from_models(run: Run, plan: Experiment, tree: Mapping[str, Any]) -> tuple[l
         new_model = partial(_new_model, plan, names, k, space, entry)
         described = entry["state"], entry["label"], entry.get("encoders", {})  # released versions had no encoders
         players.append(StoredPlayer(k, entry["name"], entry["owner"], space, new_model, *described, latents))
-    file = run.folder / _COLUMNS
-    try:
-        return players, tuple(map(Column.from_json, load_json(file, list) if file.is_file() else []))
-    except (ValueError, LookupError, TypeError) as error:
-        raise RunDirectoryError(f"{file} is damaged ({error}); restore it, or play the run again") from None
+    return players, read_columns(run.folder, read_preprocessors(run.folder, plan, names))
 
 
 def _latents(plan: Experiment, names: list[str], k: int) -> frozenset[str]:

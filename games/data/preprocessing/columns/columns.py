@@ -236,6 +236,7 @@ class Table:
             `stored_types`.
         index: the columns that contain the index of a pandas frame.
         source_dtypes: the `Column.source_dtype` of each column by name, if it is known.
+        sheet: the name of the sheet, if the file is a workbook.
     """
 
     name: str
@@ -247,6 +248,7 @@ class Table:
     types: Mapping[str, str] = field(default_factory=dict)
     index: frozenset[str] = frozenset()
     source_dtypes: Mapping[str, str] = field(default_factory=dict)
+    sheet: str | None = None
 
     def find(self, name: str) -> str:
         """Returns the column that matches a name, ignoring case, surrounding spaces and Unicode normalisation."""

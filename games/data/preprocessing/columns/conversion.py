@@ -28,6 +28,7 @@ class Conversion:
         variables: the data of each variable. `read_columns` fills this list.
         columns: the metadata of every column of the table, by name.
         owners: the name of each row's owner, or None if the table has no player column.
+        conventions: the decimal separator and the order of day and month, as `read_columns` finds them.
     """
 
     def __init__(self, table: Table, selection: Selection, rules: DataRules) -> None:
@@ -37,6 +38,7 @@ class Conversion:
             for name in map(str, table.frame.columns)
         }
         self.owners: NDArray[np.str_] | None = None
+        self.conventions = Conventions()
         self._table = table
         self._selection = selection
         self._rules = rules
@@ -62,14 +64,14 @@ class Conversion:
             for name, cells in self._cells.items()
             if name not in declared and name not in omitted
         }
-        conventions = conventions_of(readers.values(), day_first)
+        self.conventions = conventions_of(readers.values(), day_first)
         for name in self._cells:
             if name in declared:
                 self._add_declared(name, decimal)
             elif name in omitted:
                 self._add(omitted[name], None)
             else:
-                self._add_inferred(name, readers[name], conventions)
+                self._add_inferred(name, readers[name], self.conventions)
         if not self.variables:
             why = "; ".join(self._column_notes) or "it has only the player column"
             raise DatasetCorrupt(f"{self._table.name} has no column to learn from: {why}")

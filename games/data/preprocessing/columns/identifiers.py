@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ...reading_rules import DataRule, DataRules
+from ...reading_rules import ALL_DATA_RULES, DataRule, DataRules
 from .columns import Words, words_of
 
 MOST_CATEGORIES = 1000
@@ -172,6 +172,17 @@ def why_texts_identify(name: str, words: Words, rules: DataRules) -> str:
     ):  # a school subject, not a study participant
         return ""
     return _why_name_identifies(name, filled, different, rules)
+
+
+def names_individuals(name: str, words: Words) -> bool:
+    """Returns whether a column identifies people or other individuals, and is not merely a text with many values."""
+    filled = int((words.rows >= 0).sum())
+    if _why_name_identifies(name, filled, len(words.words), ALL_DATA_RULES):
+        return True
+    if len(words.words) <= _FEW or _ABOUT_THINGS.search(_in_words(name)):
+        return False
+    are_hashes = words.decimals is None and _nearly_all([_HASH.fullmatch(word) for word in words.words])
+    return are_hashes or _are_serial(words.words) or _nearly_all([_CONTACT.fullmatch(word) for word in words.words])
 
 
 def _why_name_identifies(name: str, filled: int, different: int, rules: DataRules) -> str:

@@ -1,7 +1,7 @@
 """Reads further rows of a table, such as test rows, with the kinds, categories and scales that it already has."""
 
+from collections.abc import Mapping
 from dataclasses import replace
-from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -10,29 +10,29 @@ from numpy.typing import NDArray
 from ....space import Variable
 from ...dataset import Dataset
 from ...errors import DatasetCorrupt, abridged, warn_misread
-from ...readers.tables.cells import read_cells
 from ...readers.tables.table import reading_options
 from ...values import Values, batch_with_gaps
 from ..schemas.grid import EMPTY, PRESENT
+from ..schemas.schema import DeclaredColumn
 from .columns import Column, Conventions, NumberReader, Table, clean, conventions_of, is_gap, key_of, number_in, word_of
 from .dates import DAY_OR_MONTH_FIRST, compact_dates
 
 
-def load_table_like(known: Dataset, file: str | Path, label: str | None = None, **options: Any) -> Dataset:
-    """Loads a table with the variables of the table `known`. Its other columns are skipped.
-
-    A cell that its variable cannot hold, such as a new category, becomes a missing value, with a warning.
+def table_like(known: Dataset, table: Table, options: Mapping[str, Any], *, strict: bool = False) -> Dataset:
+    """Converts a table to the variables of the table `known`. Its other columns are skipped.
 
     Arguments:
-        label: the file's name for the label of `known`.
-        file, options: see `load_table`.
+        options: those of `load_table`. The option `label` is the table's name for the label of `known`.
+        strict: whether a cell that its variable cannot hold, such as a new category, is an error. Otherwise it
+            becomes a missing value, with a warning. A schema replaces such cells in both cases, but with `strict`
+            it does not fill empty cells.
 
     Raises:
-        UnknownNameError: the file lacks a column.
-        DatasetCorrupt: the file has another class or another unit, or texts in place of numbers.
+        UnknownNameError: the table lacks a column.
+        DatasetCorrupt: the table has another class or another unit, or texts in place of numbers.
     """
     how = reading_options(options)
-    table = read_cells(file, **{key: options.get(key) for key in ("header", "encoding", "sheet")}, **how)
+    label = options.get("label")
     columns = [column for column in known.columns if column.variable is not None]
     names = {column.name: column.name for column in columns}
     if known.label is not None and label is not None:
@@ -42,6 +42,7 @@ def load_table_like(known: Dataset, file: str | Path, label: str | None = None, 
         for name, own in names.items()
     }
     conventions = conventions_of(readers.values(), options.get("day_first"))
+    conventions = replace(conventions, decimal=conventions.decimal or known.coding.decimal)
     declared = {} if how["schema"] is None else {key_of(name): one for name, one in how["schema"].columns.items()}
 
     space = known.batch.space
@@ -50,11 +51,14 @@ def load_table_like(known: Dataset, file: str | Path, label: str | None = None, 
         reader = readers[column.name]
         if key_of(column.name) in declared:
             values, missing, _ = declared[key_of(column.name)].encode(reader.column, how["decimal"], how["rules"])
+            if strict:
+                missing = missing | reader.column.isna().to_numpy()
+                _warn_of_changes(table, declared[key_of(column.name)], reader.column, how)
         elif column.words:
-            values = _codes(table, column, reader.column, is_label=column.name == known.label)
+            values = _codes(table, column, reader.column, is_label=column.name == known.label, strict=strict)
             missing = values < 0
         else:
-            values = _scaled(table, column, _numbers(table, column, reader, conventions))
+            values = _scaled(table, column, _numbers(table, column, reader, conventions), strict=strict)
             missing = np.isnan(values)
         variable = space[column.name]
         parts[column.name] = Values(variable, np.where(missing, 0, values).astype(variable.dtype), missing)
@@ -64,7 +68,12 @@ def load_table_like(known: Dataset, file: str | Path, label: str | None = None, 
     return Dataset(table.name, batch, known.label, gaps, notes=table.notes, columns=known.columns)
 
 
-def _codes(table: Table, column: Column, cells: Any, *, is_label: bool) -> NDArray[Any]:
+def _warn_of_changes(table: Table, declared: DeclaredColumn, cells: Any, how: Mapping[str, Any]) -> None:
+    if change := declared.encode(cells.dropna(), how["decimal"], how["rules"])[2]:
+        warn_misread(f"{table.name} differs from the schema in the {change}")
+
+
+def _codes(table: Table, column: Column, cells: Any, *, is_label: bool, strict: bool) -> NDArray[Any]:
     """Returns the category of each cell, or -1 if it has none."""
     texts = _texts(cells)
     numbering = {word: k for k, word in enumerate(column.words)}
@@ -76,6 +85,8 @@ def _codes(table: Table, column: Column, cells: Any, *, is_label: bool) -> NDArr
         problem = f"{table.name} has {column.name} {abridged(unknown, 6)}, expected one of {abridged(column.words, 12)}"
         if is_label:
             raise DatasetCorrupt(f"{problem}; spell the classes alike, or list all of them in data.classes")
+        if strict:
+            raise DatasetCorrupt(f"{problem}; spell the categories alike, or leave these cells empty")
         warn_misread(f"{problem}; these cells are read as missing values")
     return np.array([numbering.get(text, -1) for text in texts])
 
@@ -102,12 +113,14 @@ def _numbers(table: Table, column: Column, reader: NumberReader, conventions: Co
     return days
 
 
-def _scaled(table: Table, column: Column, numbers: NDArray[np.float64]) -> NDArray[Any]:
+def _scaled(table: Table, column: Column, numbers: NDArray[np.float64], *, strict: bool) -> NDArray[Any]:
     """Converts numbers to the values of a column's variable. Those outside its range become NaN."""
-    values = numbers
+    values = numbers if column.most is None else np.clip(numbers, column.least, column.most)
+    if strict and column.kind == "count":
+        values = values.round()
     if column.offset is not None:
         with np.errstate(divide="ignore", invalid="ignore"):
-            values = np.log(numbers + column.offset)
+            values = np.log(values + column.offset)
     values = (values - column.mean) / column.deviation
     valid = np.isfinite(values)
     if column.kind == "binary":
@@ -115,10 +128,10 @@ def _scaled(table: Table, column: Column, numbers: NDArray[np.float64]) -> NDArr
     if column.kind == "count":
         valid &= (values >= 0) & (values == values.round())
     if count := np.count_nonzero(~valid & ~np.isnan(numbers)):
-        warn_misread(
-            f"{count:,} cells of {column.name} in {table.name} do not fit the column's kind, and are read as missing "
-            "values; set its kind to real in the option kinds"
-        )
+        problem = f"{count:,} cells of {column.name} in {table.name} do not fit the column's kind"
+        if strict:
+            raise DatasetCorrupt(f"{problem}; correct them, or leave them empty")
+        warn_misread(f"{problem}, and are read as missing values; set its kind to real in the option kinds")
     return np.where(valid, values, np.nan)
 
 

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +14,7 @@ from .....topology import require_name
 from ...dataset import Dataset
 from ...errors import CONVERT_PICKLE, DatasetCorrupt, DatasetOptionError, refuse_pickle, unreadable
 from ...reading_rules import ALL_DATA_RULES, DataRule, DataRules, check_rules
+from ..parsed_files import parsed
 from .conversion import dataset_of_arrays
 
 _PARTS = {"train": "train", "test": "test", **dict.fromkeys(("val", "valid", "validation"), "validation")}
@@ -173,6 +175,17 @@ def _type_of(array: NDArray[Any]) -> str:
 
 def read_archive(path: Path) -> dict[str, NDArray[Any]]:
     """Returns the arrays of a non-empty `.npz` file by name. Nothing in it is unpickled."""
+    return parsed(("archive", path.absolute()), partial(_parsed_archive, path))
+
+
+def array_named(arrays: Mapping[str, NDArray[Any]], name: str) -> NDArray[Any] | None:
+    """Returns the array with a name, or its training part, or None if there is neither."""
+    if name in arrays:
+        return arrays[name]
+    return parts_in(arrays).get("train", {}).get(_split_name(name)[0])
+
+
+def _parsed_archive(path: Path) -> dict[str, NDArray[Any]]:
     refuse_pickle(path)
     try:
         stream = path.open("rb")

@@ -1,16 +1,19 @@
 """Loads a folder of recordings or images, with one subfolder per class or without classes."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Literal
 
 import numpy as np
+from numpy.typing import NDArray
 
 from ....space import Variable
 from ...coding import INTENSITIES, Coding
 from ...dataset import Dataset, label_column
 from ...errors import DatasetCorrupt, DatasetNotFound
 from ...preprocessing.encoders.encoder import Encoder
+from ...spec import FOLDER
 from ...values import Values, batch_with_gaps
 from ..folder_parts import visible_entries, warn_of_parts
 from .images import check_image_options, is_picture, media_type, name_files
@@ -68,9 +71,16 @@ def load_folder(
     batch, gaps = batch_with_gaps(parts)
     label_name = "label" if classes else None
     coding = Coding(scales={variable: INTENSITIES} if medium == "image" and binarize is None else {})
-    return Dataset(
-        where.name, batch, label_name, gaps, None, tuple(notes), tuple(columns), encoders=identities, coding=coding
-    )
+    dataset = Dataset(where.name, batch, label_name, gaps, None, tuple(notes), tuple(columns), encoders=identities)
+    return replace(dataset, coding=coding, row_keys=_inner_folders(where, files))
+
+
+def _inner_folders(root: Path, files: Sequence[Path]) -> dict[str, NDArray[Any]]:
+    """Returns the folder GROUP of each file `CLASS/GROUP/FILE` as a row key, if any file has one."""
+    below_class = [file.relative_to(root).parts[1:-1] for file in files]
+    if not any(below_class):
+        return {}
+    return {FOLDER: np.array([folders[0] if folders else "" for folders in below_class], object)}
 
 
 def files_in(folder: Path, above: tuple[Path, ...] = ()) -> list[Path]:

@@ -9,15 +9,14 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....space import Variable
-from ...coding import INTENSITIES, Coding
+from ...coding import INTENSITIES
 from ...dataset import Dataset, dataset_of, values_of
 from ...errors import DatasetCorrupt, is_whole, require_option
 from ...preprocessing.columns.columns import Table, key_of
 from ...preprocessing.columns.gap_variables import with_units
 from ...preprocessing.encoders.encoder import Encoder
 from ...values import Values, batch_with_gaps
-from ..tables.cells import read_cells
-from ..tables.table import reading_options
+from ..tables.table import OF_FILES, cells_of
 from .images import check_image_options, medium_of_paths
 from .values import Medium, RawValues
 from .variables import converted
@@ -26,8 +25,16 @@ _FILLER = "\x01filler"
 """The name of a constant column that stands in while the ordinary columns are read, as there may be none."""
 
 
-def load_paired_table(
-    file: str | Path,
+def load_paired_table(file: str | Path, label: str | None = None, **options: Any) -> Dataset:
+    """Loads a table whose columns may hold paths or texts; see `load_table` and `dataset_of_paired`."""
+    table = cells_of({"file": file, **options})
+    others = {key: value for key, value in options.items() if key not in OF_FILES}
+    return dataset_of_paired(table, Path(file).parent, label, **others)
+
+
+def dataset_of_paired(
+    table: Table,
+    folder: Path,
     label: str | None = None,
     *,
     encoders: Mapping[str, Encoder | None] | None = None,
@@ -37,7 +44,7 @@ def load_paired_table(
     length: int = 200,
     **options: Any,
 ) -> Dataset:
-    """Loads a table in which a column may hold texts, or the paths of recordings or images relative to the table.
+    """Converts a table in which a column may hold texts, or the paths of recordings or images relative to `folder`.
 
     Paths are recognised by their suffixes. Any other column in `encoders` holds texts. An empty cell is a missing
     value. The remaining columns are read as by `load_table`, but numbers keep their own units unless a schema declares
@@ -51,8 +58,6 @@ def load_paired_table(
     """
     check_image_options(size, binarize, colour)
     require_option("length", length, is_whole(length, 1, 100_000), "a number of bytes from 1 to 100,000")
-    how = {key: options.pop(key) for key in ("header", "encoding", "sheet") if key in options}
-    table = read_cells(file, **how, **reading_options(options))
     options.pop("blind", None)
     spelled = {key_of(name): name for name in (*(encoders or {}), *([label] if label else []))}
     table = table.renamed({name: spelled.get(key_of(name), name) for name in table.frame.columns})
@@ -72,7 +77,7 @@ def load_paired_table(
     parts = [part for part in values_of(dataset) if part.variable.name != _FILLER]
     notes, identities = [note for note in dataset.notes if not note.startswith(_FILLER)], dict[str, str]()
     for name, medium in media.items():
-        raw, missing = column_values(table, name, medium, Path(file).parent)
+        raw, missing = column_values(table, name, medium, folder)
         raw = replace(raw, size=size, binarize=binarize, colour=colour) if medium == "image" else raw
         values, note, own = converted(name, raw, (encoders or {}).get(name), missing, length=length)
         parts.append(values)
@@ -82,7 +87,8 @@ def load_paired_table(
         raise DatasetCorrupt(f"{table.name} has no column to learn from: {'; '.join(notes)}")
     batch, gaps = batch_with_gaps(parts)
     described = tuple(column for column in dataset.columns if column.name != _FILLER)
-    coding = Coding(scales={name: INTENSITIES for name in media if media[name] == "image" and binarize is None})
+    scales = {name: INTENSITIES for name in media if media[name] == "image" and binarize is None}
+    coding = replace(dataset.coding, scales=scales)
     return replace(
         dataset, batch=batch, gaps=gaps, notes=tuple(notes), columns=described, encoders=identities, coding=coding
     )

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -15,6 +16,7 @@ from ...dataset import Dataset, label_column, owner_names
 from ...errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, is_whole, require_option, unreadable
 from ...origin import Origin
 from ...preprocessing.classes import integer_codes, with_integer_names, without_label
+from ..parsed_files import parsed
 from ..strings import array_of_cells
 from .images import check_image_options, decoded_dataset, read_pictures
 
@@ -105,6 +107,10 @@ def has_images(path: Path) -> bool:
 
 def read_parquet_table(path: Path) -> Any:
     """Returns the pyarrow table of a Parquet file that has at least one row."""
+    return parsed(("Parquet", path.absolute()), partial(_parsed_table, path))
+
+
+def _parsed_table(path: Path) -> Any:
     import pyarrow.parquet as pq
 
     try:

@@ -1,6 +1,7 @@
 """Reads tables from workbooks, Parquet files and the files of statistical packages."""
 
 import io
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -29,7 +30,8 @@ def read_workbook(file: TableFile) -> Table:
         raise DatasetOptionError(f"{file.name} has no sheet {file.sheet!r} with cells; it has {', '.join(filled)}")
     if not filled:
         raise DatasetCorrupt(f"{file.name} holds no cell")
-    name = file.sheet or max(filled, key=filled.__getitem__)
+    usual = file.usual_sheet if file.usual_sheet in filled else None
+    name = file.sheet or usual or max(filled, key=filled.__getitem__)
     note = f"{file.name} has several sheets ({', '.join(filled)}), and {name} was read; the option sheet names another"
     grid = sheets[name]
     layout = find_layout(file, [(k + 1, row) for k, row in enumerate(grid.head(SAMPLE_ROWS).to_numpy().tolist())])
@@ -39,7 +41,8 @@ def read_workbook(file: TableFile) -> Table:
     frame = rows.reset_index(drop=True).infer_objects()
     if file.keeps_empty_rows:
         frame, lines = with_empty_rows(frame, lines, layout, range(len(grid)))
-    return finished_table(file, frame, lines, layout, [note] if len(filled) > 1 and file.sheet is None else [])
+    notes = [note] if len(filled) > 1 and file.sheet is None else []
+    return replace(finished_table(file, frame, lines, layout, notes), sheet=name)
 
 
 def read_parquet(file: TableFile) -> Table:

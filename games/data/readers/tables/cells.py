@@ -4,6 +4,7 @@ import gzip
 import os
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +18,7 @@ from ...errors import (
 from ...preprocessing.columns.columns import Table, are_codes, number_in
 from ...preprocessing.columns.stored_types import with_types
 from ...reading_rules import ALL_DATA_RULES, DataRule
+from ..parsed_files import parsed
 from .binary_formats import read_labelled, read_parquet, read_workbook
 from .column_names import require_few_columns
 from .delimited import read_delimited
@@ -46,6 +48,15 @@ def read_cells(file: str | Path, **how: Any) -> Table:
     file may have more columns than models can handle. For `schema`, `decimal` and `rules`, see `TableFile`.
     """
     where = Path(file)
+    options = vars(TableFile(where.name, "", b"", **how)) | {"wide": True}
+    options["rules"] = sorted(options["rules"])
+    table = parsed(("cells", where.absolute(), repr(options)), partial(_parsed_cells, where, how))
+    if not how.get("wide", True):
+        require_few_columns(table.name, table.frame.shape[1])
+    return table
+
+
+def _parsed_cells(where: Path, how: Mapping[str, Any]) -> Table:
     packed = where.suffix.lower() == ".gz"
     suffix = Path(where.stem if packed else where).suffix.lower()
     if suffix not in _READERS:
@@ -68,8 +79,6 @@ def read_cells(file: str | Path, **how: Any) -> Table:
         raise DatasetCorrupt(f"{where} is not a valid table ({type(error).__name__}: {error!s:.200})") from error
     if not len(table.frame):
         raise DatasetCorrupt(f"{where} holds no row below the names of its columns")
-    if not how.get("wide", True):
-        require_few_columns(table.name, table.frame.shape[1])
     if _READERS[suffix] is read_delimited:
         return table
     table = replace(table, codes=_codes(table.frame))

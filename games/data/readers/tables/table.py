@@ -18,6 +18,9 @@ from ...reading_rules import ALL_DATA_RULES
 from ..media.images import medium_of_paths
 from .cells import read_cells
 
+OF_FILES = ("file", "header", "encoding", "sheet")
+"""The arguments of `load_table` that find the cells in a file. The others interpret the cells."""
+
 
 def load_table(
     file: str | Path,
@@ -48,34 +51,44 @@ def load_table(
         DatasetCorrupt: the file does not contain a valid table.
         DatasetOptionError, UnknownNameError: see `dataset_of`.
     """
-    wide = options.get("columns") is not None or bool(options.get("drop"))
-    cells = read_cells(file, header=header, encoding=encoding, sheet=sheet, wide=wide, **reading_options(options))
+    cells = cells_of({"file": file, "header": header, "encoding": encoding, "sheet": sheet, **options})
+    return dataset_of_cells(cells, label, **options)
+
+
+def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
+    """Loads several files as parts of one table, given the arguments of `load_table` for each."""
+    return datasets_of_cells([cells_of(one) for one in files], files)
+
+
+def cells_of(arguments: Mapping[str, Any]) -> Table:
+    """Reads the raw cells of a file, given the arguments of `load_table`."""
+    wide = arguments.get("columns") is not None or bool(arguments.get("drop"))
+    how = {key: arguments[key] for key in OF_FILES if key in arguments}
+    return read_cells(**how, wide=wide, **reading_options(arguments))
+
+
+def dataset_of_cells(cells: Table, label: str | None = None, **options: Any) -> Dataset:
+    """Converts the result of `cells_of`; see `dataset_of` for the options."""
     options.pop("blind", None)
     dataset = dataset_of(cells, label, **options)
     _warn_of_paths(cells, dataset)
     return dataset
 
 
-_OF_FILES = ("file", "header", "encoding", "sheet")
-
-
-def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
-    """Loads several files as parts of one table, so that they share their categories and their scaling.
+def datasets_of_cells(cells: Sequence[Table], files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
+    """Converts several tables as parts of one, so that they share their categories and their scaling.
 
     Arguments:
-        files: the arguments of `load_table` for each file. The label column and the player column get the names that
-            they have in the first file. If a file lacks a column, that column is empty in the file's rows.
+        files: the arguments of `load_table` for each table. The label column and the player column get the names that
+            they have in the first one. If a table lacks a column, that column is empty in its rows.
 
     Raises:
         DatasetOptionError: the files have different options for interpreting the columns.
-        DatasetNotFound, DatasetCorrupt, UnknownNameError: see `load_table`.
+        DatasetCorrupt, UnknownNameError: see `load_table`.
     """
     options = _common_options(files)
-    wide = bool(options.keys() - {"model_gaps", "rules"})
     tables: list[Table] = []
-    for one in files:
-        how = {key: one[key] for key in _OF_FILES if key in one}
-        table = read_cells(**how, wide=wide, **reading_options(one))
+    for table, one in zip(cells, files, strict=True):
         spellings = tables[0].frame.columns if tables else ()
         tables.append(_named_alike(table, spellings, _role_names(one, files[0])))
     joined = _joined(tables)
@@ -102,7 +115,7 @@ def reading_options(options: Mapping[str, Any]) -> dict[str, Any]:
 
 def _common_options(files: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
     """Returns the options for interpreting the columns, after checking that all files have the same."""
-    options = [{key: one[key] for key in one if key not in (*_OF_FILES, "label", "player", "blind")} for one in files]
+    options = [{key: one[key] for key in one if key not in (*OF_FILES, "label", "player", "blind")} for one in files]
     if all(one == options[0] for one in options):
         return options[0]
     rules = [set(one.pop("rules", ALL_DATA_RULES)) for one in options]

@@ -34,6 +34,10 @@ class TableFile:
     """Whether a last row stays if it begins with a declared category, such as `Total`."""
     keeps_empty_rows: bool = False
     """Whether a line of empty cells between the header and the last row is a row."""
+    usual_sheet: str | None = None
+    """The sheet that is read if `sheet` is None and the workbook has it."""
+    usual_encoding: str | None = None
+    """The encoding that is assumed if `encoding` is None and the content is not Unicode."""
 
     def found_encoding(self) -> str | None:
         """Returns the file's text encoding as the user specified it, or else as detected from the content.
@@ -41,7 +45,10 @@ class TableFile:
         The result is None if no encoding was specified and the content is not text.
         """
         encoding = self.encoding or encoding_of(self.data, european_first=DataRule.EUROPEAN_ENCODINGS in self.rules)
-        if self.schema and self.encoding is None and encoding is not None and not encoding.startswith("utf"):
+        is_guess = self.encoding is None and encoding is not None and not encoding.startswith("utf")
+        if is_guess and self.usual_encoding is not None:
+            return self.usual_encoding
+        if is_guess and self.schema:
             raise DatasetOptionError(
                 f"{self.name} is not UTF-8, and with a schema its encoding is not guessed from the rows; set the "
                 f"option encoding, perhaps to {encoding}"

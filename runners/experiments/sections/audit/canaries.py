@@ -7,8 +7,8 @@ from typing import Any
 import numpy as np
 
 from .....games import Batch, PlayerSpec
+from .....games.data.streams import Purpose, spawned_rng
 from ...experiment import Experiment, ExperimentError
-from ..data.streams import Purpose, spawned_rng
 
 DECOYS = 5000
 """The number of non-member canaries per player in a membership inference audit.
@@ -38,7 +38,7 @@ def plant_canaries(
                 "expected one; set audit.canaries=0"
             )
         own = spec.parts[0]
-        canaries = _shuffled(own, count, spawned_rng(experiment, Purpose.CANARIES, order[player], 0))
+        canaries = _shuffled(own, count, spawned_rng(experiment.seed, Purpose.CANARIES, order[player], 0))
         planted[player] = replace(spec, data=Batch.concatenate([own, canaries]))
     return planted
 
@@ -56,7 +56,7 @@ def canaries_of(experiment: Experiment, spec: PlayerSpec, index: int) -> tuple[B
     """
     rows, count = spec.parts[0], experiment.audit.canaries
     own, planted = rows.select(slice(-count)), rows.select(slice(-count, None))
-    return own, planted, _shuffled(own, DECOYS, spawned_rng(experiment, Purpose.CANARIES, index, 1))
+    return own, planted, _shuffled(own, DECOYS, spawned_rng(experiment.seed, Purpose.CANARIES, index, 1))
 
 
 def _shuffled(own: Batch, n: int, rng: np.random.Generator) -> Batch:

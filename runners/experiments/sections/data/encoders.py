@@ -11,7 +11,7 @@ from types import ModuleType
 from typing import Any, ClassVar, final
 
 from .....games.data.errors import is_whole, require_option
-from .....games.data.preprocessing.encoders.encoder import Encoder, EncoderError, load_encoder
+from .....games.data.preprocessing.encoders.encoder import EncoderError
 from .....games.data.preprocessing.encoders.feature_cache import last_version, store_version
 from .....games.data.preprocessing.encoders.network_files import folder_state, hub_commit, network_file
 from .....topology._support.extras import missing_extra
@@ -19,18 +19,14 @@ from .....topology._support.plugins import Reference, split_reference
 from ...experiment import Experiment, ExperimentError
 
 
-def encoders_of(experiment: Experiment, own: Mapping[str, Any]) -> dict[str, Encoder | None]:
-    """Returns the encoder of each variable for the players with the options `own`. None stands for the default.
-
-    No network is loaded until it has to encode a value that is not cached.
-    """
+def encoders_in(experiment: Experiment, own: Mapping[str, Any]) -> dict[str, Reference | None]:
+    """Returns the encoder of each variable for the players with the options `own`. None stands for the default."""
     if not isinstance(more := own.get("encoders", {}), Mapping):
         raise ExperimentError(f"`encoders` in data.players is {more!r}, expected a mapping such as {{speech: log-mel}}")
-    encoders: dict[str, Encoder | None] = {}
-    for name, given in {**experiment.data.encoders, **more}.items():
+    encoders = {**experiment.data.encoders, **more}
+    for name, given in encoders.items():
         if not isinstance(given, str | Mapping | None):
             raise ExperimentError(f"the encoder of {name} is {given!r}, expected a name or {{kind: …, options: {{…}}}}")
-        encoders[name] = None if given is None else load_encoder(given, _PRETRAINED)
     return encoders
 
 
@@ -51,8 +47,8 @@ def pretrained_encoder(given: Reference) -> "_Pretrained | None":
     """Returns the encoder of the kind `image` or `sentence` that a reference names, or None if it names no such one."""
     try:
         kind, options = split_reference("encoder", given)
-        return _PRETRAINED[kind](**options) if kind in _PRETRAINED else None
-    except (TypeError, ValueError):  # `encoders_of` reports invalid options.
+        return PRETRAINED[kind](**options) if kind in PRETRAINED else None
+    except (TypeError, ValueError):  # Loading the encoder reports invalid options.
         return None
 
 
@@ -168,4 +164,5 @@ class _Image(_Pretrained):
         return networks.ImageNetwork(self.name, size=self.size, **options)
 
 
-_PRETRAINED: dict[str, Callable[..., _Pretrained]] = {"image": _Image, "sentence": _Sentence}
+PRETRAINED: dict[str, Callable[..., _Pretrained]] = {"image": _Image, "sentence": _Sentence}
+"""The built-in encoders that need a network, by kind."""

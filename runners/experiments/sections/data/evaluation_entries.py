@@ -3,10 +3,10 @@
 from pathlib import Path
 from typing import Any
 
+from .....games.data.spec import OWN_FILES
 from .....topology._support.ignored import warn_caller
 from ...experiment import Experiment, ExperimentError
-from .keys import OWN_FILES
-from .sources import is_table, options_of, source_of
+from .entries import is_table, options_of, reads_separately, source_of
 
 _OVERLAPPING_PARTS = [
     pair for piece in ("fit", "validation") for pair in (("train", piece), (piece, "train"), (piece, "all"))
@@ -25,8 +25,11 @@ _TOLERATED_OVERLAPS = [
 """Further pairs that share rows. They cause only a warning, because released versions play them."""
 
 
-def entry_of_tests(experiment: Experiment, own: dict[str, Any], test: Any) -> dict[str, Any]:
-    """Returns the entry that loads a group's test rows, after checking that they are not its private rows."""
+def entry_of_tests(experiment: Experiment, own: dict[str, Any]) -> dict[str, Any] | None:
+    """Returns the entry that loads the test rows of the group with the entry `own`, or None if it names none."""
+    test = own.get("test", experiment.data.test)
+    if test is None:
+        return None
     if not isinstance(test, dict):
         raise ExperimentError(f"`test` in data.players is {test!r}, expected options such as {{file: test.npz}}")
     source = source_of(experiment, own)
@@ -34,21 +37,41 @@ def entry_of_tests(experiment: Experiment, own: dict[str, Any], test: Any) -> di
         kept = ("encoders", "variable") if test["source"] not in ("table", "npz") else ("encoders",)
         pixels = ("size", "binarize", "colour") if {source, test["source"]} == {"images", "table"} else ()
         return {**{key: own[key] for key in (*kept, *pixels) if key in own}, **test}
-    private = {"file": experiment.data.file, **options_of(experiment, own)}
-    other_file = "file" in test and Path(str(test["file"])).resolve() != Path(str(private["file"])).resolve()
-    if source in OWN_FILES and not other_file and experiment.data.where == "players":
+
+    if not reads_separately(experiment):
+        if source not in OWN_FILES:
+            return {**own, **test}
+        if is_table(experiment, own):
+            of_own_file = ("label", "header", "encoding", "sheet") if "file" in test else ()
+            return {key: value for key, value in own.items() if key not in of_own_file} | test
+
+    options = {key: value for key, value in own.items() if key != "test" and (key != "label" or value is not None)}
+    is_folder_of_media = source in ("audio", "images") and not str(test.get("file")).lower().endswith(".parquet")
+    has_owners = experiment.data.player or options_of(experiment, own).get("player")
+    if has_owners and not is_folder_of_media and _is_other_file(experiment, own, test):
+        options["player"] = None  # Test rows need no owners.
+    return {**options, **test}
+
+
+def require_new_rows(experiment: Experiment, own: dict[str, Any]) -> None:
+    """Raises `ExperimentError` if the test rows of the group with the entry `own` are among its private rows."""
+    test = own.get("test", experiment.data.test)
+    source = source_of(experiment, own)
+    if test is None or test.get("source", source) != source or _is_other_file(experiment, own, test):
+        return
+    if source in OWN_FILES and experiment.data.where == "players":
         raise ExperimentError(
             "the driver reads the test rows, so with data.where=players they need a `file` of their own"
         )
-    if not other_file:
-        require_other_rows(experiment, own, test)
-    options = {key: value for key, value in own.items() if key != "test" and (key != "label" or value is not None)}
-    is_folder_of_media = source in ("audio", "images") and not str(test.get("file")).lower().endswith(".parquet")
-    has_owners = other_file and (experiment.data.player or private.get("player")) and not is_folder_of_media
-    return {**options, **({"player": None} if has_owners else {}), **test}
+    _require_other_rows(experiment, own, test)
 
 
-def require_other_rows(experiment: Experiment, own: dict[str, Any], test: dict[str, Any]) -> None:
+def _is_other_file(experiment: Experiment, own: dict[str, Any], test: dict[str, Any]) -> bool:
+    private = {"file": experiment.data.file, **options_of(experiment, own)}
+    return "file" in test and Path(str(test["file"])).resolve() != Path(str(private["file"])).resolve()
+
+
+def _require_other_rows(experiment: Experiment, own: dict[str, Any], test: dict[str, Any]) -> None:
     """Raises `ExperimentError` if `test` selects rows that also belong to the players with the options `own`."""
     section = experiment.data
     source = own.get("source", section.source)
@@ -57,8 +80,6 @@ def require_other_rows(experiment: Experiment, own: dict[str, Any], test: dict[s
     if source in OWN_FILES:
         private = {"file": section.file, "part": "train", **private}
         overlapping = []
-        if "file" in test and Path(str(test["file"])).resolve() != Path(str(private["file"])).resolve():
-            return
         if any(key in private and test.get(key, private[key]) != private[key] for key in ("sheet", "hub")):
             return
         if "part" in test and (source != "npz" or is_table(experiment, own)):

@@ -11,17 +11,13 @@ from pydantic import Field, ValidationError, field_validator, model_validator
 from .....games import fleet
 from .....games.data.preprocessing.schemas.schema import Schema
 from .....games.data.reading_rules import DataRule, DataRules
+from .....games.data.sets.registry import DECLARABLE
+from .....games.data.spec import OWN_FILES
 from .....games.player_spec import Stream
 from .....topology._support.plugins import split_reference
 from ...files.plain_yaml import read_yaml
 from ..rule_names import DataRuleNames, names_of
 from ..section import Conflict, Key, NoEffect, NoEffectInGame, Section, key, means_nothing
-
-OWN_FILES = ("audio", "images", "npz", "table", "text")
-"""The values of `data.source` that read a user's files."""
-
-DECLARABLE = ("adult", "breast-cancer", "census", "mfeat")
-"""The built-in data sets whose loaders have the option `declared`. The others have only one form."""
 
 _FILE_KEYS = ("file", "label", "player", "columns", "drop")
 _KEYS_OF_DATA_SETS = {"census": ("file", "label", "columns"), "medmnist": ("file", "label")}
@@ -208,7 +204,27 @@ class DataSection(_WithSchema):
         [], "The columns or arrays to remove.", _taken_by_source("drop"), _NEEDS_TABLE, _replaced_by_option("drop")
     )
     split: SplitSection = key(SplitSection(), "", _NOT_WITH_SYNTHETIC, label="data partition")
-    holdout: float = key(0.2, "The fraction of rows held out.", label="held-out fraction of the rows", ge=0, lt=1)
+    group: str | None = key(
+        None,
+        "The column or array whose equal values [keep rows together](splits.md#groups-of-rows) in every split, such as "
+        "a patient. `folder` is that of `CLASS/GROUP/FILE`, and `*` keeps equal rows together.",
+        _NOT_WITH_SYNTHETIC,
+        Conflict(
+            lambda s, e: s.split.kind in ("few", "sizes", "indices") or "rows" in s.split.options,
+            "data.group divides whole groups, but data.split gives numbers or lists of rows; use another split, with "
+            "data.train_rows to limit the rows",
+        ),
+    )
+    holdout: Annotated[float, Field(ge=0, lt=1)] | Literal["test"] = key(
+        0.2,
+        "The fraction of each player's rows that is held out. With `test`, each player holds out `test_share`, and "
+        "these rows are also the test rows.",
+        Conflict(
+            lambda s, e: s.holdout == "test" and (not s.test_share or s.split.kind == "whole"),
+            "data.holdout is test, which needs data.test_share and players with different rows; set data.holdout=0.2",
+        ),
+        label="held-out fraction of the rows",
+    )
     holdout_gaps: bool = key(True, "Whether rows with missing values can be held out.")
     reading_rules: DataRuleNames = key(
         names_of(DataRule),
@@ -392,6 +408,11 @@ class DataSection(_WithSchema):
         return frozenset(map(DataRule, self.reading_rules))
 
     @property
+    def holdout_share(self) -> float:
+        """The fraction of each player's rows that is held out."""
+        return self.test_share if self.holdout == "test" else self.holdout
+
+    @property
     def tested(self) -> bool:
         """Whether any player has test rows."""
         own = any(entry.get("test") is not None for entry in self.players.values())
@@ -434,6 +455,14 @@ class DataSection(_WithSchema):
         source, options = split_reference("data source", value["source"])
         more = value.get("options", {})
         return {**value, "source": source, "options": {**options, **more} if isinstance(more, dict) else more}
+
+    @field_validator("holdout", mode="wrap")
+    @classmethod
+    def _one_error_for_both_forms(cls, value: Any, validate: Callable[[Any], Any]) -> Any:
+        try:
+            return validate(value)
+        except ValidationError:
+            raise ValueError("expected a fraction of at least 0 and less than 1, or `test`") from None
 
     @field_validator("train_rows", mode="wrap")
     @classmethod

@@ -7,13 +7,13 @@ from typing import Any
 from .....agents import GenerativeModel, GeneratorWithClassifier
 from .....agents.models.text_judge import TextJudge
 from .....games import Dataset, Space, StepSize
+from .....games.data.preprocessing.noise import unbounded
 from .....games.model_traits import ModelFactory, ModelTraits, building_on_cpu, is_accelerator
 from .....games.privacy import PrivacyError
 from .....games.space import is_text
 from .....topology import require_name
 from .....topology._support.ignored import warn_ignored
 from ...experiment import ExperimentError
-from ..data.loading import unbounded
 from .bounds import public_bounds
 from .kinds import KindFinder, ModelKind, find_kind, neural
 

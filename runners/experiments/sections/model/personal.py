@@ -8,12 +8,12 @@ from pydantic import ValidationError
 
 from .....agents.personal.building import personal_variables
 from .....games import Dataset, PlayerSpec, Space
+from .....games.data.streams import Purpose, spawned_rng
 from .....games.personal import NETWORKS, SAME, Personal
 from .....topology import named, require_name
 from ....storage.model_cache import cached_model, is_cached_name
 from ...experiment import Experiment, ExperimentError
 from ..conduct import attacks_of
-from ..data.streams import Purpose, spawned_rng
 from ..player_names import by_player, players_named
 from .black_boxes import black_box
 from .keys import PersonalSection
@@ -35,7 +35,7 @@ def personal_sections(experiment: Experiment, players: Sequence[Hashable]) -> di
     chosen = [player for player in players if player not in own and player not in commons]
     if common.sample is not None:
         attackers = attacks_of(experiment.conduct, players)
-        order = (players[k] for k in spawned_rng(experiment, Purpose.PERSONAL).permutation(len(players)))
+        order = (players[k] for k in spawned_rng(experiment.seed, Purpose.PERSONAL).permutation(len(players)))
         eligible = set(chosen).difference(attackers)
         chosen = [player for player in order if player in eligible][: common.sample]
     sections = dict.fromkeys(chosen, common)
@@ -68,7 +68,7 @@ def personal_of(
     elif name in NETWORKS:
         neural("Judge")  # reports a missing torch with its remedy
     elif name in BLACK_BOXES or (inspect.isclass(kind) and hasattr(kind, "generate") and hasattr(kind, "learn")):
-        seed = int(spawned_rng(experiment, Purpose.PERSONAL, position).integers(2**31))
+        seed = int(spawned_rng(experiment.seed, Purpose.PERSONAL, position).integers(2**31))
         dataset = Dataset(experiment.data.source, space.empty(), label if label in space else None)
         kind = black_box(name, options, dataset, seed, key="model.personal.options", find=kind_finder(experiment))
         options = {}

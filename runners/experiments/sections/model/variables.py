@@ -8,15 +8,14 @@ import numpy as np
 
 from .....games import Dataset, Space, Variable
 from .....games.data.errors import abridged
+from .....games.data.partition.parts import Part
 from .....games.data.reading_rules import DataRule
 from .....games.exchange.settings import merges_parameters
 from .....games.privacy import PrivacyWarning
 from .....topology import require_name
 from .....topology._support.ignored import warn_caller
 from ...experiment import Experiment, ExperimentError
-from ..data.blind import is_blind
-from ..data.loading import entries_of
-from ..data.parts import Part
+from ..data.entries import entries_of, is_blind
 from ..player_names import by_player
 from .lookup import kind_tags, tags_in
 

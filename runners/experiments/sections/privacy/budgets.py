@@ -10,13 +10,12 @@ from .....agents.models.accounting import PrivacyPlan
 from .....games import PlayerSpec, Privacy
 from .....games.data.preprocessing.schemas.schema import Schema
 from .....games.data.sets.registry import DATA_SETS
+from .....games.data.streams import Purpose
 from .....games.exchange.settings import merges_parameters
 from .....topology import self_weights
 from ...conditions import require_budgets
 from ...experiment import Experiment, ExperimentError
-from ..data.blind import is_blind
-from ..data.sources import is_declared, reads_own_census
-from ..data.streams import Purpose
+from ..data.entries import is_blind, is_declared, reads_own_census
 from ..player_names import by_player
 from ..topology.graph import graph_with_alpha, topology_graph
 

@@ -5,7 +5,7 @@ from typing import Any
 
 from .....games.adversaries import SCORES, ByJudge, Verifier
 from ...experiment import Experiment, ExperimentError
-from ..data.parts import rows_to_deal
+from ..data.loading import rows_to_deal
 from ..model.black_boxes import judge_of
 from ..player_names import by_player
 from ..plugins import plugin_at
@@ -16,14 +16,16 @@ from .keys import OneVerifierSection
 def verifiers_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashable, Verifier | None]:
     """Returns the verifier of each player, or None for a player without one."""
     own = by_player(experiment.verifier.players, players, "verifier.players")
-    verifiers = {player: _verifier(experiment, own[player], f"verifier.players.{player}") for player in own}
+    verifiers = {player: _verifier(experiment, players, own[player], f"verifier.players.{player}") for player in own}
     # No player uses the default verifier, and building it might train an evaluation classifier.
     if len(verifiers) == len(players):
         return verifiers
-    return dict.fromkeys(players, _verifier(experiment, experiment.verifier, "verifier")) | verifiers
+    return dict.fromkeys(players, _verifier(experiment, players, experiment.verifier, "verifier")) | verifiers
 
 
-def _verifier(experiment: Experiment, section: OneVerifierSection, key: str) -> Verifier | None:
+def _verifier(
+    experiment: Experiment, players: Sequence[Hashable], section: OneVerifierSection, key: str
+) -> Verifier | None:
     if section.kind is None:
         require_unused(f"no {key}.kind", section, ("options", "keep", "least"))
         return None
@@ -34,7 +36,7 @@ def _verifier(experiment: Experiment, section: OneVerifierSection, key: str) -> 
                 f"{key}.kind is judge, which is trained on all real rows, but with data.where=players the driver has "
                 "no rows; use another kind, or set data.where=driver"
             )
-        dataset = rows_to_deal(experiment)  # without the test rows
+        dataset = rows_to_deal(experiment, players)  # without the test rows
         score: Any = ByJudge(*judge_of(dataset), dataset.label)
     else:
         score = plugin_at(f"{key}.options", "verifier", section.kind, SCORES, section.options)

@@ -7,7 +7,7 @@ import pytest
 from nashgossip.agents import Source, TreeModel
 from nashgossip.agents.models.trees import release
 from nashgossip.games import Dataset, Privacy, Space
-from nashgossip.runners.experiments.sections.data.private_rows import by_variables
+from nashgossip.games.data.partition.private_rows import by_variables
 
 COLUMNS = {
     "age": {"kind": "real", "bounds": [0, 99], "decimals": 0},

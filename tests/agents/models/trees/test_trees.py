@@ -7,10 +7,10 @@ import pytest
 from nashgossip.agents import Source, TreeModel, check_model
 from nashgossip.agents.models.trees import release
 from nashgossip.games import Dataset, Privacy, Space
+from nashgossip.games.data.partition.private_rows import by_variables
 from nashgossip.games.data.preprocessing.schemas.grid import Grid
 from nashgossip.games.data.preprocessing.schemas.rules import find_rules
 from nashgossip.games.privacy import noise_multiplier
-from nashgossip.runners.experiments.sections.data.private_rows import by_variables
 from nashgossip.runners.storage import CheckpointStore
 
 

@@ -16,7 +16,7 @@ from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.data_view import view_data
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
 from nashgossip.runners.experiments.drafting.file_kinds import names_data
-from nashgossip.runners.experiments.sections.data.evaluation_rows import load_tests
+from nashgossip.runners.experiments.sections.data.loading import load_tests
 from nashgossip.runners.experiments.sections.topology.graph import topology_graph
 
 ROOT = Path("my data")

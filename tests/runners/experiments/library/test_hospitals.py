@@ -220,7 +220,7 @@ def test_so_many_rows_to_each_and_the_others_to_nobody() -> None:
 
 def test_pooling_needs_one_meaning_of_a_name() -> None:
     from nashgossip.games import Space, Variable
-    from nashgossip.runners.experiments.sections.data.private_rows import pooled_rows
+    from nashgossip.games.data.partition.private_rows import pooled_rows
 
     spaces = [Space((Variable("x", "real", shape),)) for shape in ((), (2,))]
     rows: list[Any] = [spaces[0].batch({"x": [0.0]}), spaces[1].batch({"x": [[0.0, 1.0]]})]

@@ -6,7 +6,7 @@ import pytest
 from nashgossip.runners import build_game, load_experiment, study
 from nashgossip.runners.cli.output.study import study_table
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.experiments.sections.data.parts import parts_of
+from nashgossip.runners.experiments.sections.data.loading import prepared_data
 from nashgossip.runners.experiments.sections.privacy.scope import exclusions
 
 pytestmark = pytest.mark.filterwarnings("ignore::nashgossip.games.privacy.PrivacyWarning")
@@ -36,7 +36,7 @@ def test_hospitals_differ_in_their_rates_and_keep_their_images_under_a_privacy_b
 def test_the_guarantee_excludes_the_split_and_an_inferred_number_of_classes(settings, classes, inferred):
     plan = load_experiment("x-rays", [*settings, "privacy.epsilon=4", f"data.options.classes={classes}"])
     game = build_game(plan)
-    text = " ".join(exclusions(plan, game.specs[0], parts_of(plan, game.players, [0])[0]))
+    text = " ".join(exclusions(plan, game.specs[0], prepared_data(plan, game.players, [0]).parts[0]))
     assert "the split 'dirichlet'" in text
     assert "the loader" not in text
     assert ("the number of classes" in text) == inferred

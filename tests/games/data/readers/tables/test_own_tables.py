@@ -11,7 +11,9 @@ import pytest
 from nashgossip.games import Dataset
 from nashgossip.games.data.dataset import dataset_of
 from nashgossip.games.data.errors import DatasetCorrupt, DatasetOptionError
-from nashgossip.games.data.partition.splits import SplitError, owner_notes, split_by_owner, split_dataset
+from nashgossip.games.data.partition.dividing import split_dataset
+from nashgossip.games.data.partition.owners import owner_notes, split_by_owner
+from nashgossip.games.data.partition.splits import SplitError
 from nashgossip.games.data.readers.tables.table import load_table, load_tables
 
 RIVERS = (

@@ -9,7 +9,8 @@ import pytest
 
 from nashgossip.games import Dataset
 from nashgossip.games.data.errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError
-from nashgossip.games.data.partition.splits import SplitError, split_by_owner
+from nashgossip.games.data.partition.owners import split_by_owner
+from nashgossip.games.data.partition.splits import SplitError
 from nashgossip.games.data.readers.media.images import load_images
 from nashgossip.games.data.readers.tables.table import load_table
 from nashgossip.topology import UnknownNameError

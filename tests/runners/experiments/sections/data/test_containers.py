@@ -16,9 +16,8 @@ from nashgossip.runners.experiments.data_view import view_data
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.files.loading import load_stored
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.experiments.sections.data.blind import is_blind
-from nashgossip.runners.experiments.sections.data.evaluation_rows import load_tests
-from nashgossip.runners.experiments.sections.data.loading import load_data, load_groups
+from nashgossip.runners.experiments.sections.data.entries import is_blind
+from nashgossip.runners.experiments.sections.data.loading import load_data, load_groups, load_tests
 
 CLASSES = np.repeat([0, 1, 2], 8)
 PIXELS = (np.random.default_rng(0).integers(2, 40, (24, 3, 3)) + 80 * CLASSES[:, None, None]).astype(np.uint8)

@@ -15,8 +15,7 @@ from nashgossip.runners.experiments.data_view import view_file
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.files.loading import experiment_of, load_stored
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.experiments.sections.data.evaluation_rows import load_tests
-from nashgossip.runners.experiments.sections.data.loading import load_data
+from nashgossip.runners.experiments.sections.data.loading import load_data, load_tests
 
 X, Y = np.random.default_rng(0).normal(size=(80, 3)), np.arange(80) % 4
 

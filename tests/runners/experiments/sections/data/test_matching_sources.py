@@ -16,8 +16,8 @@ from nashgossip.games.data.errors import DatasetWarning
 from nashgossip.runners import classify
 from nashgossip.runners.experiments.files.item_files import with_item_files
 from nashgossip.runners.experiments.files.loading import experiment_of
-from nashgossip.runners.experiments.sections.data.evaluation_rows import load_tests
-from nashgossip.runners.experiments.sections.data.loading import groups_of, load_data, load_groups
+from nashgossip.runners.experiments.sections.data.entries import groups_of
+from nashgossip.runners.experiments.sections.data.loading import load_data, load_groups, load_tests
 from nashgossip.topology import trust
 
 pytestmark = pytest.mark.filterwarnings("error::nashgossip.games.data.errors.DatasetWarning")

@@ -7,7 +7,7 @@ import pytest
 from nashgossip.agents.blueprint import model_of
 from nashgossip.runners import ExperimentError, build_game, load_experiment, play
 from nashgossip.runners.experiments.files.loading import experiment_of
-from nashgossip.runners.experiments.sections.data.parts import parts_of
+from nashgossip.runners.experiments.sections.data.loading import prepared_data
 
 PLAYERS = ["a", "b", "c"]
 
@@ -35,7 +35,7 @@ def plan(tmp_path):
 
 
 def shards(experiment, wanted=(0, 1, 2)):
-    return [part.shard for part in parts_of(experiment, PLAYERS, wanted).values()]
+    return [part.shard for part in prepared_data(experiment, PLAYERS, wanted).parts.values()]
 
 
 @pytest.mark.parametrize(("value", "sizes"), [("7", [7, 7, 7]), ("[1, 20, 900]", [1, 20, 40])])

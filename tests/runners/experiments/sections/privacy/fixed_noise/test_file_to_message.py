@@ -16,7 +16,7 @@ from PIL import Image
 from nashgossip.games.game import privacy_caveats
 from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.experiments.sections.data.parts import parts_of
+from nashgossip.runners.experiments.sections.data.loading import prepared_data
 
 pytestmark = [
     pytest.mark.filterwarnings("ignore::nashgossip.games.privacy.PrivacyWarning"),
@@ -295,7 +295,7 @@ def played(data, settings):
 
     list(run.playthrough(on_delivery=note))
     assert messages
-    parts = parts_of(experiment, run.game.players, [0, 1]).values()
+    parts = prepared_data(experiment, run.game.players, [0, 1]).parts.values()
     owned = [[rows_in(part.shard.train), rows_in(part.shard.holdout)] for part in parts]
     trained = [spec.rows for spec in run.game.specs.values()]
     return Seen(messages, owned, trained, " ".join(privacy_caveats(run.game)))

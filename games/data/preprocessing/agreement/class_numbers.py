@@ -3,38 +3,36 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from .....games import Dataset, Space
-from .....games.data.coding import numbered_alike, renumbered
-from .....games.data.errors import abridged, warn_misread
-from .....games.data.preprocessing.classes import class_names, with_classes
-from .....games.data.preprocessing.columns.columns import Column
-from .....games.data.readers.arrays.items import warn_of_numberings
-from .....games.data.reading_rules import DataRule
-from ...experiment import Experiment
-from .sources import may_adapt
+from ....space import Space
+from ...coding import numbered_alike, renumbered
+from ...dataset import Dataset
+from ...readers.arrays.items import warn_of_numberings
+from ...spec import DataSpec
+from ..classes import class_names, with_classes
+from ..columns.columns import Column
 
 
-def with_same_numbers(experiment: Experiment, datasets: Sequence[Dataset]) -> list[Dataset]:
+def with_same_numbers(datasets: Sequence[Dataset], spec: DataSpec) -> list[Dataset]:
     """Returns the players' data sets with one label for each class name, or warns that their labels differ."""
-    datasets = [_as_listed(experiment, dataset) for dataset in datasets]
+    datasets = [_as_listed(dataset, spec) for dataset in datasets]
     numberings = [one.coding.classes for one in datasets if one.label is not None]
     if all(numbering == numberings[0] for numbering in numberings):
         return datasets
-    if _matches_classes(experiment) and may_adapt(experiment) and _share_names(numberings):
+    if spec.preprocessing.matches_classes and spec.preprocessing.compares_sources and _share_names(numberings):
         common = _union(numberings)
         return [_renumbered(dataset, common) for dataset in datasets]
     warn_of_numberings("the players' data sets", numberings, "list all names in data.classes to match them by name")
     return datasets
 
 
-def numbered_like(experiment: Experiment, tests: Dataset, private: Dataset | None) -> Dataset:
+def numbered_like(tests: Dataset, private: Dataset | None, spec: DataSpec) -> Dataset:
     """Returns test rows with the labels of the private rows, which are None if they stay with the players."""
-    tests = _as_listed(experiment, tests)
+    tests = _as_listed(tests, spec)
     if private is None or not tests.coding.classes:
         return tests
     own = tests.coding.classes
     wanted = private.coding.classes or _words(private)
-    if _matches_classes(experiment) and own.keys() <= wanted.keys():
+    if spec.preprocessing.matches_classes and own.keys() <= wanted.keys():
         if private.coding.classes:
             return _renumbered(tests, wanted, private.classes)
         return _named(tests, list(wanted))
@@ -42,45 +40,23 @@ def numbered_like(experiment: Experiment, tests: Dataset, private: Dataset | Non
     return tests
 
 
-def classes_in(dataset: Dataset) -> set[int]:
-    """Returns the labels that occur in a data set."""
-    if dataset.labels is None:
-        return set()
-    return set(dataset.labels[dataset.classed].tolist())
-
-
-def warn_of_untrained_classes(tests: Dataset, known: set[int]) -> None:
-    """Warns if test rows have labels that no private row has, as when only one of the files counts from 1."""
-    if unknown := sorted(classes_in(tests) - known):
-        names = {label: name for name, label in _words(tests).items()}
-        labels = [names.get(label, str(label)) for label in unknown]
-        warn_misread(
-            f"the test rows of {tests.name} have the labels {abridged(labels, 6)}, which no private "
-            "row has; check that both number their classes alike"
-        )
-
-
-def named_like(experiment: Experiment, tests: Dataset, private: Dataset) -> Dataset:
+def named_like(tests: Dataset, private: Dataset, spec: DataSpec) -> Dataset:
     """Returns test rows whose labels are names with the classes of the private rows, or warns that they differ."""
     own = _words(tests)
     wanted = _words(private)
     if not own or own == wanted:
         return tests
-    if _matches_classes(experiment) and own.keys() <= wanted.keys():
+    if spec.preprocessing.matches_classes and own.keys() <= wanted.keys():
         return with_classes(tests, str(tests.label), list(wanted))
     warn_of_numberings("the private rows and the test rows", [wanted, own])
     return tests
 
 
-def _matches_classes(experiment: Experiment) -> bool:
-    return DataRule.MATCHED_CLASSES in experiment.data.rules
-
-
-def _as_listed(experiment: Experiment, dataset: Dataset) -> Dataset:
+def _as_listed(dataset: Dataset, spec: DataSpec) -> Dataset:
     """Returns a data set with the classes of `data.classes`, if that lists all names that its source publishes."""
-    listed = experiment.data.classes
+    listed = spec.classes
     own = dataset.coding.classes
-    if not own or not isinstance(listed, list) or not _matches_classes(experiment):
+    if not own or not isinstance(listed, Sequence) or not spec.preprocessing.matches_classes:
         return dataset
     return _named(dataset, listed) if own.keys() <= set(listed) else dataset
 

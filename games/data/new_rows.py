@@ -7,24 +7,24 @@ from typing import Any
 
 import numpy as np
 
-from ....games import BatchError, Dataset, Space, Variable
-from ....games.data.dataset import values_of
-from ....games.data.errors import DatasetCorrupt, DatasetNotFound, abridged
-from ....games.data.preprocessing.columns.columns import Column, NumberReader, Table, conventions_of, key_of, words_of
-from ....games.data.preprocessing.encoders.encoder import Encoder
-from ....games.data.readers.arrays.conversion import dataset_of_arrays
-from ....games.data.readers.arrays.npz import read_archive
-from ....games.data.readers.media.folders import files_in
-from ....games.data.readers.media.images import media_type
-from ....games.data.readers.media.paired import column_values, media_columns
-from ....games.data.readers.media.parquet_images import encoded_images, image_columns, read_parquet_table
-from ....games.data.readers.media.values import Medium, RawValues
-from ....games.data.readers.media.variables import converted, with_encoders
-from ....games.data.readers.tables.cells import TABLE_SUFFIXES, read_cells
-from ....games.data.readers.texts import read_text
-from ....games.data.values import Values
-from ....games.space import is_text
-from ....topology import require_name
+from ...topology import require_name
+from ..space import BatchError, Space, Variable, is_text
+from .dataset import Dataset, values_of
+from .errors import DatasetCorrupt, DatasetNotFound, abridged
+from .preprocessing.columns.columns import Column, key_of
+from .preprocessing.encoders.encoder import Encoder
+from .preprocessing.preprocessor import Preprocessor
+from .readers.arrays.conversion import dataset_of_arrays
+from .readers.arrays.npz import read_archive
+from .readers.media.folders import files_in
+from .readers.media.images import media_type
+from .readers.media.paired import column_values, media_columns
+from .readers.media.parquet_images import encoded_images, image_columns, read_parquet_table
+from .readers.media.values import Medium, RawValues
+from .readers.media.variables import converted, with_encoders
+from .readers.tables.cells import TABLE_SUFFIXES
+from .readers.texts import read_text
+from .values import Values
 
 Rows = tuple[list[str], list[Values]]
 """The names of some rows, and the values of each variable that they have."""
@@ -32,25 +32,29 @@ Rows = tuple[list[str], list[Values]]
 
 @dataclass(frozen=True)
 class NewRows:
-    """A reader of new files for one model.
+    """Applies a fitted preprocessor to new files of any format, which may have only some of its variables.
 
     Arguments:
-        space: the variables that the model takes, without the label.
-        columns: the categories and scales of the private tables.
+        preprocessor: that of the player's source. Its template has the variables that the model takes.
         encoders: the encoder of each variable that holds features.
-        options: the options of the player's source, such as `size` and `decimal`.
         variable: the variable that a recording, an image or a text file becomes; None to find the one that fits.
-        preferred: the variable to choose if several fit, which is that of the player's own folder.
         impute: a function that fills the missing cells of the arrays of an archive.
     """
 
-    space: Space
-    columns: Sequence[Column]
+    preprocessor: Preprocessor
     encoders: Mapping[str, Encoder]
-    options: Mapping[str, Any]
     variable: str | None = None
-    preferred: str | None = None
     impute: Callable[[Dataset], Dataset] | None = None
+
+    @property
+    def space(self) -> Space:
+        """The variables that are read from files."""
+        return self.preprocessor.template.batch.space
+
+    @property
+    def options(self) -> Mapping[str, Any]:
+        """The options of the player's source, such as `size` and `decimal`."""
+        return self.preprocessor.source.options
 
     def read(self, paths: Sequence[Path]) -> list[Rows]:
         """Reads files and folders. Consecutive files of one medium form one group, and each table or archive its own.
@@ -116,7 +120,8 @@ class NewRows:
     def _variable_for(self, medium: Medium, file: Path) -> Variable:
         """Returns the only variable that a file of this medium can become."""
         candidates = self._candidates(medium)
-        names = [self.preferred] if self.preferred in candidates else candidates
+        preferred = self.preprocessor.source.variable
+        names = [preferred] if preferred in candidates else candidates
         if len(names) != 1:
             remedy = f"choose one of {', '.join(candidates)} with --variable" if names else "choose another player"
             raise DatasetCorrupt(
@@ -148,42 +153,25 @@ class NewRows:
         return _fitted(variable, part, raw.place(0))
 
     def _table(self, file: Path, skipped: Sequence[str] = ()) -> list[Values]:
-        table = read_cells(file, decimal=self.options.get("decimal"))
+        table = self.preprocessor.cells(file)
         names = {key_of(name): name for name in self.space.names}
         table = table.renamed({name: names.get(key_of(name), name) for name in table.frame.columns})
         wanted = [name for name in self.space.names if name not in skipped]
         present = [name for name in wanted if name in table.frame and table.frame[name].notna().any()]
-        columns = {column.variable: column for column in self.columns}
+        columns = {column.variable for column in self.preprocessor.template.columns}
         texts = {name: None for name in present if is_text(self.space[name])}
         media = media_columns(table, [name for name in present if name not in columns], {**texts, **self.encoders})
-        parts = []
-        for name in present:
-            if name in media:
-                parts.append(self._converted(self.space[name], *column_values(table, name, media[name], file.parent)))
-            else:
-                column = columns.get(name) or Column(name, name, self.space[name].kind)
-                parts.append(_fitted(self.space[name], self._cells(table, column), str(file)))
-        return parts
 
-    def _cells(self, table: Table, column: Column) -> Values:
-        """Reads a column with the categories or the scale that it had in the private rows."""
-        variable = self.space[str(column.variable)]
-        cells = table.frame[variable.name]
-        if column.words:
-            words = words_of(cells)
-            return _coded(variable, column, words.words, words.rows, table.name)
-        reader = NumberReader(cells, table.place, self.options.get("decimal"))
-        numbers = reader.numbers(conventions_of([reader], self.options.get("day_first")), asked=True)
-        if numbers is None:
-            raise DatasetCorrupt(f"column {variable.name!r} of {table.name} holds texts, expected numbers")
-        missing, values = np.isnan(numbers.values), numbers.values
-        if column.most is not None:
-            values = np.clip(values, column.least, column.most)
-        if variable.kind == "real":
-            with np.errstate(divide="ignore", invalid="ignore"):  # `_fitted` refuses the result
-                values = values if column.offset is None else np.log(values + column.offset)
-            values = (values - column.mean) / column.deviation
-        return Values(variable, np.where(missing, 0, values).astype(variable.dtype), missing)
+        parts = {}
+        if ordinary := [name for name in present if name not in media]:
+            try:
+                rows = self.preprocessor.transform_columns(table, ordinary)
+            except BatchError as error:
+                raise DatasetCorrupt(f"{file} does not fit the model: {error}") from error
+            parts = {part.variable.name: part for part in values_of(rows)}
+        for name, medium in media.items():
+            parts[name] = self._converted(self.space[name], *column_values(table, name, medium, file.parent))
+        return [parts[name] for name in present]
 
     def _archive(self, file: Path) -> list[Values]:
         arrays = {name: array for name, array in read_archive(file).items() if name in self.space}
@@ -191,20 +179,20 @@ class NewRows:
             return []
         how = {key: self.options[key] for key in ("binarize", "channels_first") if key in self.options}
         dataset = dataset_of_arrays(file, arrays, **how)
+        dataset = self.preprocessor.transform_pixels(dataset)
         if self.impute is not None:
             dataset = self.impute(dataset)
         # An array cannot hold recordings or texts, so such a variable already holds their features.
         of_arrays = {name: one for name, one in self.encoders.items() if one.takes not in ("audio", "text")}
+        known = self.preprocessor.template.columns
         own = {column.variable: column.words for column in dataset.columns}
-        parts, columns = [], {column.variable: column for column in self.columns if column.words}
+        parts, columns = [], {column.variable: column for column in known if column.words}
         for part in values_of(with_encoders(dataset, of_arrays)):
             variable = self.space[part.variable.name]
             if variable.name in own and variable.name in columns:
                 codes = np.where(part.missing, -1, part.values)
                 parts.append(_coded(variable, columns[variable.name], own[variable.name], codes, str(file)))
-            elif variable.kind == "real" and (
-                column := next((c for c in self.columns if c.variable == variable.name), None)
-            ):
+            elif variable.kind == "real" and (column := next((c for c in known if c.variable == variable.name), None)):
                 values = part.values if column.offset is None else np.log(part.values + column.offset)
                 scaled = part._replace(values=(values - column.mean) / column.deviation)
                 parts.append(_fitted(variable, scaled, str(file)))

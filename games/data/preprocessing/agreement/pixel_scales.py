@@ -6,16 +6,14 @@ Loaders divide images of bytes by 255, but keep other arrays as they are, even i
 from collections.abc import Sequence
 from dataclasses import replace
 
-from .....games import Dataset, Space, Variable
-from .....games.data.coding import INTENSITIES, Scale
-from .....games.data.errors import warn_misread
-from .....games.data.reading_rules import DataRule
-from .....games.space import WHITE
-from ...experiment import Experiment
-from .sources import may_adapt
+from ....space import WHITE, Space, Variable
+from ...coding import INTENSITIES, Scale
+from ...dataset import Dataset
+from ...errors import warn_misread
+from ...spec import DataSpec
 
 
-def with_same_scales(experiment: Experiment, datasets: Sequence[Dataset]) -> list[Dataset]:
+def with_same_scales(datasets: Sequence[Dataset], spec: DataSpec) -> list[Dataset]:
     """Returns the players' data sets with pixels in [0, 1], if the loader of any of them scaled its pixels."""
     references: dict[str, Dataset] = {}
     for dataset in datasets:
@@ -24,30 +22,31 @@ def with_same_scales(experiment: Experiment, datasets: Sequence[Dataset]) -> lis
                 references[name] = dataset
     matched = []
     for dataset in datasets:
-        _warn_if_uncompared(experiment, dataset)
+        _warn_if_uncompared(dataset, spec)
         for name in dataset.coding.scales:
-            dataset = _matched(experiment, dataset, references[name], name, dataset.name)
+            dataset = _matched(dataset, references[name], name, dataset.name, spec)
         matched.append(dataset)
     return matched
 
 
-def scaled_like(experiment: Experiment, tests: Dataset, private: Dataset | None) -> Dataset:
+def scaled_like(tests: Dataset, private: Dataset | None, spec: DataSpec) -> Dataset:
     """Returns test rows with pixels on the scale of the private rows, which are None if they stay with the players."""
     if private is None:
-        _warn_if_uncompared(experiment, tests)
+        _warn_if_uncompared(tests, spec)
         return tests
     for name in tests.coding.scales:
         if name in private.coding.scales:
-            tests = _matched(experiment, tests, private, name, f"the test rows of {tests.name}")
+            tests = _matched(tests, private, name, f"the test rows of {tests.name}", spec)
     return tests
 
 
-def _matched(experiment: Experiment, dataset: Dataset, reference: Dataset, name: str, title: str) -> Dataset:
+def _matched(dataset: Dataset, reference: Dataset, name: str, title: str, spec: DataSpec) -> Dataset:
     """Returns a data set with the variable `name` on the scale of `reference`, or warns if that is not possible."""
     own = dataset.coding.scales[name]
     wanted = reference.coding.scales[name]
-    transformed = name in dataset.encoders or experiment.data.noise > 0
-    if DataRule.MATCHED_SCALES in experiment.data.rules and may_adapt(experiment) and not transformed:
+    how = spec.preprocessing
+    transformed = name in dataset.encoders or how.noise > 0
+    if how.matches_scales and how.compares_sources and not transformed:
         if own.is_unscaled(wanted):
             return _rescaled(dataset, name, to_intensities=True)
         if wanted.is_unscaled(own):
@@ -76,10 +75,10 @@ def _rescaled(dataset: Dataset, name: str, *, to_intensities: bool) -> Dataset:
     )
 
 
-def _warn_if_uncompared(experiment: Experiment, dataset: Dataset) -> None:
+def _warn_if_uncompared(dataset: Dataset, spec: DataSpec) -> None:
     """Warns of unscaled images in a file that no process reads together with the other files."""
-    section = experiment.data
-    if section.where != "players" or not (section.players or section.tested):
+    has_several_files = len(spec.sources) > 1 or any(source.test for source in spec.sources)
+    if not spec.preprocessing.at_players or not has_several_files:
         return
     for name, scale in dataset.coding.scales.items():
         if scale.is_unscaled(INTENSITIES) and len(dataset.batch.space[name].shape) > 1:

@@ -1,36 +1,15 @@
 """Joins the test rows that `data.test_share` takes from the players' separate files."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
-from pathlib import Path
-from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from .....games import Dataset, Space, Variable
-from .....games.data.dataset import values_of
-from .....games.data.reading_rules import DataRule
-from .....games.data.values import Values, batch_with_gaps
-from ...experiment import Experiment
-from .keys import OWN_FILES
-from .loading import unbounded
-from .sources import options_of
-
-
-def shares_test_rows(experiment: Experiment, groups: Sequence[Mapping[str, Any]]) -> bool:
-    """Returns whether the groups with these entries in `data.players` are tested on each other's test rows.
-
-    Groups that read one file in different ways are not, because one may train on the test rows of another.
-    """
-    section = experiment.data
-    if DataRule.COMMON_TEST_ROWS not in section.rules or not section.sources.issubset(OWN_FILES):
-        return False
-    places = set()
-    for own in groups:
-        options = {"file": section.file, **options_of(experiment, own)}
-        places.add((Path(str(options["file"])).resolve(), str(options.get("sheet"))))
-    return len(places) == len(groups) > 1
+from ...space import Space, Variable
+from ..dataset import Dataset, values_of
+from ..preprocessing.noise import unbounded
+from ..values import Values, batch_with_gaps
 
 
 def common_tests(private: Sequence[Dataset], tests: Sequence[Dataset]) -> list[Dataset | None]:
@@ -63,7 +42,7 @@ def _joined(tests: Sequence[Dataset], like: Dataset) -> Dataset:
     incomplete = [name for name in space.names if any(name in rows.missing_cells for rows in tests)]
     cells = {name: np.concatenate([_missing_cells(rows, name) for rows in tests]) for name in incomplete}
     title = ", ".join(dict.fromkeys(rows.name for rows in tests))
-    return replace(like, name=title, batch=batch, gaps=gaps, owners=None, missing_cells=cells)
+    return replace(like, name=title, batch=batch, gaps=gaps, owners=None, missing_cells=cells, row_keys={})
 
 
 def _values_over(space: Space, dataset: Dataset) -> list[Values]:

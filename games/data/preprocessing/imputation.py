@@ -12,12 +12,10 @@ from typing import Any, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from .....games import Batch, Dataset
-from .....games.data.dataset import values_of
-from .....games.data.reading_rules import DataRule
-from .....games.data.values import Values, batch_with_gaps
-from ...experiment import Experiment
-from .blind import is_blind
+from ...space import Batch
+from ..dataset import Dataset, values_of
+from ..spec import Preprocessing
+from ..values import Values, batch_with_gaps
 
 Masks: TypeAlias = Mapping[str, NDArray[np.bool_]]
 
@@ -25,9 +23,9 @@ ROW_MEAN = "the mean of the other cells of their row"
 OWN_MEDIAN = "the median of their column in each player's training rows"
 
 
-def with_row_means(experiment: Experiment, dataset: Dataset) -> Dataset:
+def with_row_means(dataset: Dataset, how: Preprocessing) -> Dataset:
     """Returns a data set in which a row lacks an array only if it lacks all of its cells."""
-    masks = cells_to_impute(experiment, dataset)
+    masks = cells_to_impute(dataset, how)
     if not masks:
         return dataset
     if dataset.gaps is None:  # A user's loader has filled the cells itself.
@@ -41,22 +39,17 @@ def with_row_means(experiment: Experiment, dataset: Dataset) -> Dataset:
     return replace(dataset, batch=batch, gaps=gaps, notes=notes)
 
 
-def cells_to_impute(experiment: Experiment, dataset: Dataset) -> Masks:
+def cells_to_impute(dataset: Dataset, how: Preprocessing) -> Masks:
     """Returns the masks of the missing cells, except for arrays that an encoder or a user's loader has replaced."""
-    if DataRule.IMPUTED_CELLS not in experiment.data.rules:
+    if how.imputation == "none":
         return {}
     shapes = {v.name: (len(dataset), *v.shape) for v in dataset.batch.space if v.name not in dataset.encoders}
     return {name: mask for name, mask in dataset.missing_cells.items() if mask.shape == shapes.get(name)}
 
 
-def uses_medians(experiment: Experiment) -> bool:
-    """Returns whether the other rows of a player may decide the value of a missing cell."""
-    return not experiment.privacy.has_budget and not is_blind(experiment)
-
-
-def imputation_notes(experiment: Experiment, dataset: Dataset, method: str) -> list[str]:
+def imputation_notes(dataset: Dataset, how: Preprocessing, method: str) -> list[str]:
     """Returns a sentence for each array with missing cells. Those that pass through an encoder keep their row means."""
-    if DataRule.IMPUTED_CELLS not in experiment.data.rules:
+    if how.imputation == "none":
         return []
     notes = []
     for name, mask in dataset.missing_cells.items():

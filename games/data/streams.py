@@ -4,8 +4,6 @@ from enum import IntEnum, unique
 
 import numpy as np
 
-from ...experiment import Experiment
-
 
 @unique
 class Purpose(IntEnum):
@@ -28,6 +26,6 @@ class Purpose(IntEnum):
     PERSONAL = 1051
 
 
-def spawned_rng(experiment: Experiment, purpose: Purpose, *key: int) -> np.random.Generator:
-    """Returns a random generator for a purpose, derived from the experiment's seed. `key` selects a substream."""
-    return np.random.default_rng(np.random.SeedSequence(experiment.seed, spawn_key=(purpose, *key)))
+def spawned_rng(seed: int, purpose: Purpose, *key: int) -> np.random.Generator:
+    """Returns a random generator for a purpose, derived from the seed of a run. `key` selects a substream."""
+    return np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(purpose, *key)))

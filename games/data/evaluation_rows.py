@@ -1,0 +1,97 @@
+"""The test rows on which each player is evaluated."""
+
+import logging
+from collections.abc import Hashable, Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from .dataset import Dataset
+from .errors import DataSpecError
+from .partition.common_tests import common_tests
+from .pipeline import PreparedData
+from .preprocessing.agreement.further_rows import unmatched_rows
+from .preprocessing.conversion import converted
+from .preprocessing.imputation import OWN_MEDIAN, ROW_MEAN, cells_to_impute, imputation_notes
+from .preprocessing.preprocessor import Preprocessor
+from .readers.sources import read
+from .spec import DataSpec
+
+_LOG = logging.getLogger(__name__)
+
+
+def source_tests(prepared: PreparedData) -> list[Dataset | None]:
+    """Returns the labelled test rows of each source, or None if it has none. Equal test sets are one object.
+
+    The rows depend only on the specification, so all methods are evaluated on the same rows.
+    """
+    spec = prepared.spec
+    shares = zip(prepared.datasets, prepared.test_shares, strict=True)
+    found = [_or_none(_scorable(dataset.select(rows))) for dataset, rows in shares]
+    if spec.partitioning.common_tests:
+        found = common_tests(prepared.datasets, [rows for rows in found if rows is not None])
+
+    transformed: dict[Hashable, Dataset] = {}
+    for k, preprocessor in enumerate(prepared.preprocessors):
+        if (test := preprocessor.source.test) is None:
+            continue
+        key = _key_of(preprocessor)
+        if key not in transformed:
+            transformed[key] = _scorable(preprocessor.transform(read(test, spec)))
+        others_may_have_rows = len(found) > 1 and not spec.preprocessing.separate
+        found[k] = _or_none(transformed[key]) if others_may_have_rows else transformed[key]
+
+    if spec.partitioning.test_share and all(rows is None for rows in found):
+        raise DataSpecError("data.test_share leaves no labelled row to test on; raise it, or label more rows")
+    return found
+
+
+def player_tests(prepared: PreparedData, tests: Sequence[Dataset | None]) -> list[Dataset | None]:
+    """Returns the test rows of each player, given those of each source. Each player imputes its own copy."""
+    how = prepared.spec.preprocessing
+    by_medians = how.imputation == "median"
+    _log_imputation(tests, prepared.spec, OWN_MEDIAN if by_medians else ROW_MEAN)
+    found = _by_player(tests, prepared.spec)
+    for k, rows in enumerate(found):
+        if rows is not None and by_medians and any(mask.any() for mask in rows.missing_cells.values()):
+            found[k] = replace(rows, batch=prepared.parts[k].medians().fill(rows.batch, cells_to_impute(rows, how)))
+    return found
+
+
+def remote_player_tests(spec: DataSpec) -> list[Dataset | None]:
+    """Returns the test rows of each player, if the private rows and their preprocessors stay with the players."""
+    found: list[Dataset | None] = []
+    for source in spec.sources:
+        rows = None if source.test is None else converted(read(source.test, spec), spec)
+        found.append(None if rows is None else _scorable(unmatched_rows(rows, spec)))
+    _log_imputation(found, spec, ROW_MEAN)
+    return _by_player(found, spec)
+
+
+def _key_of(preprocessor: Preprocessor) -> Hashable:
+    """Returns a value that is equal for preprocessors that give the same test rows."""
+    template = preprocessor.template
+    pixels = [name for name, scale in template.coding.scales.items() if scale.intensities]
+    return template.batch.space, template.columns, repr((preprocessor.source.test, template.coding.classes, pixels))
+
+
+def _by_player(tests: Sequence[Dataset | None], spec: DataSpec) -> list[Dataset | None]:
+    by_position = {k: rows for source, rows in zip(spec.sources, tests, strict=True) for k in source.players}
+    return [by_position[k] for k in range(len(spec.players))]
+
+
+def _log_imputation(tests: Sequence[Dataset | None], spec: DataSpec, method: str) -> None:
+    notes = [note for rows in tests if rows is not None for note in imputation_notes(rows, spec.preprocessing, method)]
+    for note in dict.fromkeys(notes):
+        _LOG.warning("test rows: %s", note)
+
+
+def _scorable(tests: Dataset) -> Dataset:
+    """Returns the test rows that have a label, or all rows if the game has no label."""
+    if tests.label is None or tests.classed.all():
+        return tests
+    return tests.select(np.flatnonzero(tests.classed))
+
+
+def _or_none(tests: Dataset) -> Dataset | None:
+    return tests if len(tests) else None

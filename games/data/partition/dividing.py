@@ -1,0 +1,114 @@
+"""Divides one data set among simulated sites."""
+
+import inspect
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+
+from ....topology import named, require_name
+from ....topology.graph import name_some
+from ..dataset import Dataset
+from ..preprocessing.columns.columns import key_of
+from .shards import Shard, random_shard
+from .splits import SPLITS, SplitError
+
+
+def split_dataset(
+    dataset: Dataset,
+    players: int,
+    rng: np.random.Generator,
+    *,
+    kind: str,
+    holdout_fraction: float = 0.2,
+    holdout_gaps: bool = False,
+    **options: Any,
+) -> list[Shard]:
+    """Splits a data set among the players, and each player's part into training rows and held-out rows.
+
+    Arguments:
+        players: the number of players.
+        rng: the random generator. It is used first for the split, and then to choose each player's held-out rows in
+            turn. The held-out rows are stratified by class if the data set has a label.
+        kind: the name of the split function. The built-in names are `label`, `dirichlet`, `quantity`, `iid`, `few`,
+            `sizes`, `indices` and `whole`, which select `split_by_label` and the other functions of `splits`.
+            `my_module:function` selects a function of a trusted module. That function must have the signature of a
+            built-in split function.
+        holdout_fraction: the fraction of each player's rows that is held out, unless `Dataset.held_out` is set.
+        holdout_gaps: whether rows with missing values can be held out. If False, they are all training rows.
+        options: keyword arguments of the split function.
+
+    Raises:
+        UnknownNameError: the kind or an option is unknown. The message suggests the nearest name.
+        SplitError: an option is missing, the split needs labels that the data set lacks, or the split function failed.
+
+    >>> from nashgossip.games.data import load_digits
+    >>> rng = np.random.default_rng(0)
+    >>> shards = split_dataset(load_digits(binarize=0.5), 10, rng, kind="label", classes_per_player=2)
+    >>> [np.unique(shard.train["label"]).tolist() for shard in shards[:3]], len(shards[0].holdout)
+    ([[0, 1], [1, 2], [2, 3]], 36)
+    """
+    split = named("split", kind, SPLITS)
+    parameters = inspect.signature(split).parameters
+    keywords = [name for name, p in parameters.items() if p.kind is p.KEYWORD_ONLY]
+    for option in options:
+        require_name(f"option of split {kind!r},", option, keywords)
+    for name in keywords:
+        if parameters[name].default is inspect.Parameter.empty and name not in options:
+            raise SplitError(f"split {kind!r} needs the option {name!r}")
+    if isinstance(options.get("assignment"), list | tuple):
+        options["assignment"] = [_classes_named(dataset, owned) for owned in options["assignment"]]
+    if dataset.owners is not None:
+        raise SplitError(f"data set {dataset.name!r} already names each row's owner; omit `player` to split the rows")
+    if "classes" in keywords:
+        options.setdefault("classes", dataset.classes)
+    if "labels" not in parameters:
+        parts = split(len(dataset), players, rng, **options)
+    elif dataset.labels is None:
+        raise SplitError(f"split {kind!r} needs labels, and data set {dataset.name!r} has none")
+    else:
+        classed = np.flatnonzero(dataset.classed)  # rows without a class go to no player
+        parts = [classed[rows] for rows in split(dataset.labels[classed], players, rng, **options)]
+    return [
+        random_shard(dataset, rows, holdout_fraction, holdout_gaps, rng, player) for player, rows in enumerate(parts)
+    ]
+
+
+def unowned_notes(dataset: Dataset, shards: Sequence[Shard]) -> list[str]:
+    """Returns a note on the rows that `split_dataset` gave to no player, or an empty list if every row has an owner.
+
+    The note names the classes that no player owns, and counts the omitted rows that have no class.
+    """
+    owned = np.zeros(len(dataset), bool)
+    for shard in shards:
+        owned[np.asarray(shard.indices, np.int64)] = True
+    if owned.all():
+        return []
+    count = int((~owned).sum())
+    note = f"the split gives {count:,} of {len(owned):,} rows ({100 * count / len(owned):.3g} %) to no player"
+    if dataset.labels is not None:
+        words, labels, classed = _class_names(dataset), dataset.labels, dataset.classed
+        if lost := [words[c] if words else c for c in np.setdiff1d(labels[classed], labels[classed & owned]).tolist()]:
+            note += f"; no player owns the class{'es' * (len(lost) > 1)} {name_some(lost)}"
+        if unlabelled := int((~classed & ~owned).sum()):
+            note += f"; {unlabelled:,} of the omitted rows have no {dataset.label}"
+    return [note]
+
+
+def _class_names(dataset: Dataset) -> Sequence[str]:
+    """Returns the names of a data set's classes. The result is empty if they have none."""
+    return next((column.words for column in dataset.columns if column.variable == dataset.label), ())
+
+
+def _classes_named(dataset: Dataset, owned: Any) -> Any:
+    """Returns a player's list of classes with each class name replaced by the index of that class."""
+    words = _class_names(dataset)
+    if not words or not isinstance(owned, list | tuple):
+        return owned
+    numbers = {key_of(word): k for k, word in enumerate(words)}
+    for one in owned:
+        if isinstance(one, str) and key_of(one) not in numbers:
+            require_name(f"class of {dataset.name},", one, words)
+        if isinstance(one, int) and numbers.get(str(one), one) != one:
+            raise SplitError(f"class {one} is a name in {dataset.name}, and not number {one}; write '{one}' in quotes")
+    return [numbers[key_of(one)] if isinstance(one, str) else one for one in owned]

@@ -1,0 +1,67 @@
+"""Keeps the rows of a patient, speaker or other group together, like scikit-learn's `GroupShuffleSplit`.
+
+One row stands for each group while the rows are divided, and the other rows of its group follow it.
+"""
+
+from typing import Any, final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ..dataset import Dataset
+from .shards import Shard, shard_of
+from .splits import Rows, SplitError
+
+
+@final
+class Groups:
+    """The groups of the rows of a data set. A group with several owners counts once for each.
+
+    Arguments:
+        keys: the group of each row, `[n]`. A row with an empty key, or without `keys`, is a group of its own.
+        sides: whether each key is held out. It is shared between sources and owners, and the first decision holds.
+        rng: chooses the row whose class counts as that of its group.
+
+    Attributes:
+        representatives: the data set with one row for each group.
+    """
+
+    def __init__(
+        self, dataset: Dataset, keys: NDArray[Any] | None, sides: dict[Any, bool], rng: np.random.Generator
+    ) -> None:
+        self._dataset = dataset
+        self._sides = sides
+        self._keys = [""] * len(dataset) if keys is None else keys.tolist()
+        owners = [""] * len(dataset) if dataset.owners is None else dataset.owners.tolist()
+        numbers: dict[Any, int] = {}
+        names = [row if key == "" else (owners[row], key) for row, key in enumerate(self._keys)]
+        self._group_of = np.array([numbers.setdefault(name, len(numbers)) for name in names], np.int64)
+
+        order = rng.permutation(len(dataset))
+        order = order[np.argsort(~dataset.classed[order], kind="stable")]  # Splits by class omit unlabelled rows.
+        self._chosen = order[np.unique(self._group_of[order], return_index=True)[1]]
+        self.representatives = dataset.select(self._chosen)
+
+    def rows(self, kept: Rows, held: Rows) -> tuple[Rows, Rows]:
+        """Converts the kept and the held-out representatives to the kept and the held-out rows of the data set."""
+        sides: dict[bool, list[int]] = {False: [], True: []}
+        for groups, is_held in ((kept, False), (held, True)):
+            for group in groups.tolist():
+                key = self._keys[self._chosen[group]]
+                sides[is_held if key == "" else self._sides.setdefault(key, is_held)].append(group)
+        if not sides[False]:
+            raise SplitError(
+                f"all groups of a player in {self._dataset.name} are held out, as other players hold them out; choose "
+                "a finer data.group"
+            )
+        return self._members(sides[False]), self._members(sides[True])
+
+    def shard(self, of_representatives: Shard) -> Shard:
+        """Returns a player's rows, given its share of the representatives."""
+        assert of_representatives.train_indices is not None
+        assert of_representatives.holdout_indices is not None
+        train, held = self.rows(of_representatives.train_indices, of_representatives.holdout_indices)
+        return shard_of(self._dataset, train, held, True, of_representatives.owner)
+
+    def _members(self, groups: list[int]) -> Rows:
+        return np.flatnonzero(np.isin(self._group_of, groups))

@@ -1,0 +1,131 @@
+"""One player's rows, and their division into training rows and held-out rows."""
+
+from dataclasses import dataclass, field, replace
+
+import numpy as np
+from numpy.typing import ArrayLike, NDArray
+
+from ...space import Batch
+from ..dataset import Dataset
+from ..preprocessing.columns.columns import Column
+from .splits import Rows, SplitError, largest_remainders
+
+
+@dataclass(frozen=True)
+class Shard:
+    """One player's rows, divided into the disjoint sets `train` for training and `holdout` for evaluation.
+
+    `gaps` marks the missing values of `train`, `[n, variables]`. Rows with missing values are used for training.
+    `holdout_gaps` marks the missing values of `holdout`, and is None if only complete rows were held out. `owner` is
+    the player's name in the table's player column, or None without such a column. `columns` describes the columns of
+    the table. `indices` lists the rows of the data set that the split gave to the player, or is None without a split.
+    `train_indices` and `holdout_indices` list those of `train` and of `holdout`, in their order.
+    """
+
+    train: Batch
+    holdout: Batch
+    gaps: NDArray[np.bool_] | None = field(default=None, repr=False)
+    owner: str | None = None
+    columns: tuple[Column, ...] = field(default=(), repr=False)
+    holdout_gaps: NDArray[np.bool_] | None = field(default=None, repr=False)
+    indices: Rows | None = field(default=None, repr=False)
+    train_indices: Rows | None = field(default=None, repr=False, kw_only=True)
+    holdout_indices: Rows | None = field(default=None, repr=False, kw_only=True)
+
+
+def limit_training_rows(shard: Shard, rows: int, rng: np.random.Generator) -> Shard:
+    """Returns one player's data (`shard`) with its training rows reduced to a random sample of at most `rows` rows.
+
+    The sample is uniform. The other training rows are added to the held-out rows. If the held-out rows must be
+    complete, rows with missing values are dropped instead of added.
+    """
+    order = rng.permutation(len(shard.train))
+    kept, surplus = np.sort(order[:rows]), np.sort(order[rows:])
+    gaps, held_gaps = shard.gaps, shard.holdout_gaps
+    if gaps is not None and held_gaps is not None:
+        held_gaps = np.concatenate([held_gaps, gaps[surplus]])
+    elif gaps is not None:
+        surplus = surplus[~gaps[surplus].any(axis=1)]
+    held = Batch.concatenate([shard.holdout, shard.train.select(surplus)])
+    gaps = None if gaps is None else gaps[kept]
+    if shard.train_indices is not None and shard.holdout_indices is not None:
+        held_indices = np.concatenate([shard.holdout_indices, shard.train_indices[surplus]])
+        shard = replace(shard, train_indices=shard.train_indices[kept], holdout_indices=held_indices)
+    return replace(shard, train=shard.train.select(kept), holdout=held, gaps=gaps, holdout_gaps=held_gaps)
+
+
+def random_shard(
+    dataset: Dataset, rows: Rows, fraction: float, holdout_gaps: bool, rng: np.random.Generator, player: object
+) -> Shard:
+    """Holds out a fraction of a player's rows, or those that the data set holds out; see `split_dataset`."""
+    if dataset.held_out is not None:
+        return shard_of(dataset, rows[~dataset.held_out[rows]], rows[dataset.held_out[rows]], holdout_gaps, player)
+    try:
+        train, held = holdout(rows, fraction, rng, dataset.strata)
+    except SplitError as error:
+        raise SplitError(f"player {player}: {error}") from error
+    return shard_of(dataset, train, held, holdout_gaps, player)
+
+
+def shard_of(dataset: Dataset, train: Rows, held: Rows, holdout_gaps: bool, player: object) -> Shard:
+    """Returns the rows with these indices. Without `holdout_gaps`, rows with missing values are all training rows."""
+    rows = np.sort(np.concatenate([train, held]))
+    gaps, held_gaps = dataset.gaps, None
+    if gaps is not None and holdout_gaps:
+        gaps, held_gaps = gaps[train], gaps[held]
+    elif gaps is not None:
+        lacking = gaps[held].any(axis=1)
+        train, held = np.sort(np.concatenate([train, held[lacking]])), held[~lacking]
+        gaps = gaps[train]
+    owner = None if dataset.owners is None else str(player)
+    return Shard(
+        dataset.batch.select(train),
+        dataset.batch.select(held),
+        gaps,
+        owner,
+        dataset.columns,
+        held_gaps,
+        rows,
+        train_indices=train,
+        holdout_indices=held,
+    )
+
+
+def holdout(
+    indices: ArrayLike, fraction: float, rng: np.random.Generator, labels: ArrayLike | None = None
+) -> tuple[Rows, Rows]:
+    """Splits one player's rows into training rows and held-out rows.
+
+    Of m rows, round(`fraction` · m) are held out. At least one row is held out if `fraction` > 0 and m > 1. With labels
+    the split is stratified, and each class keeps at least one training row.
+
+    Arguments:
+        indices: the indices of the player's rows, `[m]`.
+        fraction: the fraction to hold out, in [0, 1).
+        rng: the generator that selects the rows.
+        labels: the class of every row of the data set, `[n]`. This array is indexed by `indices`.
+
+    Returns:
+        The indices of the training rows and of the held-out rows.
+
+    Raises:
+        SplitError: `fraction` is outside [0, 1), or no training row is left.
+
+    >>> holdout([3, 5, 8, 9], 0.5, np.random.default_rng(0), labels=[0, 0, 0, 0, 0, 0, 1, 1, 1, 1])
+    (array([5, 9]), array([3, 8]))
+    """
+    if not 0 <= fraction < 1:
+        raise SplitError(f"the fraction to hold out is {fraction!r}, expected at least 0 and less than 1")
+    rows = np.asarray(indices, dtype=np.int64)
+    size = max(round(fraction * len(rows)), int(fraction > 0 and len(rows) > 1))
+    if size >= len(rows):
+        raise SplitError(f"holding out {fraction} of {len(rows)} rows leaves none to learn from; hold out less")
+    rows = rng.permutation(rows)
+    strata = np.zeros(len(rows), dtype=np.int64) if labels is None else np.asarray(labels)[rows]
+    _, stratum, counts = np.unique(strata, return_inverse=True, return_counts=True)
+    ties = rng.permutation(len(counts))
+    quota = np.minimum(largest_remainders(size * counts / len(rows), size, ties), counts - 1)
+    held = np.zeros(len(rows), dtype=bool)
+    for k, few in enumerate(quota):
+        held[np.flatnonzero(stratum == k)[:few]] = True
+    return np.sort(rows[~held]), np.sort(rows[held])

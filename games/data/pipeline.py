@@ -1,0 +1,68 @@
+"""The steps from the sources of a game to the rows of its players: read, fit, transform and partition."""
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+
+from .dataset import Dataset
+from .partition.parts import Part, partition
+from .partition.splits import Rows
+from .preprocessing.fitting import fit_transform
+from .preprocessing.preprocessor import Preprocessor
+from .readers.parsed_files import parsing_once
+from .readers.separation import with_separation
+from .readers.sources import read
+from .spec import DataSpec
+
+
+@dataclass(frozen=True, eq=False)
+class PreparedData:
+    """The rows of the players, with the fitted preprocessors that made them.
+
+    Arguments:
+        spec: the specification, completed with what the layout of the files decides.
+        preprocessors, datasets: the fitted preprocessor and all rows of each source that was read.
+        test_shares: the indices of the rows that `Partitioning.test_share` takes from each of these data sets.
+        parts: the rows of each player, by position.
+    """
+
+    spec: DataSpec
+    preprocessors: Sequence[Preprocessor]
+    datasets: Sequence[Dataset]
+    test_shares: Sequence[Rows]
+    parts: dict[int, Part]
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether the rows of all players are here."""
+        return len(self.parts) == len(self.spec.players)
+
+
+def prepare_data(spec: DataSpec, wanted: Collection[int] | None = None) -> PreparedData:
+    """Prepares the rows of the players at the positions `wanted`, by default of all. Other sources are not opened.
+
+    Raises:
+        DatasetError: a file cannot be read, or does not fit the specification or the other files.
+        SplitError: the rows cannot be divided as requested.
+
+    >>> from nashgossip.games.data.spec import PlayerData, Source
+    >>> players = PlayerData(name="north"), PlayerData(name="south")
+    >>> prepared = prepare_data(DataSpec(sources=(Source(kind="digits", players=(0, 1)),), players=players))
+    >>> [len(part.shard.train) for part in prepared.parts.values()]
+    [719, 718]
+    """
+    wanted = range(len(spec.players)) if wanted is None else wanted
+    positions = set(wanted)
+    numbers = [k for k, source in enumerate(spec.sources) if positions.intersection(source.players)]
+    spec, preprocessors, datasets = preprocess(spec, numbers)
+    parts, test_shares = partition(dict(zip(numbers, datasets, strict=True)), preprocessors, spec, wanted)
+    return PreparedData(spec, preprocessors, datasets, test_shares, parts)
+
+
+def preprocess(spec: DataSpec, numbers: Sequence[int]) -> tuple[DataSpec, list[Preprocessor], list[Dataset]]:
+    """Reads the sources with these numbers, and returns the completed specification, their preprocessors and rows."""
+    sources = [spec.sources[number] for number in numbers]
+    with parsing_once():
+        spec = with_separation(spec, sources)
+        raw = [read(source, spec) for source in sources]
+        preprocessors, datasets = fit_transform(raw, spec)
+    return spec, preprocessors, datasets

@@ -1,0 +1,118 @@
+"""Converts raw data to variables, with the kinds, categories and scales that its own rows suggest."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from ..dataset import Dataset
+from ..errors import DataSpecError
+from ..readers.groups import column_keys, repeated_identifiers
+from ..readers.media.paired import dataset_of_paired
+from ..readers.media.variables import with_encoders
+from ..readers.options import arguments_of, encoders_of, naming_options
+from ..readers.sources import RawData, with_optional_label
+from ..readers.tables.table import OF_FILES, dataset_of_cells, datasets_of_cells
+from ..spec import ALL_FEATURES, DataSpec, Source
+from .classes import renamed, without_label, without_placeholder
+from .columns.columns import Table, key_of
+from .imputation import with_row_means
+from .integers import with_real_integers
+from .noise import with_noise
+
+
+def are_joined(sources: Sequence[Source], spec: DataSpec) -> bool:
+    """Returns whether several sources are parts of one table, so that they share their categories and scales."""
+    return len(sources) > 1 and not spec.preprocessing.separate and all(one.kind == "table" for one in sources)
+
+
+def converted_together(raw: Sequence[RawData], spec: DataSpec) -> list[Dataset]:
+    """Converts each source. Tables that are not separate are converted as one."""
+    if not are_joined([one.source for one in raw], spec):
+        return [converted(one, spec) for one in raw]
+
+    tables = [one.content for one in raw if isinstance(one.content, Table)]
+    with naming_options("data.players"):
+        files = [_without_group(arguments_of(one.source, spec), tables, spec) for one in raw]
+        datasets = datasets_of_cells(tables, files)
+    datasets = _with_row_keys(datasets, tables, spec)
+    return [with_noise(dataset, one.source, spec) for dataset, one in zip(datasets, raw, strict=True)]
+
+
+def converted(raw: RawData, spec: DataSpec) -> Dataset:
+    """Converts one source on its own. Apart from the columns of a table, each step treats a row on its own."""
+    source = raw.source
+    how = spec.preprocessing
+    with naming_options(source.key):
+        dataset = _of_table(raw.content, source, spec) if isinstance(raw.content, Table) else raw.content
+        if how.separate:
+            dataset = _with_common_names(dataset, source, spec)
+        dataset = with_row_means(dataset, how)
+        dataset = with_encoders(dataset, encoders_of(source, spec))
+        dataset = with_real_integers(dataset, how)
+    return with_noise(dataset, source, spec)
+
+
+def _of_table(table: Table, source: Source, spec: DataSpec) -> Dataset:
+    arguments = _without_group(arguments_of(source, spec), [table], spec)
+    options = {key: value for key, value in arguments.items() if key not in OF_FILES}
+    if spec.preprocessing.separate:
+        load = partial(dataset_of_paired, table, Path(arguments["file"]).parent, encoders=encoders_of(source, spec))
+        dataset = with_optional_label(load, options, source, spec)
+    else:
+        dataset = dataset_of_cells(table, **options)
+    return _with_row_keys([dataset], [table], spec)[0]
+
+
+def _without_group(arguments: Mapping[str, Any], tables: Sequence[Table], spec: DataSpec) -> dict[str, Any]:
+    """Returns the arguments of a table's loader, with the column of groups among those that are dropped."""
+    group = spec.partitioning.group
+    columns = {key_of(name) for table in tables for name in table.frame.columns}
+    if group is None or key_of(group) not in columns:
+        return dict(arguments)
+    for role in ("label", "player"):
+        if key_of(str(arguments.get(role))) == key_of(group):
+            raise DataSpecError(
+                f"data.group and data.{role} both name {group!r}; name a column of patients, speakers or other groups "
+                "of which each player has several"
+            )
+    return {**arguments, "drop": [*arguments.get("drop", ()), group]}
+
+
+def _with_row_keys(datasets: Sequence[Dataset], tables: Sequence[Table], spec: DataSpec) -> list[Dataset]:
+    """Adds the column of groups, and the omitted identifiers that repeat in any table, to the data set of each."""
+    group = spec.partitioning.group
+    names = [] if group in (None, ALL_FEATURES) else [str(group)]
+    for dataset, table in zip(datasets, tables, strict=True):
+        omitted = {column.name for column in dataset.columns if column.kind in ("identifier", "dropped")}
+        names += [name for name in repeated_identifiers(table, omitted) if key_of(name) not in map(key_of, names)]
+    keyed = [replace(one, row_keys=column_keys(table, names)) for one, table in zip(datasets, tables, strict=True)]
+    return keyed if group is None else [_with_group_note(dataset, group) for dataset in keyed]
+
+
+def _with_group_note(dataset: Dataset, group: str) -> Dataset:
+    columns = [
+        replace(one, note=f"{one.name}: the group of each row") if key_of(one.name) == key_of(group) else one
+        for one in dataset.columns
+    ]
+    return replace(dataset, columns=tuple(columns))
+
+
+def _with_common_names(dataset: Dataset, source: Source, spec: DataSpec) -> Dataset:
+    """Applies the keys `label`, `unlabelled` and `variable` of a separate source, and names its label like all."""
+    if source.label == "hidden":
+        dataset = without_label(dataset)
+    if source.unlabelled is not None:
+        dataset = without_placeholder(dataset, source.unlabelled, spec)
+    if source.variable is not None and source.variable not in dataset.batch.space:
+        others = [name for name in dataset.batch.space.names if name != dataset.label]
+        if len(others) != 1:
+            raise DataSpecError(
+                f"`variable` is {source.variable!r}, but {dataset.name} has the variables {', '.join(others)}, "
+                "expected one beside the label; leave it out"
+            )
+        dataset = renamed(dataset, others[0], source.variable)
+    if dataset.label is not None:
+        dataset = renamed(dataset, dataset.label, spec.label)
+    return dataset

@@ -1,0 +1,80 @@
+"""Finds rows that are equal in all features, and judges whether chance explains that."""
+
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ...space import Variable
+from ..dataset import Dataset
+
+_CELLS_AT_ONCE = 2_000_000
+"""The number of values that are converted at a time, which keeps images of bytes from becoming floats together."""
+
+_INSPECTED = 60
+"""The number of repeated rows for which chance is estimated."""
+
+_COMPARED_CELLS = 5_000_000
+"""The number of values in the sample of rows with which they are compared."""
+
+_RARE = 0.01
+"""The expected number of equal rows, if the columns were independent, below which a repetition is improbable."""
+
+_NEAR = 2
+"""The number of values in which a similar row may differ. Changing one category of a one-hot code changes two."""
+
+
+def features_of(dataset: Dataset) -> list[Variable]:
+    """Returns the variables beside the label and the indicators of missing values, in the order of their names."""
+    features = [v for v in dataset.batch.space if v.name != dataset.label and v.gap_of is None]
+    return sorted(features, key=lambda variable: variable.name)
+
+
+def row_digests(dataset: Dataset, rows: NDArray[np.int64]) -> NDArray[np.uint64]:
+    """Returns a number for each of some rows, which is equal if their features are equal in single precision."""
+    width = sum(variable.size for variable in features_of(dataset))
+    digests = np.zeros(len(rows), np.uint64)
+    if not width:
+        return digests
+    # Two different rows of 32-bit values have the same random linear form modulo 2^64 with a probability below 2^-32.
+    weights = np.random.default_rng(0).integers(2**64, size=width, dtype=np.uint64)
+    step = max(1, _CELLS_AT_ONCE // width)
+    for start in range(0, len(rows), step):
+        chunk = slice(start, start + step)
+        digests[chunk] = _cells(dataset, rows[chunk]).view(np.uint32).astype(np.uint64) @ weights
+    return digests
+
+
+def improbable_share(dataset: Dataset, repeated: NDArray[np.int64]) -> float:
+    """Estimates the share of the rows with the indices `repeated` that do not occur again by chance.
+
+    Rows with few possible values repeat by chance. A repetition is attributed to chance if independent columns would
+    make it likely, or if several other rows are nearly equal, as they are when columns depend on each other.
+    """
+    rng = np.random.default_rng(0)
+    width = sum(variable.size for variable in features_of(dataset))
+    inspected = _cells(dataset, rng.permutation(repeated)[:_INSPECTED])
+    sample = _cells(dataset, np.sort(rng.permutation(len(dataset))[: max(1, _COMPARED_CELLS // width)]))
+    radius = min(_NEAR, (width - 1) // 2)
+    improbable = 0
+    for row in inspected:
+        equal = sample == row
+        frequencies = (equal.sum(axis=0) + 1) / (len(sample) + 1)
+        expected = len(dataset) * np.exp(np.log(frequencies).sum())
+        distances = width - equal.sum(axis=1)
+        similar = np.unique(sample[(distances > 0) & (distances <= radius)], axis=0)
+        improbable += expected < _RARE and len(similar) < 2
+    return improbable / len(inspected)
+
+
+def _cells(dataset: Dataset, rows: NDArray[Any]) -> NDArray[np.float32]:
+    """Returns the features of some rows, `[m, values]`. A missing value is infinite."""
+    batch = dataset.batch.select(rows)
+    blocks = []
+    for variable in features_of(dataset):
+        with np.errstate(over="ignore"):
+            block = batch[variable.name].reshape(len(rows), -1).astype(np.float32) + np.float32(0)  # -0 becomes 0.
+        if dataset.gaps is not None:
+            block[dataset.gaps[rows, batch.space.names.index(variable.name)]] = np.inf
+        blocks.append(block)
+    return np.ascontiguousarray(np.concatenate(blocks, axis=1))

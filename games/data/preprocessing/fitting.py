@@ -1,0 +1,56 @@
+"""Fits the preprocessors of several sources, and transforms their rows in the same pass."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from ....topology import require_name
+from ..dataset import Dataset
+from ..errors import DataSpecError
+from ..readers.sources import RawData, read
+from ..spec import ALL_FEATURES, FOLDER, DataSpec
+from .agreement.sources import in_agreement
+from .conversion import converted, converted_together
+from .equal_rows import row_digests
+from .preprocessor import Preprocessor
+
+
+def fit_transform(raw: Sequence[RawData], spec: DataSpec) -> tuple[list[Preprocessor], list[Dataset]]:
+    """Infers what the specification does not declare, and returns the preprocessor and the rows of each source.
+
+    The rows equal those that `Preprocessor.transform` gives for the same files.
+    """
+    datasets = converted_together(raw, spec)
+    datasets = in_agreement(datasets, [one.source for one in raw], spec, _test_files(raw, spec))
+    if len(raw) == len(spec.sources):
+        _require_group(datasets, spec.partitioning.group)
+    if spec.partitioning.group == ALL_FEATURES:
+        datasets = [_with_digests(dataset) for dataset in datasets]
+    preprocessors = [Preprocessor.of(one, dataset, spec) for one, dataset in zip(raw, datasets, strict=True)]
+    return preprocessors, datasets
+
+
+def _test_files(raw: Sequence[RawData], spec: DataSpec) -> Iterator[Dataset]:
+    """Yields the rows of each distinct test source, with the labels that it has on its own."""
+    tests = {repr(one.source.test): one.source.test for one in raw if one.source.test is not None}
+    for test in tests.values():
+        yield converted(read(test, spec), spec)
+
+
+def _with_digests(dataset: Dataset) -> Dataset:
+    digests = row_digests(dataset, np.arange(len(dataset)))
+    return replace(dataset, row_keys={**dataset.row_keys, ALL_FEATURES: digests})
+
+
+def _require_group(datasets: Sequence[Dataset], group: str | None) -> None:
+    if group in (None, ALL_FEATURES) or any(group in dataset.row_keys for dataset in datasets):
+        return
+    if group == FOLDER:
+        raise DataSpecError(
+            f"data.group is {FOLDER}, but the classes of {datasets[0].name} have no subfolders; arrange the files as "
+            "CLASS/GROUP/FILE, or leave it out"
+        )
+    names = [name for one in datasets for name in (*(column.name for column in one.columns), *one.batch.space.names)]
+    require_name("column or array in data.group,", str(group), dict.fromkeys(names))
+    raise DataSpecError(f"data.group is {group!r}, which {datasets[0].name} does not keep for each row; leave it out")

@@ -1,0 +1,115 @@
+"""The record of what was inferred from several rows of a source. A privacy budget covers none of it."""
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
+from typing import Any
+
+from ..dataset import Dataset
+from ..errors import abridged
+from ..spec import OWN_FILES, DataSpec, Source
+from .columns.columns import Column
+
+
+@dataclass(frozen=True)
+class Inference:
+    """Something that one row can change for other rows.
+
+    Arguments:
+        what: a noun phrase. `{}` stands for the `variables`.
+        remedy: how to declare it instead.
+        variables: the variables that it concerns, or nothing if it concerns all rows.
+    """
+
+    what: str
+    remedy: str
+    variables: tuple[str, ...] = ()
+
+    @property
+    def subject(self) -> str:
+        """`what`, with the names of the variables."""
+        return self.what.replace("{}", abridged(self.variables, 8)) if self.variables else self.what
+
+    def among(self, names: Collection[str]) -> "Inference | None":
+        """Returns the part that concerns a model of the named variables, or None if there is none."""
+        if not self.variables:
+            return self
+        variables = tuple(name for name in self.variables if name in names)
+        return replace(self, variables=variables) if variables else None
+
+    def caveat(self) -> str:
+        """Returns the sentence that limits a privacy guarantee."""
+        return f"ε does not cover {self.subject}; {self.remedy}."
+
+
+def inferences_of(dataset: Dataset, source: Source, spec: DataSpec) -> tuple[Inference, ...]:
+    """Returns what reading and converting a source has inferred. The rows of built-in data sets are public."""
+    if source.is_public:
+        return ()
+    return (*_of_variables(dataset, source, spec), *_of_loader(source), *_of_encoders(dataset, source))
+
+
+def of_columns(columns: Iterable[Column]) -> Iterator[Inference]:
+    """Yields the inference of the columns that no reviewed schema declares, if there are any."""
+    names = [column.name for column in columns if not column.public and column.kind not in ("player", "dropped")]
+    if names:
+        yield Inference(
+            f"the kinds, categories, scales and decimals of the column{'s' * (len(names) > 1)} {abridged(names, 8)}, "
+            "which were taken from the private rows",
+            "declare them in data.schema (`nashgossip data TABLE --draft-schema` prints a draft, which counts once you "
+            "have reviewed it and deleted `draft: true`), or load a built-in table with `declared: true`",
+        )
+
+
+def _of_variables(dataset: Dataset, source: Source, spec: DataSpec) -> Iterator[Inference]:
+    space = dataset.batch.space
+    if source.kind in ("table", "census"):
+        yield from of_columns(dataset.columns)
+        names = [v.name for v in space if v.shape and _is_nearly_empty(dataset, v.name)]
+    else:
+        named = {column.variable for column in dataset.columns if column.words}
+        names = [v.name for v in space if v.name in named or dataset.origin(v.name).inferred]
+    if spec.classes:
+        names = [name for name in names if name != dataset.label]
+    if names:
+        yield Inference(
+            "the kinds and categories of {}, which were taken from the private rows",
+            "list the classes in data.classes, save bits as booleans, or give the data as a table and declare them in "
+            "data.schema",
+            tuple(names),
+        )
+
+
+def _is_nearly_empty(dataset: Dataset, name: str) -> bool:
+    """Returns whether at most one row has a variable. A column of paths or texts is recognised by its filled cells."""
+    if dataset.gaps is None:
+        return False
+    filled = ~dataset.gaps[:, dataset.batch.space.names.index(name)]
+    return bool(filled.sum() <= 1)
+
+
+def _of_loader(source: Source) -> Iterator[Inference]:
+    if source.kind == "medmnist":
+        if source.options.get("classes") is None:
+            yield Inference("the number of classes, which the largest label gives", "set the option classes")
+    elif source.kind not in (*OWN_FILES, "census"):
+        yield Inference(
+            f"what the loader {source.kind} computes from several rows, such as scales, classes or their order",
+            "check that it treats each row on its own",
+        )
+    if source.kind == "text":
+        yield Inference("a whole text that was split into several rows, or skipped as empty", "it holds for each row")
+    if source.kind == "images" and source.is_parquet and source.options.get("colour") is None:
+        yield Inference("whether any image is stored in colour", "set the option colour to true or false")
+
+
+def _of_encoders(dataset: Dataset, source: Source) -> Iterator[Inference]:
+    if names := [name for name in dataset.encoders if _is_own_code(source.encoders.get(name))]:
+        yield Inference(
+            f"your own encoder of {abridged(names, 8)} if it was fitted to private rows, or mixes the rows of a batch",
+            "check that it is public, and treats each row on its own",
+        )
+
+
+def _is_own_code(encoder: Any) -> bool:
+    kind = encoder.get("kind") if isinstance(encoder, Mapping) else encoder
+    return ":" in str(kind)

@@ -1,0 +1,37 @@
+"""Reads a user's arrays of integers as real variables, for the models that take no counts."""
+
+from dataclasses import replace
+
+from ...space import COUNTS, INTEGERS, Space, holds_integers
+from ..dataset import Dataset
+from ..errors import DataSpecError
+from ..readers.arrays.conversion import PIXEL_ADVICE
+from ..spec import Preprocessing
+
+
+def with_real_integers(dataset: Dataset, how: Preprocessing) -> Dataset:
+    """Returns a data set whose arrays of counts are real variables that hold integers, if a model needs that.
+
+    Raises:
+        DataSpecError: the models take counts, and one negative value would change a variable under a privacy budget.
+    """
+    arrays = [v for v in dataset.batch.space if v.name in dataset.origins]  # The columns of a table have no origin.
+    counts = [v.name for v in arrays if v.kind == "count"]
+    signed = [v.name for v in arrays if holds_integers(v)]
+    if how.integers == "kept" or not (counts or signed):
+        return dataset
+    if how.integers == "real":
+        return _as_real(dataset, how, counts)
+    if signed and how.private:
+        raise DataSpecError(
+            f"{signed[0]} of {dataset.name} has negative integers, expected counts for this model under a privacy "
+            "budget; save it as floats"
+        )
+    return dataset
+
+
+def _as_real(dataset: Dataset, how: Preprocessing, names: list[str]) -> Dataset:
+    units = COUNTS if how.compares_sources else INTEGERS  # Only the rows show that no value is negative.
+    space = Space(tuple(replace(v, kind="real", units=units) if v.name in names else v for v in dataset.batch.space))
+    notes = tuple(note.replace(PIXEL_ADVICE, "") for note in dataset.notes)
+    return replace(dataset, batch=space.batch(dataset.batch.arrays), notes=notes)

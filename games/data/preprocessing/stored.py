@@ -1,0 +1,75 @@
+"""Converts fitted preprocessors to and from plain values, which hold neither rows nor code."""
+
+import json
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict, fields, replace
+from typing import Any
+
+from ...space import Space, Variable
+from ..coding import Coding, Scale
+from ..dataset import Dataset
+from ..spec import DataSpec, Preprocessing
+from .columns.columns import Column
+from .inferences import Inference
+from .preprocessor import Preprocessor
+
+
+def as_json(preprocessors: Sequence[Preprocessor]) -> dict[str, Any]:
+    """Returns the settings of a game's preprocessors, and one entry for all players with the same fitted values."""
+    players: dict[str, list[int]] = {}
+    for preprocessor in preprocessors:
+        players.setdefault(json.dumps(_fitted_values(preprocessor)), []).extend(preprocessor.source.players)
+    entries = [{"players": sorted(positions), **json.loads(text)} for text, positions in players.items()]
+    return {"settings": preprocessors[0].spec.switches(), "fitted": entries}
+
+
+def from_json(stored: Mapping[str, Any], spec: DataSpec) -> list[Preprocessor]:
+    """Returns the preprocessor of each source in `spec`, the specification of the run that stored them.
+
+    Raises:
+        LookupError, TypeError, ValueError: the values are damaged.
+    """
+    names = {one.name for one in fields(Preprocessing)}
+    settings = {name: value for name, value in stored["settings"].items() if name in names}
+    spec = replace(spec, preprocessing=replace(spec.preprocessing, **settings))
+    by_player: dict[int, tuple[Dataset, str | None, tuple[Inference, ...]]] = {}
+    for entry in stored["fitted"]:
+        inferred = tuple(Inference(one["what"], one["remedy"], tuple(one["variables"])) for one in entry["inferred"])
+        by_player |= dict.fromkeys(entry["players"], (_template(entry), entry["sheet"], inferred))
+    return [Preprocessor(source, spec, *by_player[source.players[0]]) for source in spec.sources]
+
+
+def _fitted_values(preprocessor: Preprocessor) -> dict[str, Any]:
+    template = preprocessor.template
+    return {
+        "label": template.label,
+        "variables": [asdict(variable) for variable in template.batch.space],
+        "columns": [column.as_json() for column in template.columns],
+        "encoders": dict(template.encoders),
+        "classes": dict(template.coding.classes),
+        "pixels": _brightness(preprocessor),
+        "decimal": template.coding.decimal,
+        "sheet": preprocessor.sheet,
+        "inferred": [asdict(inference) for inference in preprocessor.inferred],
+    }
+
+
+def _brightness(preprocessor: Preprocessor) -> dict[str, float]:
+    """Returns the typical value of each image variable, by which unscaled images are recognised, if that is allowed.
+
+    The rest of a `Scale` holds values of single rows, and is not stored.
+    """
+    if not preprocessor.spec.preprocessing.compares_sources:
+        return {}
+    scales = preprocessor.template.coding.scales
+    return {name: round(scale.typical, 2) for name, scale in scales.items() if scale.intensities}
+
+
+def _template(entry: Mapping[str, Any]) -> Dataset:
+    space = Space(tuple(Variable(**{**v, "shape": tuple(v["shape"])}) for v in entry["variables"]))
+    columns = tuple(map(Column.from_json, entry["columns"]))
+    scales = {name: Scale(0.0, 1.0, typical, intensities=True) for name, typical in entry["pixels"].items()}
+    coding = Coding(entry["classes"], scales, entry["decimal"])
+    return Dataset(
+        "the private rows", space.empty(), entry["label"], columns=columns, encoders=entry["encoders"], coding=coding
+    )

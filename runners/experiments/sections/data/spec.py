@@ -1,0 +1,213 @@
+"""Translates an experiment into the `DataSpec` of its data."""
+
+import hashlib
+import re
+from collections.abc import Hashable, Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Literal
+
+import numpy as np
+
+from .....games._compat.rule_versions import with_named_rules
+from .....games.data.spec import OWN_FILES, DataSpec, Partitioning, PlayerData, Preprocessing, Source
+from .....games.data.streams import Purpose, spawned_rng
+from ...._compat.data_rules import under_rules
+from ...experiment import Experiment, ExperimentError, inputs_of, stored_preprocessing
+from ..model.lookup import tags_in
+from ..section import given
+from .encoders import PRETRAINED, encoders_in
+from .entries import (
+    entries_of,
+    groups_of,
+    has_schema,
+    inherited_options,
+    is_blind,
+    is_declared,
+    is_table,
+    label_name,
+    options_of,
+    reads_separately,
+    source_of,
+)
+from .evaluation_entries import entry_of_tests
+from .keys import NO_DATA_SET, SizeRange
+
+_PLUG_IN = re.compile(r'"[\w.]+:[\w.]+"')
+"""Matches a name `my_module:Name` in JSON."""
+
+
+def data_spec(experiment: Experiment, players: Sequence[Hashable]) -> DataSpec:
+    """Returns the specification of an experiment's data. `players` lists the nodes of the graph in its order."""
+    spec = spec_of_groups(experiment, groups_of(experiment, players))
+    return replace(spec, players=player_data(experiment, players))
+
+
+def spec_of_groups(experiment: Experiment, groups: Sequence[tuple[dict[str, Any], Sequence[int]]]) -> DataSpec:
+    """Returns a specification without players, given the entry and the positions of each group."""
+    section = experiment.data
+    if section.source == "synthetic":
+        raise ExperimentError(NO_DATA_SET)
+    sources = []
+    for own, members in groups:
+        of_tests = entry_of_tests(experiment, own)
+        test = None if of_tests is None else _source(experiment, of_tests, "data.test")
+        source = _source(experiment, own, "data.players" if own else "data.options")
+        sources.append(replace(source, players=tuple(members), test=test))
+    spec = DataSpec(
+        sources=tuple(sources),
+        seed=experiment.seed,
+        label=label_name(experiment),
+        needs_label=section.label is not None,
+        classes=section.classes,
+        preprocessing=_preprocessing(experiment),
+        partitioning=_partitioning(experiment, sources),
+        encoder_kinds=PRETRAINED,
+    )
+    spec = under_rules(spec, section.rules)
+    return replace(spec, preprocessing=stored_preprocessing(experiment) or spec.preprocessing)
+
+
+def player_data(experiment: Experiment, players: Sequence[Hashable]) -> tuple[PlayerData, ...]:
+    """Returns the limits on the rows of each player."""
+    observed = entries_of("data.observed", experiment.data.observed, players)
+    missing = entries_of("data.missing", experiment.data.missing, players)
+    limits = _training_limits(experiment, len(players))
+    return tuple(
+        PlayerData(
+            name=str(player),
+            train_rows=limits[k],
+            observed=observed[k][1],
+            missing=missing[k][1] or {},
+            observed_key=observed[k][0],
+            missing_key=missing[k][0],
+        )
+        for k, player in enumerate(players)
+    )
+
+
+def _source(experiment: Experiment, own: Mapping[str, Any], key: str) -> Source:
+    kind = "table" if is_table(experiment, own) else source_of(experiment, own)
+    options = options_of(experiment, own)
+    rules = None
+    if kind in OWN_FILES:
+        options = {**inherited_options(experiment, own), **options}
+    if kind in ("table", "npz") and "rules_version" in options:
+        options = with_named_rules(options)
+        rules = options.pop("rules")
+
+    variable = own.get("variable")
+    if variable is not None and not (isinstance(variable, str) and variable):
+        raise ExperimentError(f"`variable` in data.players is {variable!r}, expected a name such as speech")
+    return Source(
+        kind=kind,
+        options=options,
+        label=_role_of_label(own),
+        unlabelled=None if own.get("unlabelled") is None else str(own["unlabelled"]),
+        variable=variable,
+        encoders=encoders_in(experiment, own),
+        rules=rules,
+        noise_stream=_noise_stream(experiment, own),
+        key=key,
+    )
+
+
+def _role_of_label(own: Mapping[str, Any]) -> Literal["required", "optional", "hidden"]:
+    if own.get("label"):
+        return "required"
+    return "hidden" if own.get("label", "") is None else "optional"
+
+
+def _noise_stream(experiment: Experiment, own: Mapping[str, Any]) -> tuple[int, ...]:
+    """Returns a key that differs between entries, and does not depend on the folder in which their files were found."""
+    if not own or not experiment.data.noise:
+        return ()
+    written = {key: inputs_of(experiment).as_written(value) for key, value in own.items()}
+    return tuple(hashlib.sha256(repr(sorted(written.items())).encode()).digest()[:4])
+
+
+def _preprocessing(experiment: Experiment) -> Preprocessing:
+    section = experiment.data
+    models = tags_in(experiment)
+    separate = reads_separately(experiment)
+    private = experiment.privacy.has_budget
+    blind = is_blind(experiment)
+    at_players = section.where == "players"
+    only_lists_classes = bool(section.classes) and not section.model_copy(update={"classes": None}).separate
+    return Preprocessing(
+        rules=section.rules,
+        separate=separate,
+        # Under a privacy budget, a scale that is taken from the rows would weaken the guarantee.
+        joins_plain_tables=only_lists_classes and not (private or blind or at_players),
+        optional_label=_may_lack_label(experiment),
+        private=private,
+        blind=blind,
+        at_players=at_players,
+        declared_sets=is_declared(experiment),
+        has_schema=has_schema(experiment),
+        gap_variables=any(tags.gaps for tags in models),
+        detailed_kinds=experiment.model.family is None and not any(tags.numeric for tags in models),
+        integers="real" if any(tags.numeric or tags.multimodal for tags in models) else "counts",
+        imputation="row mean" if private or blind else "median",
+        noise=section.noise,
+        numbered_classes=_may_use_class_numbers(experiment),
+        known_test_columns=not (separate and has_schema(experiment)),
+    )
+
+
+def _may_lack_label(experiment: Experiment) -> bool:
+    section = experiment.data
+    some_may_lack_it = bool(section.players) and section.label is not None
+    has_default_label = section.source == "images" and not (section.label or section.options.get("label"))
+    return section.source in OWN_FILES and (some_may_lack_it or has_default_label)
+
+
+def _may_use_class_numbers(experiment: Experiment) -> bool:
+    """Returns whether a listed split or the user's code, such as a network, may rely on the numbers in the file."""
+    split = experiment.data.split
+    if isinstance(split.options.get("assignment"), list):
+        return True
+    if not experiment.data.sources.issubset(OWN_FILES):
+        return False  # Only files have integer labels that name their classes.
+    sections = [
+        section.model_dump_json() for section in (split, experiment.model, experiment.conduct, experiment.verifier)
+    ]
+    sections.append(experiment.play.model_dump_json(include={"metrics"}))
+    return any(map(_PLUG_IN.search, sections))
+
+
+def _partitioning(experiment: Experiment, sources: Sequence[Source]) -> Partitioning:
+    section = experiment.data
+    # With a schema or a budget, the class and the gaps of one row must not affect which other rows are held out.
+    stratified = not (is_blind(experiment) or has_schema(experiment))
+    return Partitioning(
+        split=section.split.kind,
+        split_options=section.split.options,
+        test_share=section.test_share,
+        holdout=section.holdout,
+        holdout_gaps=section.holdout_gaps or not stratified,
+        stratified=stratified,
+        common_tests=section.sources.issubset(OWN_FILES) and _are_different_files(sources),
+        group=section.group,
+        given=tuple(name for name in given(section) if name in ("split", "holdout")),
+    )
+
+
+def _are_different_files(sources: Sequence[Source]) -> bool:
+    """Sources that read one file in different ways share no test rows, as one may train on those of another."""
+    places = {(Path(str(one.options.get("file"))).resolve(), str(one.options.get("sheet"))) for one in sources}
+    return len(places) == len(sources) > 1
+
+
+def _training_limits(experiment: Experiment, players: int) -> Sequence[int | None]:
+    """Returns the maximum number of training rows of each player."""
+    rows = experiment.data.train_rows
+    if isinstance(rows, SizeRange):
+        sizes = np.geomspace(rows.min, rows.max, players) + 1e-6  # so that 39.999… is rounded down to 40
+        return [int(size) for size in spawned_rng(experiment.seed, Purpose.TRAIN_ROWS).permutation(sizes)]
+    if isinstance(rows, list) and len(rows) != players:
+        raise ExperimentError(
+            f"data.train_rows has {len(rows)} numbers, expected one for each of the {players} players; give {players} "
+            "numbers, one number for all, or a range such as {min: 20, max: 500}"
+        )
+    return rows if isinstance(rows, list) else [rows] * players

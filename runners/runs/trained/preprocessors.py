@@ -1,0 +1,97 @@
+"""The files `preprocessor.json` and `columns.json`, which describe how the rows of a run were made from its files."""
+
+import json
+from collections.abc import Hashable, Iterable, Sequence
+from typing import Any
+
+import numpy as np
+
+from ....games import FleetGame, Game
+from ....games.data.preprocessing.columns.columns import Column
+from ....games.data.preprocessing.preprocessor import Preprocessor
+from ....games.data.preprocessing.stored import as_json, from_json
+from ....topology._support.json_text import load_json
+from ...evaluation.quality.examiner import table_columns
+from ...experiments.building import game_and_data
+from ...experiments.experiment import Experiment, read_in_driver
+from ...experiments.sections.data.spec import data_spec
+from ...experiments.sections.topology.graph import topology_graph
+from ...storage.atomic import write_whole
+from ...storage.paths import RunPath
+from ..run import RunDirectoryError
+
+_PREPROCESSOR = "preprocessor.json"
+
+_COLUMNS = "columns.json"
+
+
+def keep_preprocessors(run: RunPath, preprocessors: Sequence[Preprocessor], game: Game | FleetGame) -> None:
+    """Writes the fitted preprocessors, and the columns of all tables. No rows are written."""
+    if preprocessors:
+        _write(run / _PREPROCESSOR, as_json(preprocessors))
+    if columns := table_columns(game):
+        _write(run / _COLUMNS, [column.as_json() for column in columns])
+
+
+def read_preprocessors(run: RunPath, plan: Experiment, players: Sequence[Hashable]) -> list[Preprocessor]:
+    """Returns the preprocessor of each source. There are none for synthetic data, or before format 7."""
+    file = run / _PREPROCESSOR
+    if not file.is_file():
+        return []
+    spec = data_spec(plan, players)
+    try:
+        return from_json(load_json(file, dict), spec)
+    except (ValueError, LookupError, TypeError, AttributeError) as error:
+        raise _damaged(file, error) from None
+
+
+def read_columns(run: RunPath, preprocessors: Iterable[Preprocessor]) -> tuple[Column, ...]:
+    """Returns the distinct columns of a run's preprocessors, or those in `columns.json` if it has none."""
+    columns: dict[str, Column] = {}
+    for preprocessor in preprocessors:
+        for column in preprocessor.template.columns:
+            columns.setdefault(column.name, column)
+    file = run / _COLUMNS
+    if columns or not file.is_file():
+        return tuple(columns.values())
+    try:
+        return tuple(map(Column.from_json, load_json(file, list)))
+    except (ValueError, LookupError, TypeError) as error:
+        raise _damaged(file, error) from None
+
+
+def game_with_rows(run: RunPath, plan: Experiment) -> Game | FleetGame:
+    """Builds the game of a run in this process, with the rows that its players had, wherever they read them.
+
+    Raises:
+        RunDirectoryError: the files no longer give the categories and scales that the run has stored.
+    """
+    if plan.data.source == "synthetic":
+        here = plan.model_copy(update={"data": plan.data.model_copy(update={"where": "driver"})})
+        return game_and_data(here)[0]
+    players = list(topology_graph(plan))
+    stored = read_preprocessors(run, plan, players)
+    spec = stored[0].spec if stored else data_spec(plan, players)
+    game = game_and_data(read_in_driver(plan, spec.preprocessing))[0]
+    _require_same_columns(run, read_columns(run, stored), table_columns(game))
+    return game
+
+
+def _require_same_columns(run: RunPath, stored: Sequence[Column], found: Sequence[Column]) -> None:
+    by_name = {column.name: column for column in found if column.variable is not None}
+    for old in stored:
+        new = by_name.get(old.name, old)
+        same_scale = np.allclose([old.mean, old.deviation], [new.mean, new.deviation])
+        if old.words != new.words or not same_scale:
+            raise RunDirectoryError(
+                f"column {old.name!r} now has other categories or another scale than in {run}; restore the data "
+                "that the run read"
+            )
+
+
+def _write(file: RunPath, content: Any) -> None:
+    write_whole(file, f"{json.dumps(content, ensure_ascii=False, indent=2)}\n".encode())
+
+
+def _damaged(file: RunPath, error: Exception) -> RunDirectoryError:
+    return RunDirectoryError(f"{file} is damaged ({error}); restore it, or play the run again")

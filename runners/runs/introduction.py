@@ -1,18 +1,24 @@
 """The lines that are printed before a run starts."""
 
+import os
 from collections.abc import Iterator
 
 from ...games import Game
+from ...games.data.errors import abridged
 from ...topology import self_weights
 from ..evaluation.label_flow import label_flow
 from ..experiments.data_view import data_lines
+from ..experiments.experiment import Experiment, inputs_of
 from ..experiments.prepare import Prepared
 from ..experiments.sections.model.devices import device_notes
 from ..experiments.sections.topology.graph import graph_notes
 from ..experiments.sections.topology.overlays import designed_graph
+from ..storage.cache_references import with_cache_references
 from ..storage.paths import RunPath
 from .leak_notice import leak_notes
 from .progress import Progress
+
+_MOST_NAMED = 6
 
 
 def introduce(ready: Prepared, path: RunPath, progress: Progress) -> None:
@@ -20,7 +26,7 @@ def introduce(ready: Prepared, path: RunPath, progress: Progress) -> None:
     plan = ready.plan
     description = plan.description or f"players: {len(ready.game.players):,}"
     progress.say(f"{plan.name}: {description}")
-    for note in (*_graph_notes(ready), *ready.timing_notes):
+    for note in (*_file_notes(plan), *_graph_notes(ready), *ready.timing_notes):
         progress.say(note)
     for warning in device_notes(plan, in_process=ready.engine.traits.in_process):
         progress.say(warning, warning=True)
@@ -33,6 +39,22 @@ def introduce(ready: Prepared, path: RunPath, progress: Progress) -> None:
             progress.say(note)
     for warning in _label_warnings(ready):
         progress.say(warning, warning=True)
+
+
+def _file_notes(plan: Experiment) -> list[str]:
+    """Returns a list with one line that names the user's data files, or an empty list if there are none."""
+    inputs = [one for one in inputs_of(plan).entries if one.role == "file" and one.key.startswith("data.")]
+    files = [one.path for one in inputs if with_cache_references(one.path) == one.path]  # not saved Python objects
+    names = list(dict.fromkeys(map(_shortest, files)))
+    if not names:
+        return []
+    count = f" ({len(names):,} in all)" if len(names) > _MOST_NAMED else ""
+    return [f"data read from: {abridged(names, _MOST_NAMED)}{count}"]
+
+
+def _shortest(path: str) -> str:
+    """Returns an absolute path relative to the working directory, if that is shorter."""
+    return min(path, os.path.relpath(path), key=len) if os.path.isabs(path) else path
 
 
 def _graph_notes(ready: Prepared) -> Iterator[str]:

@@ -144,7 +144,7 @@ def verified_search(
                 f"{entry['key']} is {name}, which {directory} needs, but it is not in {places_text(places)}; change to "
                 "the folder that has it, or copy it into one of these"
             )
-    return replace(search, pinned=pinned), next(iter(problems), None)
+    return replace(search, pinned={**search.pinned, **pinned}), next(iter(problems), None)
 
 
 def _read(directory: RunPath) -> dict[str, Any]:
@@ -226,6 +226,16 @@ def has_checksum(folder: str, name: str, checksum: str, without: Collection[Path
         return _checksum(folder, name, without) == checksum
     except OSError:
         return False
+
+
+def have_same_content(folder: str, other: str, name: str) -> bool:
+    """Returns whether an input is the same in two folders. Inputs that cannot be compared count as the same."""
+    try:
+        if os.path.samefile(os.path.join(folder, name), os.path.join(other, name)):
+            return True
+        return _checksum(folder, name) == _checksum(other, name)
+    except OSError:
+        return True
 
 
 def _checksum(folder: str, name: str, without: Collection[Path] = ()) -> str:

@@ -4,6 +4,7 @@ import copy
 import re
 import shlex
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Any
@@ -26,9 +27,11 @@ from .built_in import built_in_list, built_in_names, built_in_text
 from .encoder_record import with_recorded_encoders
 from .input_record import search_beside, verified_search
 from .inputs import SEARCH, Inputs, Search, locate, normalised
+from .namesakes import warn_of_namesakes
 from .overrides import override, put_key, unknown_key, with_settings
 from .plain_yaml import YamlError, dump_yaml, read_yaml
 from .python_values import Settings, plain_settings, setting_texts
+from .written_file import paths_in_settings, pinned_inputs
 
 _SEARCH_TYPE = TypeAdapter(Search)
 
@@ -46,7 +49,8 @@ def load_experiment(
 ) -> Experiment:
     """Loads a built-in experiment, a YAML file or a dictionary, and applies settings to it.
 
-    A relative path of an input is looked up in the working directory, and then in the folder of the YAML file.
+    A relative path of an input is looked up in the working directory, and then in the folder of the YAML file. The
+    order is reversed for a file that `nashgossip run PATH` wrote. A warning reports different files in the two places.
 
     Arguments:
         source: a name from `experiment_names()`, the path or URL of a YAML file, a dictionary as for
@@ -83,7 +87,11 @@ def load_experiment(
         if where.suffix in (".yaml", ".yml"):
             raise ExperimentError(f"there is no file {source}; `nashgossip list` shows the built-in experiments")
         raise UnknownNameError("experiment", source, experiment_names())
-    return _load_file(where, settings, search_beside(where), to_play=to_play, source=source)
+    search = replace(search_beside(where), pinned=pinned_inputs(where, settings))
+    experiment = _load_file(where, settings, search, to_play=to_play, source=source)
+    if experiment.data.where != "players":  # Otherwise this process must not read the files.
+        warn_of_namesakes(inputs_of(experiment), paths_in_settings(settings))
+    return experiment
 
 
 def load_stored(

@@ -7,6 +7,7 @@ from typing import Any
 from ...experiments.files.built_in import built_in_list
 from ...experiments.files.input_record import search_beside, verified_search
 from ...experiments.files.inputs import SEARCH, Input, Search, locate, normalised, places_text
+from ...experiments.files.written_file import pinned_inputs
 from ...storage.paths import RunPath, run_path
 
 
@@ -47,6 +48,7 @@ def study_search(
     """
     folders = [] if isinstance(experiment, str) else list(experiment.get(SEARCH, {}).get("folders", ()))
     definitions = [] if isinstance(experiment, str) else list(experiment.get(SEARCH, {}).get("definitions", ()))
+    pinned = {} if isinstance(experiment, str) else dict(experiment.get(SEARCH, {}).get("pinned", {}))
     for named in (experiment, source, out):
         if named is not None and not isinstance(named, Mapping):
             path = run_path(named)
@@ -54,7 +56,8 @@ def study_search(
             beside = search_beside(file) if file.is_file() else Search()
             folders += beside.folders
             definitions += beside.definitions
-    search = Search(list(dict.fromkeys(folders)), definitions=definitions)
+            pinned |= pinned_inputs(file)
+    search = Search(list(dict.fromkeys(folders)), pinned, definitions)
     return (search, None) if out is None else verified_search(run_path(out), search)
 
 

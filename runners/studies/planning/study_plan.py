@@ -76,7 +76,7 @@ def plan_study(request: StudyRequest) -> StudyPlan:
     revised = revised_keys(out, file)
     search, changed_input = study_search(request.source, request.file.experiment, out)
     if revised and not request.resumed:  # The files of the new definition count, even if the recorded ones still exist.
-        search = replace(search, pinned={})
+        search = replace(search, pinned=study_search(request.source, request.file.experiment, None)[0].pinned)
 
     base = file.base() | {SEARCH: vars(search)}
     sources = Sources()

@@ -1,12 +1,15 @@
 """A first look at the columns and images of a data file, from which the options of its loader are chosen."""
 
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from itertools import islice
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeAlias
 
 import numpy as np
+from numpy.typing import NDArray
 
+from ....games.data.preprocessing.columns.columns import key_of
 from ....games.data.readers.arrays.npz import parts_in, read_archive
 from ....games.data.readers.media.folders import files_in
 from ....games.data.readers.media.images import medium_of_paths
@@ -15,6 +18,9 @@ from ....games.data.readers.tables.cells import read_cells
 from .file_kinds import MEDIA, Kind, kind_of
 
 _CELL_OPTIONS = ("header", "encoding", "sheet", "decimal")
+
+_MOST_KEPT = 1000
+"""The number of distinct values of a column that are kept, to compare the labels of different parts."""
 
 
 @dataclass(frozen=True)
@@ -27,13 +33,32 @@ class Contents:
         images: the paths or contents of image files, by variable.
         byte_shapes: the shape of a row of each array of bytes.
         parts: the parts of an `.npz` file, such as `train` and `test`.
+        values: the distinct values of each of the `columns`, as texts. Of very many, only some are kept.
+        arrays: the name that each array has in its `.npz` file, such as `x_train` for `x`.
     """
 
     columns: Mapping[str, int] = field(default_factory=dict)
     paths: Mapping[str, Sequence[Path]] = field(default_factory=dict)
     images: Mapping[str, Sequence[Path | bytes]] = field(default_factory=dict)
     byte_shapes: Mapping[str, tuple[int, ...]] = field(default_factory=dict)
-    parts: tuple[str, ...] = ()
+    parts: Mapping[str, "Contents"] = field(default_factory=dict)
+    values: Mapping[str, frozenset[str]] = field(default_factory=dict)
+    arrays: Mapping[str, str] = field(default_factory=dict)
+
+    @property
+    def names(self) -> set[str]:
+        """The `key_of` each column or array."""
+        return set(map(key_of, (*self.columns, *self.paths, *self.images, *self.arrays)))
+
+    def values_of(self, column: str) -> frozenset[str]:
+        """Returns the `values` of a column, or none if there is no such column."""
+        names = {key_of(name): name for name in self.values}
+        names |= {key_of(stored): name for name, stored in self.arrays.items()}
+        return self.values.get(names.get(key_of(column), column), frozenset())
+
+
+Inspect: TypeAlias = Callable[[Kind, Path], Contents]
+"""A function like `contents_of`, which knows the user's options and reads each file only once."""
 
 
 def contents_of(kind: Kind, path: Path, options: Mapping[str, Any] | None = None) -> Contents:
@@ -51,22 +76,33 @@ def _of_table(file: Path, options: Mapping[str, Any]) -> Contents:
     frame = read_cells(file, **{key: options[key] for key in _CELL_OPTIONS if key in options}).frame
     columns = {}
     paths = {}
+    values = {}
     for name, column in frame.items():
         cells = [str(cell).strip() for cell in column.dropna()]
         if medium_of_paths(column):
             paths[name] = [file.parent / cell.replace("\\", "/") for cell in cells if cell]
         else:
             columns[name] = len(set(cells) - {""})
-    return Contents(columns, paths, _images_among(paths))
+            values[name] = _distinct(cells)
+    return Contents(columns, paths, _images_among(paths), values=values)
 
 
 def _of_arrays(file: Path) -> Contents:
     arrays = read_archive(file)
     parts = parts_in(arrays)
-    training = parts.get("train", arrays)
-    columns = {name: len(np.unique(array)) for name, array in training.items() if array.shape[1:] in ((), (1,))}
-    shapes = {name: array.shape[1:] for name, array in training.items() if array.dtype == np.uint8}
-    return Contents(columns, byte_shapes=shapes, parts=tuple(parts))
+    training = _of_part(parts.get("train", arrays), arrays)
+    return replace(training, parts={name: _of_part(part, arrays) for name, part in parts.items()})
+
+
+def _of_part(part: Mapping[str, NDArray[Any]], archive: Mapping[str, NDArray[Any]]) -> Contents:
+    distinct = {name: np.unique(array) for name, array in part.items() if array.shape[1:] in ((), (1,))}
+    stored = {id(array): name for name, array in archive.items()}
+    return Contents(
+        columns={name: len(values) for name, values in distinct.items()},
+        byte_shapes={name: array.shape[1:] for name, array in part.items() if array.dtype == np.uint8},
+        values={name: _distinct(values[:_MOST_KEPT]) for name, values in distinct.items()},
+        arrays={name: stored[id(array)] for name, array in part.items()},
+    )
 
 
 def _of_parquet(file: Path, options: Mapping[str, Any]) -> Contents:
@@ -75,7 +111,12 @@ def _of_parquet(file: Path, options: Mapping[str, Any]) -> Contents:
     columns = {name: len(set(map(str, table[name].to_pylist()))) for name in table.column_names if name not in encoded}
     chosen = options["column"] if options.get("column") in encoded else encoded[0]
     images = [cell["bytes"] if isinstance(cell, dict) else cell for cell in table[chosen].to_pylist()]
-    return Contents(columns, images={"x": [image for image in images if image]})
+    values = {name: _distinct(table[name].drop_null().to_pylist()) for name in columns}
+    return Contents(columns, images={"x": [image for image in images if image]}, values=values)
+
+
+def _distinct(cells: Iterable[Any]) -> frozenset[str]:
+    return frozenset(islice(dict.fromkeys(map(str, cells)), _MOST_KEPT))
 
 
 def _images_among(paths: Mapping[str, Sequence[Path]]) -> dict[str, list[Path]]:

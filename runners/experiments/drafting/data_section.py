@@ -1,21 +1,25 @@
 """Chooses the keys of the section `data` for a layout, and explains each choice."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Any, final
 
-from ....games.data.errors import abridged
+from ....games.data.errors import abridged, warn_misread
 from ....games.data.preprocessing.columns.columns import key_of
 from ..experiment import ExperimentError
 from ..files.loading import experiment_of
 from ..sections.data.loading import load_groups
-from .contents import contents_of
+from .contents import Contents, Inspect
 from .file_kinds import MEDIA, Kind
-from .image_form import common_size, has_colour, needs_features
+from .image_form import common_size, has_colour, needs_features, require_common_form
 from .layout import FOLDER, Layout, class_names
 from .roles import label_column, site_column
+from .withheld_labels import has_one_class, lack_of_labels
 
 TEST_SHARE = 0.2
+
+_HELD_OUT = ("test", "validation")
+"""The parts that can give the test rows, in order of preference."""
 
 _SOURCES = {
     Kind.TABLE: "table",
@@ -32,20 +36,28 @@ class DataDraft:
 
     Arguments:
         given: the keys of the section that the user has set. Nothing is assumed about these.
+        inspect: the function that reads the contents of a file.
+        private: whether a player has a privacy budget. The keys then depend on no single row, or the user is asked.
 
     Attributes:
         keys: the chosen keys.
+        amended: the keys that replace the user's, because arrays are left out or have other names.
         notes: lines on what was found and assumed.
     """
 
-    def __init__(self, layout: Layout, given: Mapping[str, Any]) -> None:
+    def __init__(self, layout: Layout, given: Mapping[str, Any], inspect: Inspect, *, private: bool) -> None:
         self.keys: dict[str, Any] = {"source": _SOURCES[layout.kind]}
+        self.amended: dict[str, Any] = {}
         self.notes: list[str] = []
         self._layout = layout
         self._sites = layout.sites
         self._given = given
-        paths = dict.fromkeys(path for site in layout.sites for path in (site.train, site.test) if path)
-        self._contents = {path: contents_of(layout.kind, path, given.get("options")) for path in paths}
+        self._inspect = inspect
+        self._private = private
+        self._tests = [path for site in layout.sites if (path := site.test or site.validation)]
+        self._unlabelled_parts: list[str] = []
+        for doubt in layout.doubts:
+            warn_misread(doubt)
         self._name_files()
         if layout.kind in MEDIA:
             self._use_class_folders()
@@ -54,6 +66,20 @@ class DataDraft:
             self._choose_site_column()
         self._choose_test_rows()
         self._choose_image_form()
+        self._drop_unlabelled_arrays()
+
+    def listed_files(self, read: Collection[Path]) -> list[Path]:
+        """Returns the images and recordings that are named in those tables of the layout that are `read`."""
+        parts = {path for site in self._sites for path in (site.train, site.test, site.validation) if path}
+        tables = [self._contents(path) for path in parts.intersection(read)]
+        return [file for table in tables for column in table.paths.values() for file in column]
+
+    def _contents(self, path: Path) -> Contents:
+        return self._inspect(self._layout.kind, path)
+
+    def _all_contents(self) -> list[Contents]:
+        paths = dict.fromkeys([*(site.train for site in self._sites), *self._tests])
+        return list(map(self._contents, paths))
 
     def _name_files(self) -> None:
         kind = self._layout.kind
@@ -63,8 +89,6 @@ class DataDraft:
         else:
             self.keys["players"] = {site.name: {"file": str(site.train)} for site in self._sites}
             self.notes.append(f"found: {kind} of {len(self._sites)} sites ({abridged(list(self.keys['players']), 6)})")
-        if self._layout.unused:
-            self.notes.append(f"not used: {abridged(list(map(str, self._layout.unused)), 4)}")
 
     def _use_class_folders(self) -> None:
         for role in ("label", "player"):
@@ -78,17 +102,18 @@ class DataDraft:
                 f"--player is {FOLDER}, but the folders in {self._sites[0].train} have no classes; arrange the files "
                 "as SITE/CLASS/FILE, or leave it out"
             )
-        if self._given.get("label"):
+        if self._layout.nested:
             self._encode("x", None)  # With this key, the subfolders of a class are read too.
         classes = sorted({name for site in self._sites for name in class_names(site.train)})
-        self.notes.append(f"assumed: the folders {abridged(classes, 6)} are the {len(classes)} classes")
+        remedy = f"; --label {FOLDER} takes the outer folders" if len(self._sites) > 1 else ""
+        self.notes.append(f"assumed: the folders {abridged(classes, 6)} are the {len(classes)} classes{remedy}")
 
     def _choose_label(self) -> None:
         if "label" in self._given:
             self.keys["label"] = self._given["label"]
         else:
             file = self._sites[0].train
-            self.keys["label"] = label_column(file, self._contents[file].columns)
+            self.keys["label"] = label_column(file, self._contents(file).columns, private=self._private)
             self.notes.append(f"assumed: {self.keys['label']!r} is the label; --label names another")
         if len(self._sites) > 1 and self._layout.kind is Kind.TABLE and self.keys["label"] is not None:
             self._require_labelled_sites()
@@ -96,7 +121,7 @@ class DataDraft:
     def _require_labelled_sites(self) -> None:
         """Refuses a table without the label, which is more often a code book or half of a table than a site."""
         for site in self._sites:
-            columns = list(self._contents[site.train].columns)
+            columns = list(self._contents(site.train).columns)
             has_own_settings = site.name in self._given.get("players", {})
             if key_of(str(self.keys["label"])) not in map(key_of, columns) and not has_own_settings:
                 raise ExperimentError(
@@ -114,24 +139,27 @@ class DataDraft:
         if len(self._sites) > 1 or self._given.keys() & {"player", "split"}:
             return
         file = self._sites[0].train
-        columns = {name: values for name, values in self._contents[file].columns.items() if self._is_feature(name)}
-        if column := site_column(file, columns):
+        columns = {name: values for name, values in self._contents(file).columns.items() if self._is_feature(name)}
+        if column := site_column(file, columns, private=self._private):
             self.keys["player"] = column
             self.notes.append(f"assumed: {column!r} names the sites; --set data.player=null simulates sites instead")
 
     def _choose_test_rows(self) -> None:
-        if self._given.keys() & {"test", "test_share"}:
+        if "test" in self._given:
+            return
+        part = self._test_part()
+        if "test_share" in self._given:
             return
         own = "each site's own " if len(self._sites) > 1 else "the "
-        files = self._test_files()
+        files = self._tests = self._test_files()
         if len(set(files)) == 1:
             self.keys["test"] = {"file": str(files[0])}
             self.notes.append(f"test rows: {files[0]}")
         elif files:
-            for site in self._sites:
-                self.keys["players"][site.name]["test"] = {"file": str(site.test)}
+            for site, file in zip(self._sites, files, strict=True):
+                self.keys["players"][site.name]["test"] = {"file": str(file)}
             self.notes.append(f"test rows: each site's own, such as {files[0]}")
-        elif part := self._test_part():
+        elif part:
             self.keys["test"] = {"part": part}
             self.notes.append(f"test rows: {own}{part} arrays")
         else:
@@ -140,21 +168,87 @@ class DataDraft:
 
     def _test_files(self) -> list[Path]:
         """Returns the test file of each site, or nothing if they cannot be scored. A note then gives the reason."""
-        files = [site.test for site in self._sites if site.test]
+        files = self._labelled_files()
         if len(set(files)) > 1 and self._infers_columns() and (conflict := self._conflict_of_tables()):
+            if self._private:
+                raise ExperimentError(
+                    f"the sites' test tables cannot be used, because {conflict}; under a privacy budget single rows "
+                    f"must not decide this, so add --set data.schema=FILE, or --set data.test_share={TEST_SHARE}"
+                )
             self.notes.append(f"not used: the sites' test tables, because {conflict}")
             return []
-        if self.keys.get("label") is None:
-            return files
-        for file in files:
-            filled = [key_of(name) for name, values in self._contents[file].columns.items() if values]
-            if key_of(str(self.keys["label"])) not in filled:
-                self.notes.append(f"not used: the test files, because {file} has no {self.keys['label']!r}")
-                return []
         return files
 
+    def _labelled_files(self) -> list[Path]:
+        """Returns each site's test file, or else its validation file, provided that all of these have labels."""
+        for part in _HELD_OUT:
+            files = [file for site in self._sites if (file := site.held_out(part))]
+            if files and self._has_labels(f"the {part} files", {str(file): self._labels(file) for file in files}):
+                return files
+        return []
+
+    def _test_part(self) -> str | None:
+        """Returns the part of the sites' arrays that can be scored, and records the parts that cannot."""
+        labelled = []
+        for part in _HELD_OUT:
+            found = {site.train: self._contents(site.train).parts.get(part) for site in self._sites}
+            if not all(found.values()):
+                continue
+            labels = {f"the {part} part of {file}": self._labels(file, part) for file in found}
+            if self._has_labels(f"the {part} arrays", labels):
+                labelled.append(part)
+            else:
+                self._unlabelled_parts.append(part)
+        return next(iter(labelled), None)
+
+    def _labels(self, path: Path, part: str | None = None) -> frozenset[str]:
+        """Returns the distinct labels of a file, of one part of its arrays, or of a folder of class folders."""
+        if self._layout.kind in MEDIA:
+            return frozenset(class_names(path))
+        contents = self._contents(path)
+        label = str(self.keys["label"])
+        stems = {stored: name for name, stored in contents.arrays.items()}
+        return (contents if part is None else contents.parts[part]).values_of(stems.get(label, label))
+
+    def _has_labels(self, title: str, labels: Mapping[str, frozenset[str]]) -> bool:
+        """Returns whether held-out parts can be scored, and adds a note if not. `labels` has the labels of each."""
+        label = self.keys.get("label", "class")
+        if label is None:
+            return True
+        training = [self._labels(site.train) for site in self._sites]
+        values = frozenset[str]().union(*labels.values())
+        for name, own in labels.items():
+            # Without the training labels, only the other sites show that a single class is no placeholder.
+            compared = values if self._private and own else own
+            if lack := lack_of_labels(label, compared, training, private=self._private):
+                self.notes.append(f"not used: {title}, because {name} {lack}")
+                return False
+        if has_one_class(values) and self._layout.kind not in MEDIA:
+            warn_misread(
+                f"all rows of {title} have the same {label!r}; if that is a placeholder, add --set "
+                f"data.test_share={TEST_SHARE} to score a share of the training rows instead"
+            )
+        return True
+
+    def _drop_unlabelled_arrays(self) -> None:
+        """Leaves out the arrays of parts without labels, because the loader takes the classes from all parts."""
+        if not self._unlabelled_parts:
+            return
+        first = self._contents(self._sites[0].train)
+        dropped = [name for part in self._unlabelled_parts for name in first.parts[part].arrays.values()]
+        self.amended["drop"] = [*self._given.get("drop", ()), *dropped]
+        if first.parts.keys() - set(self._unlabelled_parts) != {"train"}:
+            return
+        # Without other parts, the loader keeps the names of the arrays whole.
+        keys = {**self.keys, **self._given}
+        for role in ("label", "player"):
+            if keys.get(role) in first.arrays:
+                self.amended[role] = first.arrays[keys[role]]
+        if encoders := {**self.keys.get("encoders", {}), **self._given.get("encoders", {})}:
+            self.amended["encoders"] = {first.arrays.get(name, name): one for name, one in encoders.items()}
+
     def _infers_columns(self) -> bool:
-        lists_files = any(own.paths for own in self._contents.values())
+        lists_files = any(own.paths for own in self._all_contents())
         return self._layout.kind is Kind.TABLE and not lists_files and "schema" not in self._given
 
     def _conflict_of_tables(self) -> str | None:
@@ -171,14 +265,8 @@ class DataDraft:
             return str(error)
         return None
 
-    def _test_part(self) -> str | None:
-        for part in ("test", "validation"):
-            if all(part in self._contents[site.train].parts for site in self._sites):
-                return part
-        return None
-
     def _choose_image_form(self) -> None:
-        first = self._contents[self._sites[0].train]
+        first = self._contents(self._sites[0].train)
         for column in filter(self._is_feature, first.paths):
             self._encode(column, None)
             self.notes.append(f"assumed: the files that {column!r} names are the data; --drop leaves a column out")
@@ -191,7 +279,9 @@ class DataDraft:
     def _choose_decoding(self, variables: list[str]) -> None:
         """Chooses the size and the colour of image files. All sites and the test rows need the same."""
         given = self._given.get("options", {})
-        images = [image for own in self._contents.values() for name in variables for image in own.images.get(name, ())]
+        images = [image for own in self._all_contents() for name in variables for image in own.images.get(name, ())]
+        if self._private:
+            require_common_form(images, given)
         options: dict[str, Any] = {"colour": given.get("colour", has_colour(images))}
         if "size" not in given and (size := common_size(images)):
             options["size"] = size

@@ -7,18 +7,27 @@ players and the graph. The draft names no model, moves or message size, so that 
 import itertools
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
+from pydantic import ValidationError
+
 from ...storage.credentials import without_credentials
 from ..experiment import Experiment, ExperimentError
+from ..files.inputs import Search, locate
 from ..files.loading import experiment_of, file_name
 from ..files.overrides import with_settings
 from ..files.plain_yaml import dump_yaml
+from ..files.written_file import HEADER
 from ..sections.data.loading import load_data
+from ..sections.privacy.keys import PrivacySection
+from .contents import contents_of
 from .data_section import DataDraft
 from .file_kinds import MEDIA, has_generic_suffix, stem_of
 from .layout import Layout, find_layout
+from .part_names import part_named
+from .passed_over import passed_over
 
 SIMULATED_SITES = 3
 """The number of sites among which one data set is divided. The time of a run grows with its square."""
@@ -51,7 +60,8 @@ class Draft:
     def require_outside(self, output: Path) -> None:
         """Raises `ExperimentError` if writing to a folder would add a class, or change the checksum of the data."""
         for site in self.layout.sites:
-            if any(part and output.resolve().is_relative_to(part.resolve()) for part in (site.train, site.test)):
+            parts = (site.train, site.test, site.validation)
+            if any(part and output.resolve().is_relative_to(part.resolve()) for part in parts):
                 raise ExperimentError(
                     f"results would be written to {output.resolve()}, among the class folders; run the command from a "
                     "folder outside the data, and keep --out outside it too"
@@ -68,7 +78,7 @@ class Draft:
         return file
 
     def _text(self) -> str:
-        header = "# Edit this file, and pass it to `nashgossip run`. docs/experiment-keys.md lists all keys.\n"
+        header = f"{HEADER} docs/experiment-keys.md lists all keys.\n"
         return header + dump_yaml(without_credentials(self.content), default_flow_style=None, width=120)
 
 
@@ -82,14 +92,20 @@ def draft_experiment(path: Path, settings: Sequence[str] = ()) -> Draft:
     name = _name_of(path)
     given = _given_keys(name, settings)
     given_data = given.get("data", {})
-    layout = find_layout(path, given_data.get("label"), given_data.get("player"))
-    data = DataDraft(layout, given_data)
+    inspect = cache(partial(contents_of, options=given_data.get("options")))
+    roles = (given_data.get("label"), given_data.get("player"))
+    layout = find_layout(path, *roles, named_sites=given_data.get("players", ()), inspect=inspect)
+    data = DataDraft(layout, given_data, inspect, private=_has_budget(given))
     defaults = {"name": name, "description": "", "data": data.keys, "play": {"runner": "rounds"}}
     content = _merged(defaults, given)
+    content["data"] |= data.amended
     if layout.kind in MEDIA:  # These keys only chose the layout.
         content["data"].pop("label", None)
         content["data"].pop("player", None)
     notes = list(data.notes)
+    inputs = [Path(one.path) for one in locate(content, Search())[1].entries]
+    if unread := passed_over(path, [*inputs, *data.listed_files(inputs)]):
+        notes.append(f"passed over: {', '.join(unread)}")
     if sites := _real_sites(content):
         description = f"Data of {sites} sites."
     else:
@@ -101,14 +117,22 @@ def draft_experiment(path: Path, settings: Sequence[str] = ()) -> Draft:
 
 
 def has_site_files(path: Path, settings: Sequence[str] = ()) -> bool:
-    """Returns whether a folder clearly holds the data of several sites, so that no single loader reads it whole."""
+    """Returns whether a folder clearly holds several sites or parts, so that no single loader reads it whole."""
     if not path.is_dir() or "source" in _given_keys(_name_of(path), settings).get("data", {}):
         return False
     try:
-        sites = find_layout(path).sites
+        layout = find_layout(path)
     except ExperimentError:
         return False
-    return len(sites) > 1 and not any(has_generic_suffix(site.train) for site in sites)  # These may be texts.
+    if any(has_generic_suffix(site.train) for site in layout.sites):  # These may be texts.
+        return False
+    if len(layout.sites) > 1 or layout.nested:
+        return True
+    (site,) = layout.sites
+    if not (site.test or site.validation):
+        return False
+    is_found_by_loader = site.train.parent == path and part_named(site.train.name) == "train"
+    return layout.kind not in MEDIA or not is_found_by_loader
 
 
 def _name_of(path: Path) -> str:
@@ -122,6 +146,13 @@ def _given_keys(name: str, settings: Sequence[str]) -> dict[str, Any]:
     probe = {"name": name, "data": {"source": "table"}, "topology": {"generator": "complete"}}
     experiment_of(_merged(probe, {"data": given.get("data", {}), "model": {"kind": "trees"}}), name)
     return given
+
+
+def _has_budget(given: Mapping[str, Any]) -> bool:
+    try:
+        return PrivacySection.model_validate(given.get("privacy", {})).has_budget
+    except ValidationError:  # The validation of the whole experiment explains the error.
+        return False
 
 
 def _merged(defaults: Any, given: Any) -> Any:

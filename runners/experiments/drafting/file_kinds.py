@@ -83,6 +83,13 @@ def data_files(folder: Path) -> dict[Kind, list[Path]]:
     return dict(found)
 
 
+def possible_data_files(folder: Path) -> Iterator[Path]:
+    """Yields the files in a folder and its subfolders that have the suffix of any data, even if it is not read."""
+    for file in _files_in(folder):
+        if kind_of(file) is not None or _suffix(file) in _UNREAD_SUFFIXES:
+            yield file
+
+
 def has_generic_suffix(file: Path) -> bool:
     """Returns whether a file has a suffix of tables that texts, metadata and experiment files have too."""
     return _suffix(file) in (".txt", ".json", ".dat")

@@ -1,7 +1,8 @@
 """Finds out how a data file or folder is organised."""
 
 import shlex
-from collections.abc import Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -9,9 +10,11 @@ from ....games.data.errors import abridged, refuse_pickle
 from ....games.data.readers.folder_parts import visible_entries
 from ....games.data.readers.media.images import name_files
 from ..experiment import ExperimentError
-from .contents import contents_of
+from .contents import Inspect, contents_of
+from .extra_files import doubtful_sites, extra_files
 from .file_kinds import MEDIA, Kind, data_files, holds_results, kind_of
-from .sites import Site, part_named, sites_of
+from .part_names import part_named, with_separate_parts
+from .sites import Site, sites_of, sources_of
 
 FOLDER = "folder"
 """The value of `--label` or `--player` which says that the outer folders are the classes or the sites."""
@@ -31,16 +34,30 @@ class Layout:
     Arguments:
         kind: the content of the files.
         sites: the owners of separate files. There is only one if the names of the files show no owners.
-        unused: the data files and folders that belong to no site.
+        nested: whether the class folders may keep their files in subfolders.
+        doubts: warnings about roles that the paths leave in doubt.
     """
 
     kind: Kind
     sites: tuple[Site, ...]
-    unused: tuple[Path, ...] = ()
+    nested: bool = False
+    doubts: tuple[str, ...] = ()
 
 
-def find_layout(path: Path, label: str | None = None, player: str | None = None) -> Layout:
-    """Returns the layout of a file or a folder. `label` and `player` are the user's options.
+def find_layout(
+    path: Path,
+    label: str | None = None,
+    player: str | None = None,
+    *,
+    named_sites: Collection[str] = (),
+    inspect: Inspect = contents_of,
+) -> Layout:
+    """Returns the layout of a file or a folder.
+
+    Arguments:
+        label, player: the user's options.
+        named_sites: the sites for which the user has settings. Their files are sites, whatever their columns are.
+        inspect: the function that reads the columns of a file.
 
     Raises:
         ExperimentError: there is no data, or the layout is ambiguous. The message gives the next step.
@@ -48,19 +65,13 @@ def find_layout(path: Path, label: str | None = None, player: str | None = None)
     if not path.is_dir():
         return _single_file(path)
     files = _require_files(path)
-    kind = _main_kind(path, files, label)
-    others = [file for other in files if other not in (kind, *MEDIA) for file in files[other]]
-    if kind not in MEDIA:
-        sources = files[kind]
-    elif label == FOLDER and player != FOLDER:
-        sources = _outer_folders(path, files[kind])
-    else:
-        sources = _parents_of_classes(path, files[kind])
-    sites = sites_of(sources, path)
-    if kind in MEDIA and player != FOLDER:
-        _require_shared_classes(path, sites)
-    used = {part for site in sites for part in (site.train, site.test)}
-    return Layout(kind, sites, tuple(one for one in (*sources, *others) if one not in used))
+    kind = _main_kind(path, files, label, inspect)
+    if kind in MEDIA:
+        return _class_folders(path, kind, files[kind], label, player)
+    sources = sources_of(files[kind], path)
+    extra = extra_files(sources, lambda file: inspect(kind, file).names)
+    sources = [source for source in sources if source not in extra or source.site in named_sites]
+    return Layout(kind, sites_of(sources, path), doubts=tuple(doubtful_sites(sources)))
 
 
 def class_names(folder: Path) -> list[str]:
@@ -97,13 +108,14 @@ def _require_files(folder: Path) -> dict[Kind, list[Path]]:
     )
 
 
-def _main_kind(folder: Path, files: Mapping[Kind, Sequence[Path]], label: str | None) -> Kind:
+def _main_kind(folder: Path, files: Mapping[Kind, Sequence[Path]], label: str | None, inspect: Inspect) -> Kind:
     """Returns the kind of the files to read. Tables that list the other files take precedence over class folders."""
     commonest = max(files, key=lambda kind: len(files[kind]))
     if len(files) == 1:
         return commonest
     media = files.keys() & MEDIA
-    if media and Kind.TABLE in files and label != FOLDER and all(map(_lists_files, files[Kind.TABLE])):
+    may_list_media = bool(media) and Kind.TABLE in files and label != FOLDER
+    if may_list_media and all(_lists_files(table, inspect) for table in files[Kind.TABLE]):
         return Kind.TABLE
     total = sum(map(len, files.values()))
     if media == {commonest} and total - len(files[commonest]) <= _STRAY_SHARE * total:
@@ -115,17 +127,44 @@ def _main_kind(folder: Path, files: Mapping[Kind, Sequence[Path]], label: str | 
     )
 
 
-def _lists_files(table: Path) -> bool:
-    paths = contents_of(Kind.TABLE, table).paths
+def _lists_files(table: Path, inspect: Inspect) -> bool:
+    paths = inspect(Kind.TABLE, table).paths
     return any(file.is_file() for column in paths.values() for file in column)
 
 
-def _parents_of_classes(root: Path, files: Sequence[Path]) -> list[Path]:
-    """Returns the folders that hold class folders, which are the innermost folders with images or recordings."""
+def _class_folders(root: Path, kind: Kind, files: Sequence[Path], label: str | None, player: str | None) -> Layout:
+    """Returns the layout of folders of images or recordings."""
+    innermost = _innermost_folders(files)
+    classes = innermost if player == FOLDER and label is None else _without_common_subfolder(root, innermost)
+    if label == FOLDER and player != FOLDER:
+        parents = _outer_folders(root, files)
+    else:
+        parents = _parents_of_classes(root, classes)
+    sources = sources_of(parents, root)
+    sites = sites_of(sources, root)
+    doubts = list(doubtful_sites(sources))
+    if player != FOLDER:
+        _require_shared_classes(root, sites)
+        doubts += _doubts_about_classes(sites)
+    return Layout(kind, sites, nested=label == FOLDER or classes != innermost, doubts=tuple(doubts))
+
+
+def _innermost_folders(files: Sequence[Path]) -> set[Path]:
     folders = {file.parent for file in files}
-    classes = folders - {outer for folder in folders for outer in folder.parents}
-    classes -= _flat_test_parts(classes)
-    if len(classes) < 2 or all(part_named(folder.name) for folder in classes):
+    return folders - {outer for folder in folders for outer in folder.parents}
+
+
+def _without_common_subfolder(root: Path, folders: set[Path]) -> set[Path]:
+    """Replaces folders by their parents as long as they all have one name, which cannot distinguish classes."""
+    while len(folders) > 1 and root not in folders and len({folder.name for folder in folders}) == 1:
+        folders = {folder.parent for folder in folders}
+    return folders
+
+
+def _parents_of_classes(root: Path, folders: set[Path]) -> list[Path]:
+    """Returns the folders that hold class folders. `folders` are the class folders, and test parts without classes."""
+    classes = folders - _flat_test_parts(folders)
+    if len(classes) < 2 or _are_parts([folder.name for folder in classes]):
         raise ExperimentError(
             f"the files in {root} have no labels; move them into one subfolder per class, or pass a table with a "
             "column of labels and a column of paths relative to the table"
@@ -142,8 +181,20 @@ def _parents_of_classes(root: Path, files: Sequence[Path]) -> list[Path]:
 
 def _flat_test_parts(innermost: set[Path]) -> set[Path]:
     """Returns the test folders without classes that stand beside a folder with classes, as in a competition."""
-    grandparents = {folder.parent.parent for folder in innermost if part_named(folder.parent.name) == "train"}
-    return {folder for folder in innermost if part_named(folder.name) and folder.parent in grandparents}
+    flat = set()
+    with_classes = defaultdict(set)
+    for folder in innermost:
+        with_classes[folder.parent.parent].add(folder.parent)
+    for folder in innermost:
+        for sibling in with_classes[folder.parent]:
+            own, other = map(part_named, with_separate_parts([folder.name, sibling.name]))
+            if own and other == "train":
+                flat.add(folder)
+    return flat
+
+
+def _are_parts(names: Sequence[str]) -> bool:
+    return all(map(part_named, with_separate_parts(names)))
 
 
 def _outer_folders(root: Path, files: Sequence[Path]) -> list[Path]:
@@ -152,8 +203,8 @@ def _outer_folders(root: Path, files: Sequence[Path]) -> list[Path]:
     if len(names) == 1:
         return _outer_folders(root / names[0], files)
     if not names:
-        return _parents_of_classes(root, files)
-    if all(map(part_named, names)):
+        return _parents_of_classes(root, _innermost_folders(files))
+    if _are_parts(names):
         return [root / name for name in names]
     return [root]
 
@@ -166,3 +217,20 @@ def _require_shared_classes(root: Path, sites: Sequence[Site]) -> None:
             f"the folders {abridged([site.name for site in sites], 4)} in {root} share no subfolder name, so they may "
             f"be sites or classes; add --player {FOLDER} if they are sites, or --label {FOLDER} if they are classes"
         )
+
+
+def _doubts_about_classes(sites: Sequence[Site]) -> list[str]:
+    """Returns a warning if no site has two classes, as happens with `CLASS/Imgs` beside `CLASS/Images`.
+
+    Raises:
+        ExperimentError: several sites have only one class between them.
+    """
+    by_site = [class_names(site.train) for site in sites]
+    if len(sites) < 2 or max(map(len, by_site)) > 1:
+        return []
+    outer = abridged([site.name for site in sites], 4)
+    remedy = f"add --label {FOLDER} if {outer} are classes, or --player {FOLDER} if they are sites"
+    classes = sorted({name for names in by_site for name in names})
+    if len(classes) == 1:
+        raise ExperimentError(f"the only class would be {classes[0]}; {remedy}")
+    return [f"each site has only one of the classes {abridged(classes, 4)}; {remedy}"]

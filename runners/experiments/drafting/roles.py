@@ -15,14 +15,20 @@ _MOST_VALUES = 100
 """The number of distinct values above which a column is not taken for classes or sites, unless the user names it."""
 
 
-def label_column(file: Path, columns: Mapping[str, int]) -> str:
-    """Returns the only column that is named like a label. `columns` has the number of distinct values of each.
+def label_column(file: Path, columns: Mapping[str, int], *, private: bool) -> str:
+    """Returns the only column that is named like a label.
+
+    Arguments:
+        columns: the number of distinct values of each column.
+        private: whether two files that differ in one row must not give different columns.
 
     Raises:
         ExperimentError: there is no such column, or there are several.
     """
     candidates = _candidates(columns)
     named = [name for name in candidates if _LABEL.fullmatch(name.strip())]
+    if private and named:
+        named += _near_candidates(columns, _LABEL)
     if len(named) == 1:
         return named[0]
     if not candidates:
@@ -35,12 +41,17 @@ def label_column(file: Path, columns: Mapping[str, int]) -> str:
     raise ExperimentError(f"the label of {file} is not clear; add --label with one of: {abridged(choices, 12)}")
 
 
-def site_column(file: Path, columns: Mapping[str, int]) -> str | None:
-    """Returns the only column that is named like a site, or None if there is none.
+def site_column(file: Path, columns: Mapping[str, int], *, private: bool) -> str | None:
+    """Returns the only column that is named like a site, or None if there is none; see `label_column`.
 
     Raises:
-        ExperimentError: there are several.
+        ExperimentError: there are several, or a single private row could decide.
     """
+    if private and (near := _near_candidates(columns, _SITE)):
+        raise ExperimentError(
+            f"under a privacy budget, single rows must not decide whether {near[0]!r} of {file} names the sites; add "
+            "--player with the column that does, or --set data.player=null to simulate sites"
+        )
     named = [name for name in _candidates(columns) if _SITE.fullmatch(name.strip())]
     if len(named) > 1:
         raise ExperimentError(
@@ -52,3 +63,9 @@ def site_column(file: Path, columns: Mapping[str, int]) -> str | None:
 
 def _candidates(columns: Mapping[str, int]) -> list[str]:
     return [name for name, values in columns.items() if 2 <= values <= _MOST_VALUES]
+
+
+def _near_candidates(columns: Mapping[str, int], pattern: re.Pattern[str]) -> list[str]:
+    """Returns the columns with a conventional name that replacing one row could make candidates."""
+    near = (1, _MOST_VALUES + 1)
+    return [name for name, values in columns.items() if values in near and pattern.fullmatch(name.strip())]

@@ -7,13 +7,33 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from ....games.data.errors import abridged
-from ....games.data.readers.folder_parts import HELD_OUT, TRAINING
 from ..experiment import ExperimentError
 from .file_kinds import stem_of
+from .part_names import part_named, with_separate_parts, without_part
 
-_PART = re.compile(rf"(?<![^\W\d_])({'|'.join(sorted(TRAINING | HELD_OUT))})(?![^\W\d_])", re.IGNORECASE)
 _SHARD = re.compile(r"-\d{5}-of-\d{5}.*|^part-\d{5}.*")
 """Matches the numbering with which Hugging Face and Spark divide one table into files."""
+
+
+@dataclass(frozen=True)
+class Source:
+    """A data file, or a folder of class folders, with the role that its path gives it.
+
+    Arguments:
+        words: the components of the path that distinguish it from the other sources.
+        site: the name of its site, which is `words` without the word for its part.
+        part: `train`, `test` or `validation`, or None if the path names no part.
+    """
+
+    path: Path
+    words: str
+    site: str
+    part: str | None
+
+    @property
+    def is_held_out(self) -> bool:
+        """Whether it is a test part or a validation part."""
+        return self.part in ("test", "validation")
 
 
 @dataclass(frozen=True)
@@ -23,49 +43,64 @@ class Site:
     name: str
     train: Path
     test: Path | None = None
+    validation: Path | None = None
+
+    def held_out(self, part: str) -> Path | None:
+        """Returns the part `test` or `validation`."""
+        return self.test if part == "test" else self.validation
 
 
-def sites_of(paths: Sequence[Path], root: Path) -> tuple[Site, ...]:
-    """Groups the paths below `root` into sites. Either all sites have a test part, or none has.
-
-    A site's name is its path without the word for its part. Validation parts serve if there are no test parts.
-    """
+def sources_of(paths: Sequence[Path], root: Path) -> list[Source]:
+    """Reads the site and the part of each path below `root`."""
     if len(paths) == 1:
-        return (Site(root.name, paths[0]),)
-    parts: dict[str, dict[str, Path]] = defaultdict(dict)
-    all_words = _distinguishing_words(paths, root)
+        return [Source(paths[0], "", root.name, None)]
+    all_words = with_separate_parts(_distinguishing_words(paths, root))
     is_divided = len(set(map(part_named, all_words))) > 1  # `blood_test_a` and `blood_test_b` are two sites.
+    sources = []
     for path, words in zip(paths, all_words, strict=True):
-        part = part_named(words) if is_divided else None
-        sites = parts[part or "train"]
-        name = _site_name(words) or root.resolve().name
+        name = without_part(words) or root.resolve().name
         if name == "default":  # In `data.players`, this name stands for all other players.
             name = "default-site"
-        if name in sites:
-            raise ExperimentError(
-                f"{sites[name]} and {path} seem to be pieces or copies of the same data; join them into one, or pass "
-                "only one of them"
-            )
-        sites[name] = path
+        sources.append(Source(path, words, name, part_named(words) if is_divided else None))
+    return sources
+
+
+def sites_of(sources: Sequence[Source], root: Path) -> tuple[Site, ...]:
+    """Groups the sources below `root` into sites. Either all sites have a held-out part of a kind, or none has."""
+    parts = _paths_by_part(sources)
     training = parts["train"]
     if not training:
         raise ExperimentError(f"{root} has only test and validation parts; add a part `train`, or pass one of them")
-    tests = _tests_by_site(list(training), parts["test"] or parts["validation"])
-    return tuple(Site(name, path, tests.get(name)) for name, path in training.items())
+    if lacking := sources_without_tests(sources):
+        raise ExperimentError(_lack_of_tests(sources, lacking))
+    tests = _by_site(list(training), parts["test"])
+    validations = _by_site(list(training), parts["validation"])
+    return tuple(Site(name, path, tests.get(name), validations.get(name)) for name, path in training.items())
 
 
-def part_named(name: str) -> str | None:
-    """Returns the part of a data set that a name stands for.
+def sources_without_tests(sources: Sequence[Source]) -> list[Source]:
+    """Returns the training sources that lack a test part, although others have one.
 
-    >>> [part_named(name) for name in ("seg_Train", "test2017", "val", "latest")]
-    ['train', 'test', 'validation', None]
+    Validation parts count if there are no test parts.
     """
-    words = _PART.findall(name.lower())
-    if not words:
-        return None
-    if words[-1] in TRAINING:
-        return "train"
-    return "test" if words[-1].startswith("test") else "validation"
+    parts = _paths_by_part(sources)
+    tests = parts["test"] or parts["validation"]
+    if not tests or _by_site(list(parts["train"]), tests):
+        return []
+    return [source for source in sources if not source.is_held_out and source.site not in tests]
+
+
+def _paths_by_part(sources: Sequence[Source]) -> dict[str, dict[str, Path]]:
+    parts: dict[str, dict[str, Path]] = defaultdict(dict)
+    for source in sources:
+        sites = parts[source.part or "train"]
+        if source.site in sites:
+            raise ExperimentError(
+                f"{sites[source.site]} and {source.path} seem to be pieces or copies of the same data; join them into "
+                "one, or pass only one of them"
+            )
+        sites[source.site] = source.path
+    return parts
 
 
 def _distinguishing_words(paths: Sequence[Path], root: Path) -> list[str]:
@@ -80,20 +115,22 @@ def _distinguishing_words(paths: Sequence[Path], root: Path) -> list[str]:
     return ["-".join(name for name in names if name not in common) for names in components]
 
 
-def _site_name(words: str) -> str:
-    pieces = [piece.strip("-_. ") for piece in _PART.split(words)[::2]]
-    return "-".join(filter(None, pieces))
+def _by_site(sites: Sequence[str], parts: dict[str, Path]) -> dict[str, Path]:
+    """Matches held-out parts to sites by name. A single part that names no site is shared by all.
 
-
-def _tests_by_site(sites: Sequence[str], tests: dict[str, Path]) -> dict[str, Path]:
-    """Matches test parts to sites by name. A single part that names no site is shared by all."""
-    if not tests or tests.keys() >= set(sites):
-        return tests
-    if len(tests) == 1 and tests.keys().isdisjoint(sites):
-        (shared,) = tests.values()
+    The result is empty if a site would have no part.
+    """
+    if parts.keys() >= set(sites):
+        return parts
+    if len(parts) == 1 and parts.keys().isdisjoint(sites):
+        (shared,) = parts.values()
         return dict.fromkeys(sites, shared)
-    lacking = [site for site in sites if site not in tests]
-    raise ExperimentError(
-        f"found the test rows {abridged(list(map(str, tests.values())), 3)}, but none for {abridged(lacking, 6)}; give "
-        "each site a test part, or keep one part `test` for all"
-    )
+    return {}
+
+
+def _lack_of_tests(sources: Sequence[Source], lacking: Sequence[Source]) -> str:
+    tests = abridged([str(source.path) for source in sources if source.is_held_out], 3)
+    found = f"found the test rows {tests}, but none for {abridged([source.site for source in lacking], 6)}"
+    if others := [str(source.path) for source in lacking if source.part is None]:
+        return f"{found}; move {abridged(others, 6)} away if it is not a site, or give each site its own test part"
+    return f"{found}; give each site a test part, or keep one part `test` for all"

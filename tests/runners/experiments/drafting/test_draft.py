@@ -12,9 +12,10 @@ import pandas as pd
 import pytest
 from PIL import Image
 
+from nashgossip.games.data.errors import DatasetWarning
 from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.data_view import view_data
-from nashgossip.runners.experiments.drafting.draft import draft_experiment
+from nashgossip.runners.experiments.drafting.draft import draft_experiment, has_site_files
 from nashgossip.runners.experiments.drafting.file_kinds import names_data
 from nashgossip.runners.experiments.sections.data.evaluation_rows import load_tests
 from nashgossip.runners.experiments.sections.topology.graph import topology_graph
@@ -88,9 +89,24 @@ def counts(draft):
         ("a_train.npz a_test.npz default_train.npz default_test.npz", (2, 80, 40)),
         ("blood_test_a.npz blood_test_b.npz", (2, 64, 16)),
         ("train.npz valid.npz", (3, 40, 40)),
+        ("cardTrain.npz cardTest.npz", (3, 40, 40)),
+        ("card.npz cardTest.npz", (3, 40, 40)),
+        ("KDDTrain+.npz KDDTest+.npz", (3, 40, 40)),
+        ("aTrainSet.npz aTestSet.npz bTrainSet.npz bTestSet.npz", (2, 80, 40)),
+        ("TrainData/cat TrainData/dog TestData/cat TestData/dog", (3, 40, 40)),
+        ("TrainData/cat TrainData/dog TestData", (3, 32, 8)),
+        ("bloodTestA.npz bloodTestB.npz", (2, 64, 16)),
+        ("StDev.npz north.npz", (2, 64, 16)),
+        ("BloodTest UrineTest", (3, 32, 8)),
+        ("crack/Imgs intact/Imgs", (3, 32, 8)),
+        ("crack/raw/png intact/raw/png", (3, 32, 8)),
+        ("a/crack/Imgs a/intact/Imgs b/crack/Imgs", (2, 48, 12)),
+        ("train/crack/Imgs train/intact/Imgs test/crack/Imgs test/intact/Imgs", (3, 40, 40)),
+        ("train/cat train/dog test/unknown val/cat val/dog", (3, 40, 40)),
         ("data/train-00000-of-00001.parquet data/test-00000-of-00001.parquet", (3, 40, 40)),
     ],
 )
+@pytest.mark.filterwarnings("error::nashgossip.games.data.errors.DatasetWarning")
 def test_layout(names, expected):
     write(names)
     draft = draft_experiment(ROOT)
@@ -171,6 +187,90 @@ def test_unlabelled_test_file_is_not_used():
     assert "test.csv has no 'label'" in " ".join(draft.notes)
 
 
+def passed_over(draft):
+    (note,) = (note for note in draft.notes if note.startswith("passed over: "))
+    return {Path(name).name for name in note.removeprefix("passed over: ").split(", ")}
+
+
+@pytest.mark.parametrize(
+    ("names", "doubt"),
+    [
+        ("cardtrain.npz cardtest.npz", "trains on my data/cardtest.npz"),
+        ("card.npz cardtest.npz", "trains on my data/cardtest.npz"),
+        ("train.npz holdout.npz", "trains on my data/holdout.npz"),
+        ("crack/Imgs dent/Imgs intact/Images", "add --label folder"),
+    ],
+)
+def test_doubtful_site_causes_a_warning(names, doubt):
+    write(names)
+    with pytest.warns(DatasetWarning, match=doubt) as caught:
+        assert len(draft_experiment(ROOT).layout.sites) == len(names.split())
+    assert len(caught) == 1
+
+
+@pytest.mark.parametrize("parts", ["train.csv test.csv", "card_train.csv card_test.csv", "train.csv"])
+def test_files_without_the_features_of_the_training_part_are_no_sites(parts):
+    write(parts, label=[0, 1], id=range(ROWS))
+    pd.DataFrame({"id": range(ROWS), "label": 0}).to_csv(ROOT / "baseline.csv", index=False)
+    draft = draft_experiment(ROOT)
+    assert [site.train.name for site in draft.layout.sites] == parts.split()[:1]
+    assert passed_over(draft) == {"baseline.csv"}
+
+
+@pytest.mark.filterwarnings("ignore::nashgossip.games.data.errors.DatasetWarning")
+def test_site_with_features_of_its_own_is_kept():
+    write("a_train.csv", label=[0, 1], age=range(7))
+    write("b.csv", label=[0, 1], weight=range(7))
+    assert len(draft_experiment(ROOT).layout.sites) == 2
+
+
+def test_draft_names_all_that_it_passes_over():
+    write("train.npz test.npz val.npz sample_submission.csv old/more.zip old/less.zip README.md")
+    assert passed_over(draft_experiment(ROOT)) == {"val.npz", "sample_submission.csv", "old"}
+    assert {"test.npz", "val.npz"} <= passed_over(draft_experiment(ROOT, ["data.test_share=0.1"]))
+
+
+@pytest.mark.parametrize(
+    ("names", "expected"),
+    [("cardTrain.csv cardTest.csv", True), ("a/Imgs b/Imgs", True), ("train/a train/b test/a", False), ("a b", False)],
+)
+def test_data_command_needs_a_draft_for_parts_that_no_loader_finds(names, expected):
+    write(names)
+    assert has_site_files(ROOT) == expected
+
+
+@pytest.mark.parametrize("suffix", ["csv", "npz", "parquet"])
+@pytest.mark.parametrize("placeholder", [-1, np.nan, "hidden"])
+def test_withheld_test_labels_are_passed_over(suffix, placeholder):
+    write(f"train.{suffix}")
+    write(f"test.{suffix}", label=[placeholder])
+    draft = draft_experiment(ROOT)
+    assert counts(draft) == (3, 32, 8)
+    assert passed_over(draft) == {f"test.{suffix}"}
+    write(f"validation.{suffix}")
+    assert draft_experiment(ROOT).content["data"]["test"] == {"file": str(ROOT / f"validation.{suffix}")}
+
+
+def test_test_rows_of_one_known_class_are_scored_with_a_warning():
+    write("train.csv", label=[-1, 1])
+    write("test.csv", label=[-1.0])
+    with pytest.warns(DatasetWarning, match="data.test_share"):
+        assert counts(draft_experiment(ROOT)) == (3, 40, 40)
+
+
+@pytest.mark.parametrize("settings", [[], ["data.label=y"], ["data.label=y_train"]])
+@pytest.mark.parametrize("withheld", [{}, {"y_test": np.full(10, -1)}, {"y_test": np.full(10, np.nan)}])
+def test_withheld_labels_of_arrays_add_no_class(withheld, settings):
+    images = np.random.default_rng(0).integers(256, size=(62, 8, 8, 3), dtype=np.uint8)
+    arrays = {"x_train": images[:40], "y_train": np.arange(40) % 2, "x_test": images[40:50], **withheld}
+    for more, expected in [({}, (3, 32, 8)), ({"x_val": images[50:], "y_val": np.arange(12) % 2}, (3, 40, 12))]:
+        np.savez("rows.npz", **arrays, **more)
+        draft = draft_experiment(Path("rows.npz"), [*settings, "data.options.binarize=0.5"])
+        assert counts(draft) == expected
+        (dataset,) = view_data(draft.experiment()).datasets
+        assert dataset.batch.space[dataset.label].categories == 2
+
+
 def test_options_resolve_ambiguous_folders():
     write("a/p a/q b/r b/s")
     assert counts(draft_experiment(ROOT, ["data.player=folder"])) == (2, 64, 16)
@@ -214,6 +314,9 @@ def test_many_sites_get_a_sparse_graph():
         ("a.csv", ["data.drop=3"], "data.drop: Input should be a valid list"),
         ("test.csv val.csv", [], "has only test and validation parts"),
         ("a_train.csv a_test.csv b_train.csv", [], "but none for b"),
+        ("train.csv test.csv more.csv", [], "move my data/more.csv away if it is not a site"),
+        ("train/Imgs test/Imgs", [], "have no labels; move them"),
+        ("a/Imgs b/Imgs test/cat", [], "the only class would be Imgs; add --label folder"),
         ("train-00000-of-00002.csv train-00001-of-00002.csv", [], "pieces or copies of the same data"),
     ],
 )

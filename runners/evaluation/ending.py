@@ -42,7 +42,7 @@ def _ending(run: RunResults) -> str:
 def _under_attack(run: RunResults) -> str | None:
     if run.honest_error is None:
         return None
-    phrase = honesty_sentence({p.player: p.conduct for p in run.players}, run.honest_error)
+    phrase = honesty_sentence({p.title: p.conduct for p in run.players}, run.honest_error)
     if phrase is not None and run.diagnosis.final_weights:
         return f"{phrase}; that equilibrium has the learned weights"
     return phrase

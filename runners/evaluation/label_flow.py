@@ -1,10 +1,11 @@
 """Which variables travel on the edges of a game, and which players a label can reach."""
 
 from collections.abc import Hashable, Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from ...games import Game, PlayerSpec
+from ...games.game import title_of
 from ...games.player_spec import label_of, row_spaces
 from ...topology.graph import first_names
 
@@ -23,12 +24,14 @@ class LabelFlow:
         own: the variables of each player's private rows.
         edges: the variables that each edge (sender, receiver) can carry.
         unreached: the players that cannot learn how the label depends on their own variables.
+        titles: how warnings refer to each player; by default by its name.
     """
 
     label: str | None
     own: Mapping[Hashable, tuple[str, ...]]
     edges: Mapping[tuple[Hashable, Hashable], tuple[str, ...]]
     unreached: tuple[Hashable, ...]
+    titles: Mapping[Hashable, str] = field(default_factory=dict)
 
     @property
     def label_only(self) -> list[tuple[Hashable, Hashable]]:
@@ -38,15 +41,17 @@ class LabelFlow:
     def warnings(self) -> Iterator[str]:
         """Yields a sentence on the players that no label reaches, and one on the edges that carry only the label."""
         if self.unreached:
-            who = f"player{'s' * (len(self.unreached) > 1)} {first_names(list(map(str, self.unreached)), _MOST_NAMED)}"
+            names = list(map(self.title, self.unreached))
+            who = f"player{'s' * (len(names) > 1)} {first_names(names, _MOST_NAMED)}"
             yield (
                 f"no label can reach {who}, as no chain of edges links {self.label!r} to a variable of the player's "
                 "own rows; label some of these rows, or add a neighbour whose rows pair such a variable with a "
                 "labelled one"
             )
         if self.label_only:
+            edges = edge_names((self.title(j), self.title(i)) for j, i in self.label_only)
             yield (
-                f"only the label {self.label!r} travels on {first_names(edge_names(self.label_only), _MOST_NAMED)}, so "
+                f"only the label {self.label!r} travels on {first_names(edges, _MOST_NAMED)}, so "
                 "these neighbours learn nothing from each other but class shares; connect them through a player whose "
                 "rows hold variables of both"
             )
@@ -61,6 +66,10 @@ class LabelFlow:
             "label_only": [[str(j), str(i)] for j, i in self.label_only],
             "warnings": list(self.warnings()),
         }
+
+    def title(self, player: Hashable) -> str:
+        """Returns how texts refer to a player."""
+        return self.titles.get(player, str(player))
 
 
 def label_flow(game: Game) -> LabelFlow | None:
@@ -90,7 +99,8 @@ def label_flow(game: Game) -> LabelFlow | None:
         inputs = set(own[player] or game.space(player).names) - {label}
         return label in own[player] or any(label in group and group & inputs for group in linked[player])
 
-    return LabelFlow(label, own, edges, () if label is None else tuple(p for p in game.players if not reached(p)))
+    unreached = () if label is None else tuple(p for p in game.players if not reached(p))
+    return LabelFlow(label, own, edges, unreached, {player: title_of(game.graph, player) for player in game.players})
 
 
 def own_variables(spec: PlayerSpec) -> tuple[str, ...]:

@@ -31,6 +31,7 @@ from .quality.gain_summary import (
     rows_by_importance,
     summarise_gains,
     verdict_phrase,
+    with_titles,
 )
 from .quality.missing_scores import missing_scores
 from .quality.personal_summary import personal_sentence
@@ -144,7 +145,9 @@ class Outcome:
         personal = personal_sentence(examined_players(self), generators=not self.diagnosis.by_quality)
         unlabelled = accuracy_sentence(examined_players(self))
         missing = missing_scores(examined_players(self))
-        return " ".join(filter(None, (ending_sentence(self), personal, missing, unlabelled, gain_headline(self.gain))))
+        titles = {str(player.player): player.title for player in examined_players(self)}
+        gains = gain_headline(with_titles(self.gain, titles))
+        return " ".join(filter(None, (ending_sentence(self), personal, missing, unlabelled, gains)))
 
     def figures(self) -> dict[str, Any]:
         """Returns the metrics of the run by name, as listed in `RUN_COLUMNS`.

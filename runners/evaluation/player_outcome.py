@@ -1,7 +1,8 @@
 """The results of one player at the end of a run."""
 
-from collections.abc import Hashable, Mapping
+from collections.abc import Hashable, Iterable, Mapping
 from dataclasses import dataclass, field
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -157,3 +158,8 @@ class PlayerOutcome:
         """
         frequent = [] if self.mixture is None else [int(c) for c in np.flatnonzero(self.mixture >= CAN_GENERATE)]
         return [c for c in frequent if self.classes_present is None or c in self.classes_present]
+
+
+def titles_in(rows: Iterable[Mapping[str, Any]]) -> dict[str, str]:
+    """Returns the `PlayerOutcome.title` of each row of `players.json`, by the name of the player."""
+    return {row["player"]: f"{row['player']} {row['owner']}" if row.get("owner") else row["player"] for row in rows}

@@ -21,7 +21,7 @@ from ...topology.graph import names_of
 from ..engines.clocks import Axis
 from ..evaluation.columns import PLAYER_COLUMNS
 from ..evaluation.quality.accuracy_summary import ACCURACY_HEADS, ACCURACY_TITLE, accuracy_cells
-from ..evaluation.quality.gain_summary import GAIN_HEADS, gain_cells
+from ..evaluation.quality.gain_summary import GAIN_HEADS, gain_cells, with_titles
 from ..evaluation.reference.costs import honesty_sentence, privacy_sentence, unpaid_sentence
 from ..evaluation.reference.long_run import LONG_RUN_NOTES, reference_name
 from ..experiments.sections.changes.keys import RECURRING_KINDS
@@ -319,7 +319,7 @@ def _gain_section(view: Run) -> dict[str, Any] | None:
 
     The result is a dictionary with the keys `table`, `picture` and `note`.
     """
-    summary = (view.summary or {}).get("gain", {})
+    summary = with_titles((view.summary or {}).get("gain", {}), titles_of(view.graph))
     cells = [[rows, *line] for rows, lines in gain_cells(summary) for line in lines]
     if not cells:  # The answer gives the reason.
         return None

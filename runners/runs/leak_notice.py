@@ -4,6 +4,7 @@ from collections.abc import Hashable
 
 from ...games import Game
 from ...games.exchange.settings import merges_parameters
+from ...games.game import title_of
 from ..experiments.experiment import Experiment
 
 FEWEST_ROWS_PER_VALUE = 2
@@ -25,8 +26,9 @@ def leak_notes(experiment: Experiment, game: Game) -> list[str]:
     if held_out := sum(map(len, spec.holdout_parts)):
         size += f", and holds out {held_out:,} more"
     return [
-        f"a large leak is likely for {len(exposed):,} of {len(game.players):,} players (player {smallest} has only "
-        f"{size}); measure it with audit.batches=20 and `nashgossip audit`, or bound it with privacy.epsilon"
+        f"a large leak is likely for {len(exposed):,} of {len(game.players):,} players (player "
+        f"{title_of(game.graph, smallest)} has only {size}); measure it with audit.batches=20 and `nashgossip audit`, "
+        "or bound it with privacy.epsilon"
     ]
 
 

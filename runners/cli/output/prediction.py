@@ -6,10 +6,11 @@ from typing import Any
 import numpy as np
 from rich.table import Table
 
+from ....games.game import title_of
 from ....games.phases import Change
 from ....topology import UnanchoredError, effective_sources, influence, self_weights
 from ....topology.graph import first_names
-from .cells import MOST_LISTED, bare_table, counted, number, shrinkage
+from .cells import MOST_LISTED, bare_table, counted, number, one_line, shrinkage
 
 _SCHEDULES = {"synchronous": "in rounds", "poisson": "at random times (Poisson clocks)"}
 
@@ -96,7 +97,8 @@ def _topology_table(graph: Any) -> Table:
         sources = np.full(len(shown), np.nan)  # players that no real data reaches have no sources
     for player, weight, effective in zip(shown, self_weights(graph), sources, strict=False):
         degrees = [str(len(side.keys() - {player})) for side in (graph.pred[player], graph.succ[player])]
-        table.add_row(str(player), f"{weight:.3g}", *degrees, "–" if np.isnan(effective) else f"{effective:.2f}")
+        title = one_line(title_of(graph, player))
+        table.add_row(title, f"{weight:.3g}", *degrees, "–" if np.isnan(effective) else f"{effective:.2f}")
     return table
 
 

@@ -8,6 +8,7 @@ from rich.filesize import decimal
 from rich.table import Table
 from rich.text import Text
 
+from ....games.game import titles_of
 from ....games.theory import NoClosedFormError, expected_regrets
 from ....games.theory.prediction import MOST_SOLVED
 from ....topology.graph import names_of
@@ -15,7 +16,7 @@ from ...engines.observation import LazySequence
 from ...evaluation.columns import examined_players, outcome_rows
 from ...evaluation.outcome import Outcome
 from ...evaluation.quality.accuracy_summary import ACCURACY_HEADS, ACCURACY_TITLE, accuracy_cells
-from ...evaluation.quality.gain_summary import GAIN_HEADS, gain_cells
+from ...evaluation.quality.gain_summary import GAIN_HEADS, gain_cells, with_titles
 from ...evaluation.reference.costs import privacy_sentence, unpaid_sentence
 from ...evaluation.reference.long_run import reference_name
 from ...runs.progress import harmless
@@ -117,7 +118,7 @@ def _accuracies(outcome: Outcome) -> Iterator[Table | Text]:
 
 def _gains(outcome: Outcome) -> Iterator[Table | Text]:
     """Yields a table of the players' gains over training alone, for each evaluation set."""
-    for rows, lines in gain_cells(outcome.gain):
+    for rows, lines in gain_cells(with_titles(outcome.gain, titles_of(outcome.graph))):
         table = bare_table(*GAIN_HEADS)
         for cells in lines:
             table.add_row(*(Text(one_line(cell)) for cell in cells))
@@ -168,15 +169,17 @@ def _expected_regret(outcome: Outcome) -> float | None:
 
 def _warnings(outcome: Outcome) -> Iterator[str]:
     """Yields the warnings of a run, the most serious first."""
+    titles = titles_of(outcome.graph)
     for player, why in outcome.aside.items():
-        yield f"player {player} was set aside, and the others continued: {why}"
+        yield f"player {titles.get(str(player), player)} was set aside, and the others continued: {why}"
     for signature in outcome.diagnosis.signatures:
         yield f"{signature.name}: {signature.sentence}; {signature.remedy}"
     yield from _prediction_warnings(outcome)
     yield from _player_warnings(outcome)
     if outcome.copying is not None and outcome.copying.unchecked:
+        unchecked = [titles.get(str(player), player) for player in outcome.copying.unchecked]
         yield (
-            f"generated rows were not checked for copies of the private rows of {names_of(outcome.copying.unchecked)}; "
+            f"generated rows were not checked for copies of the private rows of {names_of(unchecked)}; "
             "that needs play.measure above 0, data.where=driver and at least ten rows"
         )
 
@@ -194,7 +197,7 @@ def _prediction_warnings(outcome: Outcome) -> Iterator[str]:
 def _player_warnings(outcome: Outcome) -> Iterator[str]:
     """Yields the warnings about privacy budgets and rejected messages, if the run has an object for each player."""
     players = () if isinstance(outcome.players, LazySequence) else outcome.players
-    spent = [(p.player, p.privacy.epsilon, p.privacy.exhausted) for p in players if p.privacy is not None]
+    spent = [(p.title, p.privacy.epsilon, p.privacy.exhausted) for p in players if p.privacy is not None]
     if unpaid := unpaid_sentence(spent):
         yield unpaid
     if rejected := sum(sum(p.rejected.values()) for p in players):

@@ -17,7 +17,7 @@ Key = TypeVar("Key", bound=Hashable)
 
 def variable_parts(flow: LabelFlow) -> Iterator[Table | str]:
     """Yields two tables, which group the players by their private variables and the edges by what they carry."""
-    players = {names: list(map(str, group)) for names, group in _grouped(flow.own).items()}
+    players = {names: list(map(flow.title, group)) for names, group in _grouped(flow.own).items()}
     edges = {names: edge_names(group) for names, group in _grouped(flow.edges).items()}
     for heads, groups in ((("private rows hold", "players"), players), (("messages can carry", "edges"), edges)):
         table = bare_table(*heads)

@@ -24,7 +24,7 @@ from ....games.theory.prediction import floor_limits
 from ....topology.graph import names_of
 from ..monitor import average
 from .comparison import Array
-from .evidence import Evidence
+from .evidence import Evidence, player_titles
 
 _ONE, _ALL = 3.0, 1.6
 """The factors by which the RMS error may exceed its noise bound in a run that counts as converged.
@@ -53,7 +53,7 @@ def refusals(run: Evidence) -> tuple[str, ...]:
     refused = (last.rejected > first.rejected) & (accepted == 0)
     if not refused.any():
         return ()
-    players = list(compress(run.game.players, refused))
+    players = list(compress(player_titles(run.game), refused))
     return (f"every message that reached {names_of(players)} in the last half of the run was rejected",)
 
 
@@ -76,9 +76,9 @@ def distances(run: Evidence) -> tuple[str, ...]:
     if not game.tables:
         return ()  # the errors are those of class shares, which the caller checks
     if run.floors is not None:
-        return beyond_noise(game.players, errors, run.floors)
+        return beyond_noise(player_titles(game), errors, run.floors)
     floors = predict(game, "rounds").floors  # clocks and delays change a floor by well under a factor of 2
-    return () if floors is None else beyond_noise(game.players, errors, 2 * floors)
+    return () if floors is None else beyond_noise(player_titles(game), errors, 2 * floors)
 
 
 def noise_level(run: Evidence) -> float:
@@ -102,7 +102,7 @@ def _from_long_run_mean(run: Evidence) -> tuple[str, ...]:
     if run.errors is None or run.floors is None:
         return ("the long-run mean on these changing graphs is not known, so convergence was not tested",)
     errors = np.sqrt(average(errors**2 for errors in run.errors[run.half]))
-    return beyond_noise(run.game.players, errors, run.floors, what="distance to the long-run mean")
+    return beyond_noise(player_titles(run.game), errors, run.floors, what="distance to the long-run mean")
 
 
 def beyond_noise(
@@ -154,9 +154,9 @@ def _of_one_family(run: Evidence, closed_form: ClosedForm, errors: Array) -> tup
     variances, (bound, partial) = family.variance(at), _family_bound(run, closed_form)
     if closed_form.limit is not None or closed_form.verifiers or any(spec.commons for spec in specs):
         slack = APPROXIMATE * row_rms(closed_form.anchors - at)
-        return beyond_noise(game.players, errors, np.sqrt(bound.mean(axis=1)), slack)
+        return beyond_noise(player_titles(game), errors, np.sqrt(bound.mean(axis=1)), slack)
     objections = _regrets(run, regret_bound(closed_form.listening, bound, variances))
-    objections += beyond_noise(game.players, errors, np.sqrt(bound.mean(axis=1)))
+    objections += beyond_noise(player_titles(game), errors, np.sqrt(bound.mean(axis=1)))
     if objections or run.exact or partial:
         return objections
     # These limits are tighter, but apply only to the error of all players together.
@@ -205,7 +205,7 @@ def _regrets(run: Evidence, bound: Array) -> tuple[str, ...]:
     far = (regrets > np.maximum(_REGRET * bound, bound.mean())) & np.isfinite(regrets)
     if not far.any():
         return ()
-    players, worst = run.game.players, int(np.argmax(np.where(far, regrets, 0.0)))
+    players, worst = player_titles(run.game), int(np.argmax(np.where(far, regrets, 0.0)))
     return (
         f"the regret of {names_of(list(compress(players, far)))} is far above what the noise of messages explains "
         f"({regrets[worst]:.3g} nats for player {players[worst]}, against at most {bound[worst]:.3g})",
@@ -254,7 +254,7 @@ def mean_distances(run: Evidence, what: str = "mean distance to the equilibrium"
     at = np.linalg.solve(np.eye(len(own)) - listening, own[:, None] * anchors)
     noise = np.sqrt(average(((mu - level) ** 2).mean(axis=1) for mu in means))
     slack = APPROXIMATE * row_rms(anchors - at) * (own > 0)
-    return beyond_noise(game.players, row_rms(level - at), noise, slack, what=what)
+    return beyond_noise(player_titles(game), row_rms(level - at), noise, slack, what=what)
 
 
 _MOST_STEPS, _STILL = 200, 1e-3

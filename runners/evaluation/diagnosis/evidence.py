@@ -10,7 +10,7 @@ import numpy as np
 from scipy.sparse import csr_array, diags_array
 
 from ....games import BoundaryError, FleetGame, Game, GameError, PlayerSpec, Prediction, predict
-from ....games.game import unreached_players
+from ....games.game import title_of, unreached_players
 from ....games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ....games.theory.prediction import prompt_rate
 from ....games.theory.schedule import Schedule
@@ -347,3 +347,8 @@ def unreached_by_real_data(game: Game) -> tuple[Hashable, ...]:
     except UnanchoredError as error:
         return error.players
     return unreached_players(game)
+
+
+def player_titles(game: Game) -> list[str]:
+    """Returns how sentences refer to each player, in the order of `Game.players`."""
+    return [title_of(game.graph, player) for player in game.players]

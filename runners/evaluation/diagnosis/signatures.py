@@ -12,7 +12,7 @@ from ....topology import listening_matrix, self_weights
 from ....topology.graph import names_of
 from ..monitor import average
 from .comparison import FALSE_ALARMS, Array, SenderScores, critical, measured_slope
-from .evidence import Evidence
+from .evidence import Evidence, player_titles
 
 UNSTABLE = "oscillation or divergence"
 POOR_DATA = "poor synthetic data"
@@ -132,15 +132,16 @@ def _poor_data(run: Evidence, significance: float) -> tuple[Signature | None, Ar
     worst = int(listeners[np.argmax(ratio[listeners])])
     if score <= limit or transient or ratio[worst] <= _FAR:
         return None, None
-    name = names[sender]
+    titles = player_titles(run.game)
+    name = titles[sender]
     signature = Signature(
         POOR_DATA,
         f"the rows that player {name} generates do not match its training data. Their statistics are biased by "
-        f"{off:.3g} ({score:.0f} standard errors). This shifts player {names[worst]} by {blame[worst]:.3g} from the "
+        f"{off:.3g} ({score:.0f} standard errors). This shifts player {titles[worst]} by {blame[worst]:.3g} from the "
         f"equilibrium, {ratio[worst]:.1f} times its noise floor",
         f"inspect the rows that player {name} generates. If its model has lost classes or is undertrained, give it "
         "more training steps per move, or less weight",
-        (name,),
+        (names[sender],),
     )
     return signature, blame
 
@@ -228,9 +229,11 @@ def _lagging(run: Evidence, blame: Array | None, significance: float, tolerance:
     cause, remedy = explanation
     factor = excess[worst] / max(float(np.median(excess)), 1e-300)
     laggards = tuple(names[k] for k in np.flatnonzero(behind))
+    titles = player_titles(run.game)
+    who = names_of(titles[k] for k in np.flatnonzero(behind))
     return Signature(
         LAGGING,
-        f"{names_of(laggards)} {'lags' if len(laggards) == 1 else 'lag'} behind: player {names[worst]} is "
+        f"{who} {'lags' if len(laggards) == 1 else 'lag'} behind: player {titles[worst]} is "
         f"{ratio[worst]:.3g} times as far from the equilibrium as predicted, and {factor:.3g} times as far as the "
         f"median player; {cause}",
         remedy,
@@ -250,7 +253,7 @@ def _cause(run: Evidence, player: int) -> tuple[str, str] | None:
 
     The result is None if neither its move rate, nor its weights, nor the staleness of its messages explain the lag.
     """
-    graph, name = run.game.graph, run.game.players[player]
+    graph, name = run.game.graph, player_titles(run.game)[player]
     if run.moves is not None:
         moves, usual = float(run.moves[-1][player]), float(np.median(run.moves[-1]))
         if moves * _BEHIND < usual:

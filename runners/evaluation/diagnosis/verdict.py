@@ -22,7 +22,7 @@ from ..reference.long_run import LONG_RUN_NOTES
 from ..trace import Record
 from .comparison import SenderScores, score_senders
 from .confirmation import APPROXIMATE, beyond_noise, mean_distances
-from .evidence import Evidence, gather, unreached_by_real_data
+from .evidence import Evidence, gather, player_titles, unreached_by_real_data
 from .outcomes import SIGNIFICANCE, Diagnosis, classify, compare_with_theory, diagnose, judge_variety, with_objections
 from .settling import exchanges_once
 from .signatures import BOTTLENECK, POOR_DATA
@@ -228,7 +228,9 @@ def _class_shares(game: Game, evidence: Sequence[Record], examiner: Examiner, ro
     noise = variances / np.array([game.specs[player].samples for player in game.players])[:, None]
     bound = (variance_bound(listening, noise) if own.any() else noise) + variances / max(rows, 1)
     slack = (APPROXIMATE if examiner.references is None else _CLASSIFIED) * row_rms(private - predicted)
-    return beyond_noise(game.players, errors, np.sqrt(bound.mean(axis=1)), slack, what="error of the class shares")
+    return beyond_noise(
+        player_titles(game), errors, np.sqrt(bound.mean(axis=1)), slack, what="error of the class shares"
+    )
 
 
 def _of_last_players(run: _Run) -> Diagnosis:

@@ -1,13 +1,11 @@
 """The test accuracy of each player from its own variables, for games in which these differ."""
 
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from ....topology.graph import first_names
+from ..player_outcome import PlayerOutcome, titles_in
 from .honest_scores import honest
-
-if TYPE_CHECKING:
-    from ..player_outcome import PlayerOutcome
 
 ACCURACY_TITLE: Final = "Accuracy on the test rows, from each player's own variables"
 
@@ -22,17 +20,18 @@ def accuracy_cells(players: Sequence[Mapping[str, Any]]) -> list[list[str]]:
     The result is empty if all players have the same variables, or if no player has classified test rows.
     """
     tested = any(p["log_class"] is not None or _gain(p) for p in players)
-    return [_line(p) for p in players if p.get("own_variables") is not None] if tested else []
+    titles = titles_in(players)
+    return [_line(p, titles[p["player"]]) for p in players if p.get("own_variables") is not None] if tested else []
 
 
-def accuracy_sentence(players: Sequence["PlayerOutcome"]) -> str | None:
+def accuracy_sentence(players: Sequence[PlayerOutcome]) -> str | None:
     """Returns a sentence on the test accuracy of honest players without labelled rows, or None if there is none."""
     phrases = []
     for p in honest(players):
         if p.own_labels is False and p.scores is not None and p.scores.accuracy is not None:
             gain = None if p.gains is None else p.gains.get("accuracy", "test")
             alone = "" if gain is None else f" ({100 * gain.alone:.1f} % alone)"
-            phrases.append(f"{100 * p.scores.accuracy:.1f} % for player {p.player}{alone}")
+            phrases.append(f"{100 * p.scores.accuracy:.1f} % for player {p.title}{alone}")
     return f"Without labelled rows, test accuracy is {first_names(phrases, _MOST_NAMED)}." if phrases else None
 
 
@@ -41,7 +40,7 @@ def _gain(player: Mapping[str, Any]) -> Mapping[str, Any] | None:
     return gain
 
 
-def _line(player: Mapping[str, Any]) -> list[str]:
+def _line(player: Mapping[str, Any], title: str) -> list[str]:
     gain, accuracy = _gain(player), player["accuracy"]
     if gain is not None:
         verdict = "no clear change" if gain["verdict"] == "unclear" else gain["verdict"]
@@ -49,4 +48,4 @@ def _line(player: Mapping[str, Any]) -> list[str]:
     else:
         results = ["–", "–", "not tested"] if accuracy is None else ["–", f"{accuracy:.3f}", "no baseline"]
     names = first_names(player["own_variables"], _MOST_NAMED) if player["own_variables"] else "none"
-    return [player["player"], names, "yes" if player["own_labels"] else "no", *results]
+    return [title, names, "yes" if player["own_labels"] else "no", *results]

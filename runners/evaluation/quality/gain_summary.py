@@ -47,7 +47,8 @@ def summarise_gains(players: Sequence["PlayerOutcome"], cares_about: CaresAbout 
     docs/runs.md lists its keys.
     """
     counted = {str(p.player): p.gains for p in players if p.present and p.conduct is None}
-    summary: dict[str, Any] = {"note": _note(counted) if counted or not players else "no honest player is present"}
+    titled = {p.title: p.gains for p in players if str(p.player) in counted}
+    summary: dict[str, Any] = {"note": _note(titled) if counted or not players else "no honest player is present"}
     if cares_about is not None:
         summary["cares_about"] = cares_about
     for rows in ROWS:
@@ -66,6 +67,14 @@ def summarise_gains(players: Sequence["PlayerOutcome"], cares_about: CaresAbout 
         **{key: likelihood.get(key) for key in ("mean", "error", "worst", "worst_player")},
         **{name: summary[main].get(name, {}).get("mean") for name in ("auc", "accuracy")},
     }
+
+
+def with_titles(summary: Mapping[str, Any], titles: Mapping[str, str]) -> dict[str, Any]:
+    """Returns the section `gain` for display, with the `titles` of the players in place of their names."""
+    titled = dict(summary)
+    for rows in measured_rows(summary):
+        titled[rows] = {metric: _values_with_titles(values, titles) for metric, values in summary[rows].items()}
+    return titled
 
 
 def measured_rows(summary: Mapping[str, Any]) -> list[Rows]:
@@ -146,6 +155,13 @@ def _over_players(players: Mapping[str, Gains | None], metric: Metric, rows: Row
         "alone_with_noise": sum(noisy) / len(each) if len(noisy) == len(each) else None,
         **{verdict: [name for name in each if each[name].verdict == verdict] for verdict in ("gained", "lost")},
     }
+
+
+def _values_with_titles(values: Mapping[str, Any], titles: Mapping[str, str]) -> dict[str, Any]:
+    titled = {**values, "worst_player": titles.get(values["worst_player"], values["worst_player"])}
+    for verdict in ("gained", "lost"):
+        titled[verdict] = [titles.get(name, name) for name in values[verdict]]
+    return titled
 
 
 def _deciding_metric(by_metric: Mapping[str, Mapping[str, Any]]) -> Metric:
@@ -231,7 +247,7 @@ def _lines(metric: Metric, values: Mapping[str, Any]) -> Iterator[list[str]]:
         METRICS[metric],
         *(_number(values[name], form) for name in ("alone", "played")),
         _number(values["mean"], "+.3g") + error,
-        f"{_number(values['worst'], '+.3g')} ({values['worst_player']:.12})",
+        f"{_number(values['worst'], '+.3g')} ({values['worst_player']:.16})",
         *(f"{len(values[verdict]):,}" for verdict in ("gained", "lost")),
     ]
     if (noisy := values.get("alone_with_noise")) is not None:

@@ -38,9 +38,9 @@ def missing_scores(players: Sequence["PlayerOutcome"]) -> str:
         if _is_compared(player):
             continue
         if _note(player).startswith(FAILED_ALONE) or (any_compared and player.scores is not None):
-            without_alone.append(str(player.player))
+            without_alone.append(player.title)
         elif _note(player).startswith(FAILED) or (any_scored and player.scores is None):
-            without_score.append(str(player.player))
+            without_score.append(player.title)
     return missing_sentence(without_score, without_alone)
 
 

@@ -43,7 +43,7 @@ def _owners(scored: Sequence["PlayerOutcome"], players: Sequence["PlayerOutcome"
     count = len(honest(players))
     noun = "player" if count == len(players) else "honest player"
     if len(scored) < count:
-        names = first_names([str(player.player) for player in scored], _MOST_NAMED)
+        names = first_names([player.title for player in scored], _MOST_NAMED)
         return f"{len(scored):,} of {count:,} {noun}s ({names})"
     if count == 1:
         return f"the {noun}"

@@ -6,8 +6,9 @@ from typing import Any
 from ....agents.metrics.personal import FAILED_ALONE
 from ...evaluation.columns import examined_players, outcome_rows
 from ...evaluation.outcome import Outcome
+from ...evaluation.player_outcome import titles_in
 from ...evaluation.quality.examiner import Measurement
-from ...evaluation.quality.gain_summary import gain_headline
+from ...evaluation.quality.gain_summary import gain_headline, with_titles
 from ...evaluation.quality.missing_scores import missing_sentence
 from ...evaluation.quality.personal_summary import NONE_SCORED
 from ...evaluation.quality.player_scores import PlayerScore, final_scores, measured_scores
@@ -29,7 +30,7 @@ def answer_of_run(run: Run) -> Answer:
     comparisons = main_comparisons(scores, run.experiment.cares_about)
     return Answer(
         comparisons,
-        _status(run.headline, run.summary["gain"], scores),
+        _status(run.headline, run.summary["gain"], scores, titles_in(run.players or ())),
         final_facts(totals, (run.diagnosis or {}).get("theory"), run.clock, _counted(run.players or ())),
         _missing(comparisons, scores, run.players or (), run.summary["gain"]),
     )
@@ -39,11 +40,12 @@ def answer_of_outcome(outcome: Outcome, driver_scores: Iterable[PlayerScore] = (
     """Returns the same answer from memory, because a full disk may have refused the results."""
     players = outcome_rows(examined_players(outcome)[:MOST_PLAYERS])
     scores = _counted_scores(players, outcome.measurements, driver_scores)
+    titles = {str(player.player): player.title for player in examined_players(outcome)}
     totals = {**outcome.summary(), "undelivered": outcome.last.undelivered}
     comparisons = main_comparisons(scores, outcome.cares_about)
     return Answer(
         comparisons,
-        _status(outcome.headline, outcome.gain, scores),
+        _status(outcome.headline, outcome.gain, scores, titles),
         final_facts(totals, agreement_with_theory(outcome), outcome.clock, _counted(players)),
         _missing(comparisons, scores, players, outcome.gain),
     )
@@ -101,7 +103,9 @@ def _missing(
     alone = {score.player for score in relevant if score.training == "alone"}
     was_trained_alone = bool(alone) or FAILED_ALONE in (gain["note"] or "")
     without_alone = [name for name in expected if was_trained_alone and name in played and name not in alone]
-    return missing_sentence([name for name in expected if name not in played], without_alone)
+    titles = titles_in(players)
+    without_score = [titles[name] for name in expected if name not in played]
+    return missing_sentence(without_score, [titles[name] for name in without_alone])
 
 
 def _first_scores(measurements: Sequence[Measurement]) -> Iterable[PlayerScore]:
@@ -110,8 +114,9 @@ def _first_scores(measurements: Sequence[Measurement]) -> Iterable[PlayerScore]:
     return measured_scores(measurements[0], "before exchange")
 
 
-def _status(headline: str, gain: Mapping[str, Any], scores: Sequence[PlayerScore]) -> str:
+def _status(headline: str, gain: Mapping[str, Any], scores: Sequence[PlayerScore], titles: Mapping[str, str]) -> str:
     """Returns a headline without its sentences on gains, which the comparisons replace."""
     if any(score.training == "played" for score in scores):  # The driver may have scored the models after play.
         headline = headline.replace(NONE_SCORED, "The scores describe the personal models.")
-    return headline.removesuffix(gain_headline(gain)).strip()
+    headline = headline.removesuffix(gain_headline(with_titles(gain, titles)))
+    return headline.removesuffix(gain_headline(gain)).strip()  # Earlier versions stored it without the titles.

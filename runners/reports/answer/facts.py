@@ -7,6 +7,7 @@ from rich.filesize import decimal
 
 from ....agents.metrics.gains import Rows
 from ...engines.clocks import Clock
+from ...evaluation.player_outcome import titles_in
 from ...evaluation.reference.costs import privacy_sentence
 from ...evaluation.reference.long_run import reference_name
 from ...runs.run import Run
@@ -51,13 +52,14 @@ def interim_facts(run: Run) -> dict[str, str]:
 
 def _few_rows_notes(players: Sequence[Mapping[str, Any]]) -> Iterator[str]:
     """Names the player with the fewest rows of each kind if it has few, because a mean weights all players equally."""
+    titles = titles_in(players)
     for rows, noun in _ROW_NAMES.items():
         counts = [(count, player["player"]) for player in players for count in _scored_rows(player, rows)]
         if not counts:
             continue
         fewest, name = min(counts)
         if fewest < _FEW_ROWS:
-            yield f"player {name} has only {fewest} {noun}{'s' * (fewest != 1)}, so its score there is noisy"
+            yield f"player {titles[name]} has only {fewest} {noun}{'s' * (fewest != 1)}, so its score there is noisy"
 
 
 def _scored_rows(player: Mapping[str, Any], rows: Rows) -> list[int]:

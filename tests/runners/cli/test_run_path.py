@@ -1,6 +1,7 @@
 """`nashgossip run PATH`, from a user's files to a report."""
 
 import json
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -89,3 +90,19 @@ def test_a_private_run_that_is_shown_again_states_its_budget():
     budget = ["--set", "privacy={epsilon: 4, clip: 3}"]
     assert "Privacy spent" in call("run", "ring", "--moves", "2", "--out", "run", *budget).output
     assert "Privacy spent" in call("conclude", "run").output
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("no_pictures", "no_layout")
+def test_run_names_its_files_and_its_sites():
+    rng = np.random.default_rng(0)
+    ill = np.arange(90) % 2
+    np.savez("rows.npz", x=rng.normal(size=(90, 30)) + ill[:, None], y=ill, ward=np.repeat(["east", "west"], 45))
+    result = call("run", "rows.npz", "--player", "ward", "--moves", "1", "--set", "play.samples=50", "--out", "run")
+    assert result.exit_code == 0, result.output
+    shown = " ".join((result.output + call("conclude", "run", "--details").output).split())
+    assert shown.count("data read from: rows.npz") == 1
+    assert re.search(r"player (0 east|1 west) has only", shown)
+    assert re.search(r"\((0 east|1 west)\)", shown)
+    assert not re.search(r"player [01] (?!east|west)|\([01](, 1)?\)", shown)
+    assert json.loads(Path("run/summary.json").read_text())["gain"]["worst_player"] in ("0", "1")

@@ -24,7 +24,7 @@ from ..sections.data.loading import load_data
 from ..sections.privacy.keys import PrivacySection
 from .contents import contents_of
 from .data_section import DataDraft
-from .file_kinds import MEDIA, has_generic_suffix, stem_of
+from .file_kinds import MEDIA, Kind, data_files, has_generic_suffix, stem_of
 from .layout import Layout, find_layout
 from .part_names import part_named
 from .passed_over import passed_over
@@ -118,13 +118,16 @@ def draft_experiment(path: Path, settings: Sequence[str] = ()) -> Draft:
 
 def has_site_files(path: Path, settings: Sequence[str] = ()) -> bool:
     """Returns whether a folder clearly holds several sites or parts, so that no single loader reads it whole."""
-    if not path.is_dir() or "source" in _given_keys(_name_of(path), settings).get("data", {}):
+    if not path.is_dir():
+        return False
+    given = _given_keys(_name_of(path), settings).get("data", {})
+    if "source" in given:
+        return False
+    if any(map(has_generic_suffix, data_files(path).get(Kind.TABLE, ()))):  # These may be texts.
         return False
     try:
-        layout = find_layout(path)
+        layout = find_layout(path, inspect=cache(partial(contents_of, options=given.get("options"))))
     except ExperimentError:
-        return False
-    if any(has_generic_suffix(site.train) for site in layout.sites):  # These may be texts.
         return False
     if len(layout.sites) > 1 or layout.nested:
         return True

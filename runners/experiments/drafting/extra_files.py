@@ -31,6 +31,19 @@ def extra_files(sources: Sequence[Source], columns_of: Callable[[Path], Collecti
     return extra
 
 
+def narrow_sites(sources: Sequence[Source], columns_of: Callable[[Path], Collection[str]]) -> Iterator[str]:
+    """Yields a warning for each site beside a held-out part that has only as many columns as a submission."""
+    if not any(source.is_held_out for source in sources):
+        return
+    widths = {source: len(columns_of(source.path)) for source in sources if not source.is_held_out}
+    for source, width in widths.items():
+        if source.part is None and width <= _KEY_AND_LABEL < max(widths.values()):
+            yield (
+                f"a player trains on {source.path}, but it lacks the features of the other sites; move it away if it "
+                "is not a site"
+            )
+
+
 def doubtful_sites(sources: Sequence[Source]) -> Iterator[str]:
     """Yields a warning for each source on which a player trains, although it may hold test rows."""
     sites = [source for source in sources if not source.is_held_out]

@@ -11,7 +11,7 @@ from ....games.data.readers.folder_parts import visible_entries
 from ....games.data.readers.media.images import name_files
 from ..experiment import ExperimentError
 from .contents import Inspect, contents_of
-from .extra_files import doubtful_sites, extra_files
+from .extra_files import doubtful_sites, extra_files, narrow_sites
 from .file_kinds import MEDIA, Kind, data_files, holds_results, kind_of
 from .part_names import part_named, with_separate_parts
 from .sites import Site, sites_of, sources_of
@@ -68,10 +68,7 @@ def find_layout(
     kind = _main_kind(path, files, label, inspect)
     if kind in MEDIA:
         return _class_folders(path, kind, files[kind], label, player)
-    sources = sources_of(files[kind], path)
-    extra = extra_files(sources, lambda file: inspect(kind, file).names)
-    sources = [source for source in sources if source not in extra or source.site in named_sites]
-    return Layout(kind, sites_of(sources, path), doubts=tuple(doubtful_sites(sources)))
+    return _separate_files(path, kind, files[kind], named_sites, inspect)
 
 
 def class_names(folder: Path) -> list[str]:
@@ -130,6 +127,21 @@ def _main_kind(folder: Path, files: Mapping[Kind, Sequence[Path]], label: str | 
 def _lists_files(table: Path, inspect: Inspect) -> bool:
     paths = inspect(Kind.TABLE, table).paths
     return any(file.is_file() for column in paths.values() for file in column)
+
+
+def _separate_files(
+    root: Path, kind: Kind, files: Sequence[Path], named_sites: Collection[str], inspect: Inspect
+) -> Layout:
+    """Returns the layout of a folder of tables, arrays or Parquet files."""
+
+    def columns_of(file: Path) -> set[str]:
+        return inspect(kind, file).names
+
+    sources = sources_of(files, root)
+    extra = extra_files(sources, columns_of)
+    sources = [source for source in sources if source not in extra or source.site in named_sites]
+    sites = sites_of(sources, root)
+    return Layout(kind, sites, doubts=(*doubtful_sites(sources), *narrow_sites(sources, columns_of)))
 
 
 def _class_folders(root: Path, kind: Kind, files: Sequence[Path], label: str | None, player: str | None) -> Layout:

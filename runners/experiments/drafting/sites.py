@@ -131,6 +131,5 @@ def _by_site(sites: Sequence[str], parts: dict[str, Path]) -> dict[str, Path]:
 def _lack_of_tests(sources: Sequence[Source], lacking: Sequence[Source]) -> str:
     tests = abridged([str(source.path) for source in sources if source.is_held_out], 3)
     found = f"found the test rows {tests}, but none for {abridged([source.site for source in lacking], 6)}"
-    if others := [str(source.path) for source in lacking if source.part is None]:
-        return f"{found}; move {abridged(others, 6)} away if it is not a site, or give each site its own test part"
-    return f"{found}; give each site a test part, or keep one part `test` for all"
+    others = abridged([str(source.path) for source in lacking], 6)
+    return f"{found}; move {others} away if it is not a site, or give each site its own test part"

@@ -224,6 +224,13 @@ def test_site_with_features_of_its_own_is_kept():
     assert len(draft_experiment(ROOT).layout.sites) == 2
 
 
+def test_submission_beside_sites_and_their_test_part_causes_a_warning():
+    write("a.csv b.csv test.csv", label=[0, 1], age=range(7))
+    pd.DataFrame({"id": range(ROWS), "label": 0}).to_csv(ROOT / "baseline.csv", index=False)
+    with pytest.warns(DatasetWarning, match="trains on my data/baseline.csv"):
+        draft_experiment(ROOT)
+
+
 def test_draft_names_all_that_it_passes_over():
     write("train.npz test.npz val.npz sample_submission.csv old/more.zip old/less.zip README.md")
     assert passed_over(draft_experiment(ROOT)) == {"val.npz", "sample_submission.csv", "old"}
@@ -232,7 +239,12 @@ def test_draft_names_all_that_it_passes_over():
 
 @pytest.mark.parametrize(
     ("names", "expected"),
-    [("cardTrain.csv cardTest.csv", True), ("a/Imgs b/Imgs", True), ("train/a train/b test/a", False), ("a b", False)],
+    [
+        ("cardTrain.csv cardTest.csv", True),
+        ("a/Imgs b/Imgs", True),
+        ("train/a train/b test/a", False),
+        ("a.txt b.txt test.txt", False),
+    ],
 )
 def test_data_command_needs_a_draft_for_parts_that_no_loader_finds(names, expected):
     write(names)

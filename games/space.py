@@ -7,9 +7,10 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from hashlib import blake2b
-from typing import Any, Literal, NamedTuple, TypeVar, cast, get_args
+from typing import Any, Literal, NamedTuple, TypeVar, cast, final, get_args
 
 import numpy as np
+from numpy.lib.mixins import NDArrayOperatorsMixin
 from numpy.typing import NDArray
 
 Result = TypeVar("Result")
@@ -288,9 +289,7 @@ class Space:
             BatchError: the arrays do not match the variables of this space.
         """
         if set(arrays) != set(self._by_name):
-            missing = [n for n in self.names if n not in arrays]
-            unknown = [repr(n) for n in arrays if n not in self._by_name]
-            raise BatchError("space", f"missing variables {missing}, unknown variables [{', '.join(unknown)}]")
+            raise _other_variables(self, arrays)
         checked = {v.name: v.check(arrays[v.name]) for v in self.variables}
         return _batch(self, checked, _common_length(checked))
 
@@ -331,6 +330,12 @@ class Batch:
         if self._pixels:
             self._scale_pixels()
         return cast("Mapping[str, NDArray[Any]]", self.made()._arrays)
+
+    @property
+    def compact(self) -> Mapping[str, Any]:
+        """Like `arrays`, but images that are still stored as bytes are `Pixels`, which `batch_with_pixels` keeps."""
+        names = self._pixels
+        return {n: Pixels(a) if n in names and a.dtype == np.uint8 else a for n, a in self._stored.items()}
 
     @property
     def _stored(self) -> Mapping[str, NDArray[Any]]:
@@ -449,6 +454,9 @@ class Batch:
             raise BatchError("space", f"missing variables {missing}")
         if (promise := self.promise) is not None:
             return promise.batch(space, len(self))
+        if self._pixels:
+            compact = self.compact
+            return batch_with_pixels(space, {n: compact[n] for n in space.names})
         return self._derive(space, {n: self.arrays[n] for n in space.names})
 
     def _derive(self, space: Space, arrays: dict[str, NDArray[Any]]) -> "Batch":
@@ -502,27 +510,75 @@ class Promise(ABC):
                 batch.__dict__.update(_arrays=own.arrays, _known=own._known, promise=None)
 
 
-def batch_with_pixels(space: Space, arrays: Mapping[str, Any], pixels: Collection[str]) -> Batch:
-    """Returns a batch like `Space.batch`, in which the real variables `pixels` are given as bytes from 0 to 255.
+@final
+@dataclass(frozen=True, eq=False)
+class Pixels(NDArrayOperatorsMixin):
+    """Intensities in [0, 1] that are stored as the bytes `levels`, from 0 to 255.
 
-    They are scaled to [0, 1] on first access, and `select` does not access them. A data set that is only divided among
-    players therefore takes one byte per pixel instead of eight.
+    Indexing converts only the chosen values to floats. Arithmetic and the functions of NumPy convert all of them.
+
+    >>> Pixels(np.uint8([[0, 51], [255, 255]]))[0]
+    array([0. , 0.2])
+    """
+
+    levels: NDArray[np.uint8]
+
+    @property
+    def shape(self) -> tuple[int, ...]:
+        """The shape of the array."""
+        return self.levels.shape
+
+    def __len__(self) -> int:
+        return len(self.levels)
+
+    def __getitem__(self, index: Any) -> NDArray[np.float64]:
+        return np.asarray(np.divide(self.levels[index], WHITE, order="C"))
+
+    def __array__(self, dtype: Any = None, copy: bool | None = None) -> NDArray[Any]:
+        return np.asarray(self[...], dtype)
+
+
+def batch_with_pixels(space: Space, arrays: Mapping[str, Any], pixels: Collection[str] = ()) -> Batch:
+    """Returns a batch like `Space.batch`, which keeps as bytes the arrays that are `Pixels`.
+
+    They are scaled to [0, 1] on first access, and `select`, `restrict` and `compact` do not access them. A data set
+    that is only divided among players, or passed to an encoder, therefore takes one byte per pixel instead of eight.
+
+    Arguments:
+        pixels: further real variables that are given as plain bytes from 0 to 255.
 
     >>> batch_with_pixels(Space((Variable("x", "real"),)), {"x": np.uint8([0, 51])}, ["x"]).select(1)["x"]
     array([0.2])
     """
-    checked = {
-        v.name: _checked_bytes(v, arrays[v.name]) if v.name in pixels else v.check(arrays[v.name]) for v in space
-    }
+    if set(arrays) != set(space.names):
+        raise _other_variables(space, arrays)
+    checked = {}
+    kept = []
+    for variable in space:
+        values = Pixels(arrays[variable.name]) if variable.name in pixels else arrays[variable.name]
+        low, high = variable.bounds
+        if isinstance(values, Pixels) and low <= 0 and high >= 1:
+            checked[variable.name] = _checked_bytes(variable, values)
+            kept.append(variable.name)
+        else:
+            checked[variable.name] = variable.check(values)
     batch = _batch(space, checked, _common_length(checked))
-    batch.__dict__["_pixels"] = tuple(pixels)
+    batch.__dict__["_pixels"] = tuple(kept)
     return batch
 
 
-def _checked_bytes(variable: Variable, pixels: NDArray[Any]) -> NDArray[np.uint8]:
-    """Returns a copy of pixels, after checking the first image against the variable."""
-    variable.check(pixels[:1] / WHITE)
-    return pixels.astype(np.uint8, order="C", casting="no")
+def _checked_bytes(variable: Variable, pixels: Pixels) -> NDArray[np.uint8]:
+    """Returns the bytes of images as a read-only array, after checking the first image against the variable."""
+    variable.check(pixels[:1])
+    levels = pixels.levels.astype(np.uint8, order="C", casting="no", copy=not is_immutable(pixels.levels))
+    levels.flags.writeable = False
+    return levels
+
+
+def _other_variables(space: Space, arrays: Mapping[str, Any]) -> BatchError:
+    missing = [n for n in space.names if n not in arrays]
+    unknown = [repr(n) for n in arrays if n not in space]
+    return BatchError("space", f"missing variables {missing}, unknown variables [{', '.join(unknown)}]")
 
 
 def _common_length(arrays: Mapping[str, NDArray[Any]]) -> int:

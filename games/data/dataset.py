@@ -305,15 +305,19 @@ def with_lacking_columns(dataset: Dataset, groups: Sequence[NDArray[Any]]) -> Da
         return dataset
     public = {column.name for column in dataset.columns if column.public}
     return replace(
-        dataset, gaps=dataset.gaps | lacking_cells(dataset.batch.space, dataset.batch.arrays, groups, public)
+        dataset, gaps=dataset.gaps | lacking_cells(dataset.batch.space, dataset.batch.compact, groups, public)
     )
 
 
 def values_of(dataset: Dataset) -> list[Values]:
-    """Returns the data of each variable of a data set. It is the inverse of `batch_with_gaps`."""
+    """Returns the data of each variable of a data set. It is the inverse of `batch_with_gaps`.
+
+    Images that are stored as bytes are not converted to floats; see `Pixels`.
+    """
     space = dataset.batch.space
     gaps = np.zeros((len(dataset), len(space.names)), bool) if dataset.gaps is None else dataset.gaps
-    return [Values(v, dataset.batch[v.name], gaps[:, k]) for k, v in enumerate(space)]
+    arrays = dataset.batch.compact
+    return [Values(v, arrays[v.name], gaps[:, k]) for k, v in enumerate(space)]
 
 
 def label_column(words: Sequence[str], called: str) -> Column:

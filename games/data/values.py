@@ -13,11 +13,11 @@ class Values(NamedTuple):
     """One variable of a data set together with its data.
 
     `values` has the shape `[n, *shape]` and contains 0 in place of missing values. `missing`, `[n]`, marks the rows in
-    which the value is missing.
+    which the value is missing. `values` is an array, or `Pixels` for images that are stored as bytes.
     """
 
     variable: Variable
-    values: NDArray[Any]
+    values: Any
     missing: NDArray[np.bool_]
 
 

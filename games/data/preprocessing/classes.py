@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ...space import Space, Variable
+from ...space import Space, Variable, batch_with_pixels
 from ..dataset import Dataset, values_of
 from ..errors import DatasetCorrupt, DatasetOptionError, abridged, numbered
 from ..origin import Origin
@@ -171,9 +171,10 @@ def renamed(dataset: Dataset, old: str, new: str) -> Dataset:
         return new + note.removeprefix(old) if note.startswith(f"{old}: ") else note
 
     variables = (replace(v, name=name_of(v.name), gap_of=v.gap_of and name_of(v.gap_of)) for v in dataset.batch.space)
+    arrays = {name_of(name): array for name, array in dataset.batch.compact.items()}
     return replace(
         dataset,
-        batch=Space(tuple(variables)).batch({name_of(name): array for name, array in dataset.batch.arrays.items()}),
+        batch=batch_with_pixels(Space(tuple(variables)), arrays),
         label=dataset.label and name_of(dataset.label),
         notes=tuple(map(noted, dataset.notes)),
         columns=tuple(

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from ...space import COUNTS, INTEGERS, Space, Variable, holds_integers
+from ...space import COUNTS, INTEGERS, Space, Variable, batch_with_pixels, holds_integers
 from ..dataset import Dataset
 from ..errors import DatasetCorrupt, abridged, numbered
 from .schemas.declared_rules import recoded_rules
@@ -33,7 +33,7 @@ def with_same_kinds(datasets: Sequence[Dataset]) -> list[Dataset]:
     spaces, widened = [dataset.batch.space for dataset in datasets], []
     for dataset, space in zip(datasets, spaces, strict=True):
         wide = Space(tuple(_widest(v, [other[v.name] for other in spaces if v.name in other]) for v in space))
-        widened.append(dataset if wide == space else replace(dataset, batch=wide.batch(dataset.batch.arrays)))
+        widened.append(with_space(dataset, wide))
     return widened
 
 
@@ -84,8 +84,14 @@ def with_number_types(tests: Dataset, private: Space) -> Dataset:
         own = variables.get(theirs.name)
         if own is not None and own.kind == theirs.kind and any(map(holds_integers, (own, theirs))):
             variables[own.name] = replace(own, units=theirs.units)
-    space = Space(tuple(variables.values()))
-    return tests if space == tests.batch.space else replace(tests, batch=space.batch(tests.batch.arrays))
+    return with_space(tests, Space(tuple(variables.values())))
+
+
+def with_space(dataset: Dataset, space: Space) -> Dataset:
+    """Returns a data set with the same values under other definitions of its variables. Bytes stay bytes."""
+    if space == dataset.batch.space:
+        return dataset
+    return replace(dataset, batch=batch_with_pixels(space, dataset.batch.compact))
 
 
 def _widest(variable: Variable, namesakes: Sequence[Variable]) -> Variable:
@@ -123,5 +129,5 @@ def _with_words(dataset: Dataset, words: Mapping[str, Sequence[str]]) -> Dataset
         columns[k] = replace(column, words=tuple(words[name]), note=note, constant="")
     if columns == list(dataset.columns):
         return dataset
-    batch = Space(tuple(variables.values())).batch({**dataset.batch.arrays, **recoded})
+    batch = batch_with_pixels(Space(tuple(variables.values())), {**dataset.batch.compact, **recoded})
     return replace(dataset, batch=batch, notes=tuple(notes), columns=tuple(columns))

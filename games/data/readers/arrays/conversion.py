@@ -17,7 +17,7 @@ from ...origin import Origin
 from ...preprocessing.classes import integer_codes, with_integer_names
 from ...preprocessing.columns.columns import Column, alike
 from ...values import Values, batch_with_gaps
-from ..media.images import check_binarize
+from ..media.images import check_binarize, shades
 
 _Arrays = Mapping[str, NDArray[Any]]
 
@@ -151,7 +151,12 @@ def _binarized(path: Path, arrays: _Arrays, label: str | None, threshold: float)
     white = _white_of(arrays, label)
     if not white and not any(_is_binary(arrays[name]) for name in arrays if name != label):
         raise DatasetOptionError(f"binarize is {threshold}, but {path} holds no images of bytes or of values in [0, 1]")
-    images = {name: (arrays[name] / white[name] > threshold).astype(np.uint8) for name in white}
+    images = {}
+    for name in white:
+        if arrays[name].dtype.kind == "f":
+            images[name] = (arrays[name] > threshold).astype(np.uint8)
+        else:
+            images[name] = shades(arrays[name], int(white[name]), threshold)
     return {**arrays, **images}
 
 

@@ -11,7 +11,7 @@ from typing import Any, Literal
 import numpy as np
 from numpy.typing import NDArray
 
-from ....space import WHITE, Space, Variable, batch_with_pixels
+from ....space import WHITE, Pixels, Space, Variable, batch_with_pixels
 from ...coding import INTENSITIES, Coding
 from ...dataset import Dataset, label_column
 from ...errors import DatasetCorrupt, DatasetNotFound, abridged, is_whole, refuse_pickle, require_option
@@ -74,9 +74,10 @@ def load_images(
     films = [files[k] for k in animated]
     label = label_column([folder.name for folder in classes], "classes")
     notes = [label.note]
-    if pixels.min() == pixels.max():
+    stored = pixels.levels if isinstance(pixels, Pixels) else pixels
+    if stored.min() == stored.max():
         remedy = "" if binarize is None else "; choose another options.binarize"
-        notes.append(f"x: every pixel is {pixels.max():g}{remedy}")
+        notes.append(f"x: every pixel is {pixels[0].max():g}{remedy}")
     if films:
         notes.append(f"x: only the first frame of {name_files(films, where)}")
     if others:
@@ -117,8 +118,10 @@ def read_pictures(
     binarize: float | None,
     *,
     colour: bool | None,
-) -> tuple[NDArray[Any], list[int]]:
+) -> tuple[NDArray[Any] | Pixels, list[int]]:
     """Decodes images, and returns their pixels and the indices of the images that have more than one frame.
+
+    The pixels are bits with `binarize`, floats if an image has more than 8 bits per channel, and otherwise `Pixels`.
 
     Arguments:
         files: the path or the encoded content of each image.
@@ -154,14 +157,24 @@ def read_pictures(
                 f"save it as PNG, or {'remove the row' if isinstance(file, bytes) else 'take it out of the folder'}"
             ) from error
         if k == 0:
-            pixels = np.empty((len(files), *shown.shape), np.float64 if binarize is None else np.uint8)
+            pixels: NDArray[Any] = np.empty((len(files), *shown.shape), np.uint8)
         if shown.shape != pixels.shape[1:]:
             raise DatasetCorrupt(
                 f"{path} has {shown.shape[-2]} x {shown.shape[-1]} pixels, the first image {pixels.shape[-2]} x "
                 f"{pixels.shape[-1]}; give options.size, the height and width to which images are resized"
             )
-        pixels[k] = shown if binarize is None else shown > binarize
-    return pixels, films
+        if binarize is not None:
+            pixels[k] = np.asarray(shown) > binarize
+        elif pixels.dtype != np.uint8:
+            pixels[k] = np.asarray(shown)
+        elif isinstance(shown, Pixels):
+            pixels[k] = shown.levels
+        else:  # This is the first image that bytes cannot hold.
+            pixels = pixels / WHITE
+            pixels[k] = shown
+    pixels.flags.writeable = False  # lets a batch use the array without a copy
+    are_levels = binarize is None and pixels.dtype == np.uint8
+    return Pixels(pixels) if are_levels else pixels, films
 
 
 _BITS, _PHOTOMETRIC = 258, 262
@@ -171,7 +184,7 @@ The second tag is 0 for white and 1 for black.
 """
 
 
-def _intensities(path: str, picture: Any, size: int | None, *, colour: bool) -> NDArray[np.float64]:
+def _intensities(path: str, picture: Any, size: int | None, *, colour: bool) -> NDArray[np.float64] | Pixels:
     """Returns the intensities of an image as a viewer displays it, from 0 (black) to 1 (white)."""
     from PIL import Image, ImageOps
 
@@ -181,7 +194,7 @@ def _intensities(path: str, picture: Any, size: int | None, *, colour: bool) -> 
             shown = Image.alpha_composite(Image.new("RGBA", shown.size, "white"), shown.convert("RGBA"))
         shown = shown.convert("RGB" if colour else "L")
         levels = np.asarray(shown if size is None else shown.resize((size, size)))
-        return (levels.transpose(2, 0, 1) if colour else levels) / 255
+        return Pixels(levels.transpose(2, 0, 1) if colour else levels)
     shown = shown.convert("F")  # more than 8 bits per pixel, which Pillow's mode L would clip at 255
     tags = picture.tag_v2 if picture.format == "TIFF" else {}
     white = 1.0 if picture.mode == "F" else 2.0 ** tags.get(_BITS, (16,))[0] - 1
@@ -227,16 +240,11 @@ def byte_dataset(
     return replace(first, batch=batch_with_pixels(first.batch.space, {label: labels, image: pixels}, [image]))
 
 
-def decoded_dataset(name: str, pixels: NDArray[Any], labels: Any, classes: int) -> Dataset:
-    """Returns the data set of a result of `read_pictures`. It stores intensities as bytes if that loses nothing."""
-    if pixels.dtype == np.uint8:  # These are bits.
-        return image_dataset(name, pixels, labels, classes)
-    levels = np.empty(pixels.shape, np.uint8)
-    for k, picture in enumerate(pixels):
-        levels[k] = np.rint(picture * WHITE)
-        if (levels[k] / WHITE != picture).any():
-            return image_dataset(name, pixels, labels, classes)
-    return byte_dataset(name, levels, labels, classes)
+def decoded_dataset(name: str, pixels: NDArray[Any] | Pixels, labels: Any, classes: int) -> Dataset:
+    """Returns the data set of a result of `read_pictures`."""
+    if isinstance(pixels, Pixels):
+        return byte_dataset(name, pixels.levels, labels, classes)
+    return image_dataset(name, pixels, labels, classes)
 
 
 def shades(levels: NDArray[Any], white: int, binarize: float | None) -> NDArray[Any]:

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from ....space import Variable, is_text
+from ....space import Pixels, Variable, is_text
 from ...dataset import Dataset, values_of
 from ...preprocessing.encoders.encoder import Encoder, EncoderError, load_encoder
 from ...values import Values, batch_with_gaps
@@ -36,7 +36,7 @@ def converted(
     """
     if encoder is None and raw.medium == "audio":
         encoder = load_encoder("log-mel")
-    array: NDArray[Any]
+    array: NDArray[Any] | Pixels
     if encoder is not None:
         array = encoder.encode(name, raw)
         variable = Variable(name, "real", array.shape[1:])
@@ -54,8 +54,7 @@ def converted(
         note = f"images of {'×'.join(map(str, shape))} pixels"
     missing = np.zeros(len(array), bool) if missing is None else missing
     if missing.any():
-        present, array = array, np.zeros((len(missing), *variable.shape), array.dtype)
-        array[~missing] = present
+        array = Pixels(_padded(array.levels, missing)) if isinstance(array, Pixels) else _padded(array, missing)
         note += f", {int(missing.sum())} gaps"
     identities = {} if encoder is None else {name: encoder.identity}
     return Converted(Values(variable, array, missing), f"{name}: {note}", identities)
@@ -87,7 +86,20 @@ def with_encoders(dataset: Dataset, encoders: Mapping[str, Encoder | None]) -> D
     return dataset
 
 
-def _raw(title: str, variable: Variable, array: NDArray[Any], missing: NDArray[np.bool_]) -> RawValues:
+def _padded(present: NDArray[Any], missing: NDArray[np.bool_]) -> NDArray[Any]:
+    """Inserts zeros for the rows that have no value."""
+    array = np.zeros((len(missing), *present.shape[1:]), present.dtype)
+    array[~missing] = present
+    return array
+
+
+def _raw(title: str, variable: Variable, array: NDArray[Any] | Pixels, missing: NDArray[np.bool_]) -> RawValues:
     rows = np.flatnonzero(~missing)
-    items = decode_texts(array[rows]) if is_text(variable) else [array[row] for row in rows]
+    items: Any
+    if isinstance(array, Pixels):  # An image becomes floats only when the encoder takes it.
+        items = Pixels(array.levels[rows]) if missing.any() else array
+    elif is_text(variable):
+        items = decode_texts(array[rows])
+    else:
+        items = [array[row] for row in rows]
     return RawValues("text" if is_text(variable) else "array", items, lambda k: f"row {rows[k] + 1} of {title}")

@@ -2,6 +2,7 @@
 
 import io
 import mimetypes
+import re
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from itertools import islice
@@ -283,6 +284,10 @@ _OTHERS = {
 }
 
 
+_SUFFIX = re.compile(r"\.\d*[A-Za-z]")
+"""Occurs in the name of every image or recording. Searching for it is much faster than parsing a number as a path."""
+
+
 def media_type(file: Path) -> str:
     """Returns a file's media type by its suffix, such as `image`, `audio`, `video` or `text`; empty if unknown."""
     suffix = file.suffix.lower()
@@ -292,7 +297,7 @@ def media_type(file: Path) -> str:
 def medium_of_paths(column: Any) -> Literal["audio", "image"] | None:
     """Returns the medium of the files that most cells of a pandas column name, judging by the first 200 suffixes."""
     cells = (str(cell).strip() for cell in column.dropna())
-    types = [media_type(Path(cell)) for cell in islice(filter(None, cells), 200)]
+    types = [media_type(Path(cell)) if _SUFFIX.search(cell) else "" for cell in islice(filter(None, cells), 200)]
     if types.count("audio") > len(types) / 2:
         return "audio"
     if types.count("image") > len(types) / 2:

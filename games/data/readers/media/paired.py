@@ -17,6 +17,7 @@ from ...preprocessing.columns.gap_variables import with_units
 from ...preprocessing.encoders.encoder import Encoder
 from ...values import Values, batch_with_gaps
 from ..tables.cells import read_cells
+from ..tables.column_names import width_options
 from ..tables.table import reading_options
 from .images import check_image_options, medium_of_paths
 from .values import Medium, RawValues
@@ -52,7 +53,7 @@ def load_paired_table(
     check_image_options(size, binarize, colour)
     require_option("length", length, is_whole(length, 1, 100_000), "a number of bytes from 1 to 100,000")
     how = {key: options.pop(key) for key in ("header", "encoding", "sheet") if key in options}
-    table = read_cells(file, **how, **reading_options(options))
+    table = read_cells(file, **how, **width_options(options), **reading_options(options))
     options.pop("blind", None)
     spelled = {key_of(name): name for name in (*(encoders or {}), *([label] if label else []))}
     table = table.renamed({name: spelled.get(key_of(name), name) for name in table.frame.columns})

@@ -4,6 +4,7 @@ import io
 from typing import Any
 
 import numpy as np
+from numpy.typing import NDArray
 
 from ...errors import DatasetCorrupt, DatasetOptionError
 from ...preprocessing.columns.columns import Table, key_of
@@ -23,16 +24,17 @@ def read_workbook(file: TableFile) -> Table:
     sheets = pd.read_excel(
         io.BytesIO(file.data), sheet_name=None, header=None, dtype=object, na_filter=False, engine="calamine"
     )
-    sheets = {name: sheet.where(sheet != "", None) for name, sheet in sheets.items()}
-    filled = {name: cells for name, sheet in sheets.items() if (cells := int(sheet.count().sum()))}
+    filled = {name: cells for name, sheet in sheets.items() if (cells := int(_is_filled(sheet).sum()))}
     if file.sheet is not None and file.sheet not in filled:
         raise DatasetOptionError(f"{file.name} has no sheet {file.sheet!r} with cells; it has {', '.join(filled)}")
     if not filled:
         raise DatasetCorrupt(f"{file.name} holds no cell")
     name = file.sheet or max(filled, key=filled.__getitem__)
     note = f"{file.name} has several sheets ({', '.join(filled)}), and {name} was read; the option sheet names another"
-    grid = sheets[name]
-    layout = find_layout(file, [(k + 1, row) for k, row in enumerate(grid.head(SAMPLE_ROWS).to_numpy().tolist())])
+    head = sheets[name].head(SAMPLE_ROWS).to_numpy(object, copy=True)
+    head[head == ""] = None
+    layout = find_layout(file, [(k + 1, row) for k, row in enumerate(head.tolist())])
+    grid = sheets[name].where(sheets[name] != "", None)
     begin = layout.rows[0][0] - 1 if layout.rows else len(grid)
     rows = grid.iloc[begin:].dropna(how="all")
     lines = rows.index.to_numpy(np.int64) + 1
@@ -42,12 +44,22 @@ def read_workbook(file: TableFile) -> Table:
     return finished_table(file, frame, lines, layout, [note] if len(filled) > 1 and file.sheet is None else [])
 
 
+def _is_filled(sheet: Any) -> NDArray[np.bool_]:
+    """Returns a mask of the cells that have a value. Pandas would take seconds for thousands of columns."""
+    import pandas as pd
+
+    cells = sheet.to_numpy(object)
+    return np.asarray(pd.notna(cells) & (cells != ""))
+
+
 def read_parquet(file: TableFile) -> Table:
     """Reads a Parquet file."""
     import pyarrow as pa
     import pyarrow.parquet as pq
 
-    table = pq.ParquetFile(io.BytesIO(file.data)).read()
+    parquet = pq.ParquetFile(io.BytesIO(file.data))
+    file.require_width(len(parquet.schema_arrow))
+    table = parquet.read()
     columns = [column.cast(pa.float64()) if pa.types.is_decimal(column.type) else column for column in table.columns]
     names = distinct(table.column_names)
     frame = pa.table(columns, [str(k) for k in range(len(names))]).to_pandas(date_as_object=False)
@@ -80,7 +92,7 @@ def _pandas_dtypes(table: Any, frame: Any) -> dict[str, str]:
 
 def read_labelled(file: TableFile) -> Table:
     """Reads a file of Stata, SAS or SPSS, with its value labels."""
-    raw, frame, notes = read_statistical(file.name, file.suffix, file.data, file.encoding)
+    raw, frame, notes = read_statistical(file)
     declared = {key_of(name): one.column for name, one in file.schema.columns.items()} if file.schema else {}
     for name in frame.columns if DataRule.LABELLED_AMOUNTS in file.rules else ():
         if raw[name].dtype.kind in "iuf" and frame[name].dtype.kind == "O":

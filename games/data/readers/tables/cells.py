@@ -18,7 +18,6 @@ from ...preprocessing.columns.columns import Table, are_codes, number_in
 from ...preprocessing.columns.stored_types import with_types
 from ...reading_rules import ALL_DATA_RULES, DataRule
 from .binary_formats import read_labelled, read_parquet, read_workbook
-from .column_names import require_few_columns
 from .delimited import read_delimited
 from .json_records import read_json
 from .statistical_files import STATISTICAL_SUFFIXES
@@ -42,8 +41,8 @@ _ROOM = 12
 def read_cells(file: str | Path, **how: Any) -> Table:
     """Reads the raw cells of a table, without converting text to numbers, dates or missing values.
 
-    `how` takes these keyword options. `header`, `encoding` and `sheet` are as for `load_table`. `wide` is whether the
-    file may have more columns than models can handle. For `schema`, `decimal` and `rules`, see `TableFile`.
+    `how` takes these keyword options. `header`, `encoding` and `sheet` are as for `load_table`. For `wide`, `dropped`,
+    `schema`, `decimal` and `rules`, see `TableFile`.
     """
     where = Path(file)
     packed = where.suffix.lower() == ".gz"
@@ -59,7 +58,8 @@ def read_cells(file: str | Path, **how: Any) -> Table:
                 f"{memory / _ROOM / 1e9:,.1f} GB; take a sample of its rows, or fewer columns"
             )
         data = gzip.decompress(where.read_bytes()) if packed else where.read_bytes()
-        table = _READERS[suffix](TableFile(where.name, suffix, data, **how))
+        content = TableFile(where.name, suffix, data, **how)
+        table = _READERS[suffix](content)
     except DatasetError:
         raise
     except OSError as error:
@@ -68,8 +68,7 @@ def read_cells(file: str | Path, **how: Any) -> Table:
         raise DatasetCorrupt(f"{where} is not a valid table ({type(error).__name__}: {error!s:.200})") from error
     if not len(table.frame):
         raise DatasetCorrupt(f"{where} holds no row below the names of its columns")
-    if not how.get("wide", True):
-        require_few_columns(table.name, table.frame.shape[1])
+    content.require_width(table.frame.shape[1])
     if _READERS[suffix] is read_delimited:
         return table
     table = replace(table, codes=_codes(table.frame))

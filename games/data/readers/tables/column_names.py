@@ -1,6 +1,7 @@
 """Keeps the names of a table's columns unique, and their number within a limit."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 from ...errors import DatasetOptionError
 
@@ -23,9 +24,14 @@ def distinct(names: Sequence[str]) -> list[str]:
     return list(unique)
 
 
-def require_few_columns(table: str, count: int) -> None:
-    """Raises `DatasetOptionError` if a table has more than 5,000 columns."""
-    if count > _MOST_COLUMNS:
+def width_options(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns the options with which `read_cells` refuses a wide file, given a loader's `columns` and `drop`."""
+    return {"wide": options.get("columns") is not None, "dropped": len(options.get("drop") or ())}
+
+
+def require_few_columns(table: str, count: int, dropped: int = 0) -> None:
+    """Raises `DatasetOptionError` if a table has more than 5,000 columns beside those that are dropped."""
+    if count - dropped > _MOST_COLUMNS:
         raise DatasetOptionError(
             f"{table} has {count:,} columns, expected at most {_MOST_COLUMNS:,}; name those to keep in the option "
             "columns, or put them into one array of an .npz file"

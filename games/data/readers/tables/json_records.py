@@ -33,10 +33,13 @@ def read_json(file: TableFile) -> Table:
                 except ValueError as error:
                     raise DatasetCorrupt(f"line {number} of {file.name} is not valid JSON: {error}") from None
                 numbers.append(number)
+                if isinstance(records[-1], dict):
+                    file.require_width(len(records[-1]))
         lines = np.array(numbers, np.int64)
     for number, record in enumerate(records, 1):
         if not isinstance(record, dict):
             raise DatasetCorrupt(f"record {number} of {file.name} is {record!r:.40}, expected an object")
+        file.require_width(len(record))
     nested = any(isinstance(value, dict) for record in records[:SAMPLE_ROWS] for value in record.values())
     frame = pd.json_normalize(records) if nested else pd.DataFrame(records)
     for name in frame.select_dtypes("float").columns if DataRule.STORED_TYPES in file.rules else ():

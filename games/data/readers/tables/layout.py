@@ -20,7 +20,7 @@ from .....topology._support.delimited import (
 )
 from ...preprocessing.columns.columns import Table, clean, is_gap, key_of, number_in
 from ...preprocessing.columns.identifiers import is_saved_index
-from .column_names import distinct, require_few_columns
+from .column_names import distinct
 from .table_file import TableFile
 
 Row = tuple[int, list[Any]]
@@ -62,8 +62,7 @@ def find_layout(file: TableFile, sample: list[Row], separator: str = "", start: 
     if not rows:
         return Layout([], [], [], [], {})
     width = usual_width(extent(row) for _, row in rows)
-    if not file.wide:
-        require_few_columns(file.name, width)
+    file.require_width(width)
     notes, depth = [], max(FEW_ROWS, _SAMPLE_CELLS // width)
     titles = 0 if file.header is False else count_titles([row for _, row in rows], cell_kind, depth=depth)
     for line, row in rows[:titles]:

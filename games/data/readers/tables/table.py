@@ -17,6 +17,7 @@ from ...preprocessing.schemas.schema import Schema
 from ...reading_rules import ALL_DATA_RULES
 from ..media.images import medium_of_paths
 from .cells import read_cells
+from .column_names import width_options
 
 
 def load_table(
@@ -48,8 +49,8 @@ def load_table(
         DatasetCorrupt: the file does not contain a valid table.
         DatasetOptionError, UnknownNameError: see `dataset_of`.
     """
-    wide = options.get("columns") is not None or bool(options.get("drop"))
-    cells = read_cells(file, header=header, encoding=encoding, sheet=sheet, wide=wide, **reading_options(options))
+    how = width_options(options) | reading_options(options)
+    cells = read_cells(file, header=header, encoding=encoding, sheet=sheet, **how)
     options.pop("blind", None)
     dataset = dataset_of(cells, label, **options)
     _warn_of_paths(cells, dataset)
@@ -71,11 +72,10 @@ def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
         DatasetNotFound, DatasetCorrupt, UnknownNameError: see `load_table`.
     """
     options = _common_options(files)
-    wide = bool(options.keys() - {"model_gaps", "rules"})
     tables: list[Table] = []
     for one in files:
         how = {key: one[key] for key in _OF_FILES if key in one}
-        table = read_cells(**how, wide=wide, **reading_options(one))
+        table = read_cells(**how, **width_options(one), **reading_options(one))
         spellings = tables[0].frame.columns if tables else ()
         tables.append(_named_alike(table, spellings, _role_names(one, files[0])))
     joined = _joined(tables)

@@ -7,6 +7,7 @@ from .....topology._support.encodings import encoding_of
 from ...errors import DatasetOptionError
 from ...preprocessing.schemas.schema import Schema
 from ...reading_rules import ALL_DATA_RULES, DataRule, DataRules
+from .column_names import require_few_columns
 
 
 @dataclass(frozen=True)
@@ -20,7 +21,7 @@ class TableFile:
     encoding: str | None = None
     sheet: str | None = None
     wide: bool = True
-    """Whether the file may have more columns than models can handle, because some columns are dropped later."""
+    """Whether the file may have more columns than models can handle, because only some are kept later."""
     schema: Schema | None = None
     """The declared schema. If there is one, no row may affect how other rows are decoded."""
     decimal: str | None = None
@@ -34,6 +35,13 @@ class TableFile:
     """Whether a last row stays if it begins with a declared category, such as `Total`."""
     keeps_empty_rows: bool = False
     """Whether a line of empty cells between the header and the last row is a row."""
+    dropped: int = 0
+    """The number of columns that are dropped later, and so do not count towards the limit."""
+
+    def require_width(self, columns: int) -> None:
+        """Raises `DatasetOptionError` if a file with this number of columns is too wide."""
+        if not self.wide:
+            require_few_columns(self.name, columns, self.dropped)
 
     def found_encoding(self) -> str | None:
         """Returns the file's text encoding as the user specified it, or else as detected from the content.

@@ -21,6 +21,7 @@ from ....topology._support.encodings import encoding_of
 from ....topology._support.extras import missing_extra
 from ...space import TEXT_BYTES, Space, Variable
 from ...space import is_text as is_text  # a released version had it here
+from ..class_count import require_few_classes
 from ..dataset import Dataset, label_column
 from ..errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option, unreadable
 from ..preprocessing.columns.columns import Table, words_of
@@ -398,6 +399,8 @@ def _text_dataset(
             f"{name} gives {len(rows):,} rows of {length} bytes, expected at most {_MOST_BYTES:,} bytes; take fewer "
             "texts, or a smaller options.length"
         )
+    if kinds is not None:
+        require_few_classes(name, "label", [kinds[k] for k in sources])
     longest = "" if by == "length" else f"; {longer:,} {by}s were longer and were {long}"
     note = f"text: {len(rows):,} rows of at most {length} bytes{longest}"
     variable, encoded = text_variable(length), encode_texts(rows, length)

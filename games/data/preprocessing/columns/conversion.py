@@ -6,6 +6,7 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
+from ...class_count import require_few_classes
 from ...errors import DatasetCorrupt, warn_misread
 from ...readers.strings import array_of_cells
 from ...reading_rules import DataRule, DataRules
@@ -14,7 +15,7 @@ from ..schemas.rule_check import add_rules
 from .columns import Column, Conventions, NumberReader, Table, conventions_of, key_of, words_of
 from .encoding import as_declared, with_constant
 from .gap_variables import gap_variable, with_units
-from .identifiers import is_saved_index
+from .identifiers import MOST_CATEGORIES, is_saved_index
 from .inference import UndeclaredColumn
 from .selection import Selection
 from .stored_types import typed_column
@@ -55,6 +56,7 @@ class Conversion:
     def read_columns(self, decimal: str | None, day_first: bool | None) -> None:
         """Encodes each column as the schema declares it, or else as its cells suggest; see `dataset_of`."""
         declared = self._selection.declared
+        self._require_few_classes()
         self._warn_of_filled_labels()
         omitted = self._omitted_columns()
         readers = {
@@ -96,6 +98,12 @@ class Conversion:
         self.owners, self._owner_notes = _row_owners(self._table, self._cells.pop(name))
         note = "; ".join([f"{name}: the owner of each row", *self._owner_notes])
         self.columns[name] = Column(name, None, "player", note=note)
+
+    def _require_few_classes(self) -> None:
+        label = self._selection.label
+        if label is not None and label in self._cells and label not in self._selection.declared:
+            codes = words_of(self._cells[label]).rows
+            require_few_classes(self._table.name, label, codes[codes >= 0], most=MOST_CATEGORIES)
 
     def _warn_of_filled_labels(self) -> None:
         """Warns if unlabelled rows get the first class, which is the default of a schema."""

@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 
 from .....topology import require_name
 from ....space import INTEGERS, WHITE, Batch, BatchError, Variable, holds_integers
+from ...class_count import require_few_classes
 from ...coding import Coding, Scale
 from ...dataset import Dataset, owner_names
 from ...errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, is_whole, numbered, require_option
@@ -58,6 +59,8 @@ def dataset_of_arrays(
     label_values: list[int] = []
     if label is not None:
         origins[label] = Origin(optional=origins[label].optional, inferred=classes is None)
+        if classes is None:
+            _require_few_classes(path, label, arrays[label])
         if signed_labels and classes is None:
             arrays, label_values = _without_negative_labels(arrays, label)
     stored_shapes = {name: array.shape[1:] for name, array in arrays.items()}
@@ -133,6 +136,12 @@ def _without_owners(
     if not variables:
         raise DatasetCorrupt(f"{path} holds only the owners {player!r}, expected an array to learn from")
     return variables, owners
+
+
+def _require_few_classes(path: Path, label: str, array: NDArray[Any]) -> None:
+    if array.ndim == 1:  # `_variable_of` refuses other shapes.
+        labels, missing, _ = _values(array)
+        require_few_classes(path, label, labels[~missing])
 
 
 def _without_negative_labels(arrays: _Arrays, label: str) -> tuple[_Arrays, list[int]]:

@@ -7,6 +7,7 @@ from typing import Any, Literal
 import numpy as np
 
 from ....space import Variable
+from ...class_count import require_few_classes
 from ...coding import INTENSITIES, Coding
 from ...dataset import Dataset, label_column
 from ...errors import DatasetCorrupt, DatasetNotFound
@@ -53,6 +54,8 @@ def load_folder(
     folders = [path.relative_to(where).parts[0] for path in files]
     for empty in sorted(set(classes).difference(folders)) if files else [""]:
         raise DatasetCorrupt(f"{where / empty} holds no {noun}; add some, or remove the folder")
+    named = set(classes)
+    require_few_classes(where, "label", [folder for folder in folders if folder in named])
     raw = RawValues(medium, files, lambda k: str(files[k]), size, binarize, colour)
     values, note, identities = converted(variable, raw, (encoders or {}).get(variable))
     parts, notes, columns = [values], [note], list[Any]()

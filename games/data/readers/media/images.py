@@ -13,6 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....space import WHITE, Pixels, Space, Variable, batch_with_pixels
+from ...class_count import require_few_classes
 from ...coding import INTENSITIES, Coding
 from ...dataset import Dataset, label_column
 from ...errors import DatasetCorrupt, DatasetNotFound, abridged, is_whole, refuse_pickle, require_option
@@ -70,6 +71,7 @@ def load_images(
             names = f", only {name_files(rest, folder)}" if rest else ""
             raise DatasetCorrupt(f"{folder} holds no image{names}; each folder in {where} is a class")
         others += rest
+    require_few_classes(where, "label", list(labels.values()))
     files = list(labels)
     pixels, animated = read_pictures(files, lambda k: str(files[k]), size, binarize, colour=colour)
     films = [files[k] for k in animated]

@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 
 from .....topology import require_name
 from .....topology._support.json_text import parse_json
+from ...class_count import require_few_classes
 from ...dataset import Dataset, label_column, owner_names
 from ...errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, is_whole, require_option, unreadable
 from ...origin import Origin
@@ -160,6 +161,7 @@ def _labels(path: Path, table: Any, name: str | None, *, signed: bool) -> _Label
     if missing.all():
         raise EmptyLabel.of(path, name)
     cells = {row: cell for row, cell in enumerate(column.to_pylist()) if not missing[row]}
+    require_few_classes(path, name, list(map(str, cells.values())))
     if all(isinstance(cell, str) for cell in cells.values()):
         distinct, codes[~missing] = np.unique(np.array(list(cells.values()), object), return_inverse=True)
         return _Labels(codes, missing, distinct.tolist())

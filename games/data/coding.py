@@ -95,8 +95,8 @@ def numbered_alike(numberings: Sequence[Mapping[str, int]]) -> bool:
     return len(pairs) == len(names) == len(labels)
 
 
-def renumbered(labels: NDArray[Any], old: Mapping[str, int], new: Mapping[str, int]) -> NDArray[np.int64]:
-    """Translates labels to another numbering, which must have all class names of `old`.
+def renumbered(labels: NDArray[Any], old: Mapping[str, int], new: Mapping[str, int]) -> NDArray[Any]:
+    """Translates labels to another numbering, which must have all class names of `old`. NaN stays NaN.
 
     >>> renumbered(np.array([1, 0]), {"ash": 0, "oak": 1}, {"ash": 0, "elm": 1, "oak": 2}).tolist()
     [2, 0]
@@ -104,4 +104,5 @@ def renumbered(labels: NDArray[Any], old: Mapping[str, int], new: Mapping[str, i
     result = np.zeros(labels.shape, np.int64)
     for name, label in old.items():
         result[labels == label] = new[name]
-    return result
+    missing = np.isnan(labels)
+    return np.where(missing, np.nan, result) if missing.any() else result

@@ -24,7 +24,7 @@ from .preprocessing.columns.gap_variables import lacking_cells
 from .preprocessing.columns.selection import select_columns
 from .preprocessing.columns.stored_types import with_types
 from .readers.tables.column_names import distinct
-from .readers.tables.hugging_face import is_hugging_face
+from .readers.tables.hugging_face import UNLABELLED, is_hugging_face, unlabelled_columns
 from .reading_rules import ALL_DATA_RULES, DataRule, DataRules, check_rules
 from .values import Values, batch_with_gaps
 
@@ -244,7 +244,7 @@ def dataset_of(
     `Dataset.notes` describes how each column was interpreted, and `Dataset.columns` converts values back to cells.
 
     Arguments:
-        frame: the rows, which may also be a Hugging Face `datasets.Dataset`.
+        frame: the rows, which may also be a Hugging Face `datasets.Dataset`. Its class −1 is a missing value.
         label: the column that contains each row's class. It is always categorical.
         player: the column that names the owner of each row. It becomes `Dataset.owners` instead of a variable.
         kinds: a mapping from column names to `binary`, `categorical`, `count`, `real` or `log`, to override the rules
@@ -359,7 +359,11 @@ def _as_table(frame: Any, name: str, rules: DataRules) -> Table:
     if isinstance(frame, Table):
         return frame
     if hasattr(frame, "to_pandas"):
+        has_class_labels = is_hugging_face(frame) and DataRule.MISSING_CLASS_LABELS in rules
+        unlabelled = unlabelled_columns(frame) if has_class_labels else []
         frame = frame.to_pandas()
+        for column in unlabelled:
+            frame[column] = frame[column].astype("Int64").replace(UNLABELLED, pd.NA)
     elif has_items(frame):
         raise DatasetOptionError(f"a {type(frame).__name__} is not a table; pass it to load_dataset")
     else:

@@ -22,6 +22,8 @@ class DataRule(StrEnum):
     """An amount that has a value label in a file of a statistical package remains a number."""
     STORED_TYPES = auto()
     """Columns keep the data types that a typed file or a pandas frame gives them."""
+    MISSING_CLASS_LABELS = auto()
+    """The number −1 in a `ClassLabel` column of Hugging Face is a missing value."""
 
     # The columns of a table
     SAVED_INDEX = auto()

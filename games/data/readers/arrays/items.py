@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 from ...coding import numbered_alike
 from ...dataset import Dataset
 from ...errors import DatasetCorrupt, abridged, warn_misread
-from ..tables.hugging_face import class_names, is_hugging_face
+from ..tables.hugging_face import UNLABELLED, class_names, is_hugging_face, unlabelled_columns
 from .conversion import dataset_of_arrays
 
 
@@ -29,8 +29,10 @@ def dataset_of_items(
 
     The label defaults to the variable `label`, if there is one.
     """
-    arrays = arrays_of_items(items)
+    arrays = _stacked(items)
     label = "label" if label is None and "label" in arrays else label
+    if label in arrays and label in _unlabelled_columns(items):  # Stored runs depend on −1 in other variables.
+        arrays[label] = _with_missing_labels(arrays[label])
     path = Path(type(items).__name__)
     dataset = dataset_of_arrays(path, arrays, label, player=player, classes=classes, binarize=binarize)
     if label is None:
@@ -42,7 +44,7 @@ def arrays_of_items(items: Any) -> dict[str, NDArray[Any]]:
     """Reads each item once, and returns one array `[n, *shape]` for each variable.
 
     An item is a pair of `x` and `label`, only `x`, or a mapping from names to values. A value is a tensor, an array, a
-    Pillow image, a number or a string.
+    Pillow image, a number or a string. The class −1 of a Hugging Face `ClassLabel` becomes NaN.
 
     Raises:
         DatasetCorrupt: there is no item, an item cannot be read, or the items differ in their variables or shapes.
@@ -50,6 +52,43 @@ def arrays_of_items(items: Any) -> dict[str, NDArray[Any]]:
     >>> arrays_of_items([([0.5, 1.5], 0), ([2.5, 3.5], 1)])["label"]
     array([0, 1])
     """
+    arrays = _stacked(items)
+    for name in _unlabelled_columns(items).intersection(arrays):
+        arrays[name] = _with_missing_labels(arrays[name])
+    return arrays
+
+
+def class_numbers(items: Any, labels: NDArray[Any]) -> dict[str, int]:
+    """Returns the label of each class name that a data set publishes in `class_to_idx` or `classes`.
+
+    The result is empty if there are no names, or if they do not describe `labels`, the labels of the items.
+    """
+    numbering = _published(items)
+    if labels.dtype.kind == "f" and _unlabelled_columns(items):
+        labels = labels[~np.isnan(labels)].astype(np.int64)
+    described = labels.dtype.kind in "iu" and np.isin(labels, list(numbering.values())).all()
+    return numbering if described and numbered_alike([numbering]) else {}
+
+
+def warn_of_numberings(
+    holders: str, numberings: Sequence[Mapping[str, int]], remedy: str = "give them the same classes"
+) -> None:
+    """Warns if a label stands for different class names in some data sets, or a name has different labels."""
+    if numbered_alike(numberings):
+        return
+    named = [numbering.items() for numbering in numberings if numbering]
+    differences = []
+    for pairs in named:
+        own = [f"{label} {name}" for name, label in pairs if any((name, label) not in other for other in named)]
+        differences.append(f"({abridged(own, 4)})")
+    warn_misread(
+        f"{holders} number their classes differently: {abridged(differences, 3)}; the numbers are used as they are, so "
+        f"if they mean different classes, {remedy}"
+    )
+
+
+def _stacked(items: Any) -> dict[str, NDArray[Any]]:
+    """Returns the values of all items as they are, with one array for each variable."""
     name = type(items).__name__
     if not hasattr(items, "__len__") or not len(items):
         raise DatasetCorrupt(f"{name} has no items or no __len__, expected a known number of items, at least one")
@@ -72,31 +111,16 @@ def arrays_of_items(items: Any) -> dict[str, NDArray[Any]]:
     return {key: np.stack(values) for key, values in columns.items()}
 
 
-def class_numbers(items: Any, labels: NDArray[Any]) -> dict[str, int]:
-    """Returns the label of each class name that a data set publishes in `class_to_idx` or `classes`.
-
-    The result is empty if there are no names, or if they do not describe `labels`, the labels of the items.
-    """
-    numbering = _published(items)
-    described = labels.dtype.kind in "iu" and np.isin(labels, list(numbering.values())).all()
-    return numbering if described and numbered_alike([numbering]) else {}
+def _unlabelled_columns(items: Any) -> set[str]:
+    """Returns the `ClassLabel` columns with rows without a class, of a data set or of the data sets inside it."""
+    if is_hugging_face(items):
+        return set(unlabelled_columns(items))
+    return {name for part in _wrapped(items) for name in _unlabelled_columns(part)}
 
 
-def warn_of_numberings(
-    holders: str, numberings: Sequence[Mapping[str, int]], remedy: str = "give them the same classes"
-) -> None:
-    """Warns if a label stands for different class names in some data sets, or a name has different labels."""
-    if numbered_alike(numberings):
-        return
-    named = [numbering.items() for numbering in numberings if numbering]
-    differences = []
-    for pairs in named:
-        own = [f"{label} {name}" for name, label in pairs if any((name, label) not in other for other in named)]
-        differences.append(f"({abridged(own, 4)})")
-    warn_misread(
-        f"{holders} number their classes differently: {abridged(differences, 3)}; the numbers are used as they are, so "
-        f"if they mean different classes, {remedy}"
-    )
+def _with_missing_labels(labels: NDArray[Any]) -> NDArray[Any]:
+    missing = labels == UNLABELLED
+    return np.where(missing, np.nan, labels) if missing.any() else labels
 
 
 def _published(items: Any) -> dict[str, int]:

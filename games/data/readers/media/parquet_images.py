@@ -10,13 +10,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....topology import require_name
-from .....topology._support.json_text import parse_json
 from ...class_count import require_few_classes
 from ...dataset import Dataset, label_column, owner_names
 from ...errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, is_whole, require_option, unreadable
 from ...origin import Origin
 from ...preprocessing.classes import integer_codes, with_integer_names, without_label
 from ..strings import array_of_cells
+from ..tables.hugging_face import stored_class_names, with_missing_labels
 from .images import check_image_options, decoded_dataset, read_pictures
 
 
@@ -37,7 +37,7 @@ def load_parquet_images(
     Arguments:
         file: a file whose image column holds encoded images, as bytes or as `{bytes, path}`. Paths are not followed.
         label: the column of classes, as strings or as integers 0, 1, …. The names of a `ClassLabel` are kept.
-            An empty cell is a missing label. With None, the data set has no label.
+            An empty cell is a missing label, and so is −1 in a `ClassLabel`. With None, the data set has no label.
         player: the column that names the owner of each row.
         column: the column of images; None if there is only one.
         classes: the number of classes, for files in which the last class does not occur.
@@ -156,7 +156,7 @@ def _labels(path: Path, table: Any, name: str | None, *, signed: bool) -> _Label
     codes = np.zeros(len(table), np.int32)
     if name is None:
         return _Labels(codes, np.ones(len(table), bool))
-    column = table[require_name(f"column of {path},", name, table.column_names)]
+    column = with_missing_labels(table)[require_name(f"column of {path},", name, table.column_names)]
     missing = np.array(column.is_null(nan_is_null=True).to_pylist())
     if missing.all():
         raise EmptyLabel.of(path, name)
@@ -165,7 +165,7 @@ def _labels(path: Path, table: Any, name: str | None, *, signed: bool) -> _Label
     if all(isinstance(cell, str) for cell in cells.values()):
         distinct, codes[~missing] = np.unique(np.array(list(cells.values()), object), return_inverse=True)
         return _Labels(codes, missing, distinct.tolist())
-    words = _published_names(table, name)
+    words = stored_class_names(table.schema).get(name, [])
     highest = len(words) - 1 if words else np.iinfo(np.int32).max - 1
     lowest = -highest if signed and not words else 0
     for row, cell in cells.items():
@@ -177,11 +177,3 @@ def _labels(path: Path, table: Any, name: str | None, *, signed: bool) -> _Label
         return _Labels(codes, missing, words)
     positions, integers = integer_codes(codes, missing)
     return _Labels(positions, missing, integers=integers)
-
-
-def _published_names(table: Any, name: str) -> list[str]:
-    """Returns the names of the classes if a column is a `ClassLabel`, and otherwise none."""
-    with suppress(LookupError, TypeError, ValueError):
-        features = parse_json(table.schema.metadata[b"huggingface"].decode())["info"]["features"]
-        return list(map(str, features[name]["names"]))
-    return []

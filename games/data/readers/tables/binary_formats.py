@@ -11,6 +11,7 @@ from ...preprocessing.columns.columns import Table, key_of
 from ...preprocessing.columns.identifiers import is_saved_index
 from ...reading_rules import DataRule
 from .column_names import distinct
+from .hugging_face import with_missing_labels
 from .layout import SAMPLE_ROWS, find_layout, finished_table, with_empty_rows
 from .statistical_files import read_statistical
 from .table_file import TableFile
@@ -60,6 +61,8 @@ def read_parquet(file: TableFile) -> Table:
     parquet = pq.ParquetFile(io.BytesIO(file.data))
     file.require_width(len(parquet.schema_arrow))
     table = parquet.read()
+    if DataRule.MISSING_CLASS_LABELS in file.rules:
+        table = with_missing_labels(table)
     columns = [column.cast(pa.float64()) if pa.types.is_decimal(column.type) else column for column in table.columns]
     names = distinct(table.column_names)
     frame = pa.table(columns, [str(k) for k in range(len(names))]).to_pandas(date_as_object=False)

@@ -1,8 +1,13 @@
-"""Inspects a `Dataset` object of Hugging Face's `datasets`, without importing that package."""
+"""Inspects the objects and Parquet files of Hugging Face's `datasets`, without importing that package."""
 
+from contextlib import suppress
 from typing import Any
 
 from .....topology._support.extras import is_instance
+from .....topology._support.json_text import parse_json
+
+UNLABELLED = -1
+"""The value of a `ClassLabel` in a row without a class."""
 
 
 def is_hugging_face(source: Any) -> bool:
@@ -31,6 +36,38 @@ def frame_of(dataset: Any) -> Any:
     for column, names in class_names(dataset).items():
         frame[column] = pd.Categorical.from_codes(frame[column].fillna(-1).astype(int), names)
     return frame
+
+
+def unlabelled_columns(dataset: Any) -> list[str]:
+    """Returns the `ClassLabel` columns in which some row has no class, before any transform is applied."""
+    columns = [name for name, one in dataset.features.items() if is_instance(one, "datasets", "ClassLabel")]
+    stored = dataset.with_format(None)
+    return [name for name in columns if (stored.select_columns([name]).to_pandas()[name] == UNLABELLED).any()]
+
+
+def stored_class_names(schema: Any) -> dict[str, list[str]]:
+    """Returns the names of the classes of each `ClassLabel` column in the pyarrow schema of a Parquet file."""
+    with suppress(AttributeError, LookupError, TypeError, ValueError):
+        features = parse_json(schema.metadata[b"huggingface"].decode())["info"]["features"]
+        named = {column: one for column, one in features.items() if isinstance(one, dict)}
+        return {
+            column: list(map(str, one["names"])) for column, one in named.items() if isinstance(one.get("names"), list)
+        }
+    return {}
+
+
+def with_missing_labels(table: Any) -> Any:
+    """Returns the pyarrow table of a Parquet file with empty cells in place of −1 in its `ClassLabel` columns."""
+    import pyarrow as pa
+    import pyarrow.compute as pc
+
+    class_labels = stored_class_names(table.schema)
+    for k, field in enumerate(table.schema):
+        if field.name in class_labels and pa.types.is_signed_integer(field.type):
+            cells = table.column(k)
+            masked = pc.if_else(pc.equal(cells, UNLABELLED), pa.scalar(None, field.type), cells)
+            table = table.set_column(k, field.with_nullable(True), masked)
+    return table
 
 
 def _shown_columns(dataset: Any) -> list[str]:

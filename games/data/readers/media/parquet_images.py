@@ -1,8 +1,10 @@
 """Loads images from a Parquet file, as Hugging Face's `datasets` writes them."""
 
-from collections.abc import Sequence
+import io
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from itertools import islice
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -17,7 +19,10 @@ from ...origin import Origin
 from ...preprocessing.classes import integer_codes, with_integer_names, without_label
 from ..strings import array_of_cells
 from ..tables.hugging_face import stored_class_names, with_missing_labels
-from .images import check_image_options, decoded_dataset, read_pictures
+from .images import check_image_options, decoded_dataset, image_formats, read_pictures
+
+_INSPECTED = 9
+"""The number of filled cells that decide whether a column of plain bytes holds images."""
 
 
 def load_parquet_images(
@@ -39,7 +44,7 @@ def load_parquet_images(
         label: the column of classes, as strings or as integers 0, 1, …. The names of a `ClassLabel` are kept.
             An empty cell is a missing label, and so is −1 in a `ClassLabel`. With None, the data set has no label.
         player: the column that names the owner of each row.
-        column: the column of images; None if there is only one.
+        column: the column of images; None if only one holds images.
         classes: the number of classes, for files in which the last class does not occur.
         size, binarize: see `load_images`.
         colour: whether images are read in colour, `[3, rows, columns]`; None for colour if any is stored in colour.
@@ -81,6 +86,8 @@ def encoded_images(path: Path, table: Any, column: str | None) -> tuple[str, lis
     found = image_columns(table.schema)
     if not found:
         raise DatasetCorrupt(f"{path} has no column of encoded images; for a table, set data.source=table")
+    if column is None:
+        found = likely_image_columns(table)
     if column is None and len(found) > 1:
         raise DatasetOptionError(f"{path} has the image columns {', '.join(found)}; name one in the option column")
     column = found[0] if column is None else require_name(f"image column of {path},", column, found)
@@ -93,14 +100,24 @@ def encoded_images(path: Path, table: Any, column: str | None) -> tuple[str, lis
     return column, images
 
 
+def likely_image_columns(table: Any) -> list[str]:
+    """Returns the `image_columns` of a pyarrow table without those of other bytes, unless none would remain."""
+    found = image_columns(table.schema)
+    return [name for name in found if _holds_images(table.schema.field(name), table[name].chunks)] or found
+
+
 def has_images(path: Path) -> bool:
-    """Returns whether a file is a readable Parquet file with a column of the form `{bytes, path}`."""
+    """Returns whether a file is a readable Parquet file with a column of `{bytes, path}` or of encoded images."""
     import pyarrow as pa
     import pyarrow.parquet as pq
 
-    with suppress(OSError, pa.ArrowException):  # the loader of tables reports these errors
-        schema = pq.read_schema(path)
-        return any(pa.types.is_struct(schema.field(name).type) for name in image_columns(schema))
+    # The loader of tables reports these errors. The buffer avoids reading a whole column for its first cells.
+    with suppress(OSError, pa.ArrowException), pq.ParquetFile(path, buffer_size=1 << 16, pre_buffer=False) as file:
+        for field in file.schema_arrow:
+            if _holds_bytes(field.type):
+                chunks = (batch.column(0) for batch in file.iter_batches(_INSPECTED, columns=[field.name]))
+                if _holds_images(field, chunks):
+                    return True
     return False
 
 
@@ -124,14 +141,38 @@ def read_parquet_table(path: Path) -> Any:
 
 def image_columns(schema: Any) -> list[str]:
     """Returns the names of the columns that hold bytes, directly or in a field `bytes`."""
+    return [field.name for field in schema if _holds_bytes(field.type)]
+
+
+def _holds_bytes(kind: Any) -> bool:
     import pyarrow as pa
 
-    def holds_bytes(kind: Any) -> bool:
-        if pa.types.is_struct(kind):
-            return any(field.name == "bytes" for field in kind)
-        return bool(pa.types.is_binary(kind) or pa.types.is_large_binary(kind))
+    if pa.types.is_struct(kind):
+        return any(field.name == "bytes" for field in kind)
+    return bool(pa.types.is_binary(kind) or pa.types.is_large_binary(kind))
 
-    return [field.name for field in schema if holds_bytes(field.type)]
+
+def _holds_images(field: Any, chunks: Iterable[Any]) -> bool:
+    """Returns whether a column of bytes has the form `{bytes, path}`, or most of its first cells are images."""
+    import pyarrow as pa
+
+    if pa.types.is_struct(field.type):
+        return True
+    filled = (cell.as_py() for chunk in chunks for cell in chunk if cell.is_valid)
+    cells = list(islice(filled, _INSPECTED))
+    return sum(map(_is_image, cells)) > len(cells) / 2
+
+
+def _is_image(content: bytes) -> bool:
+    from PIL import Image
+
+    try:
+        with Image.open(io.BytesIO(content), formats=image_formats()):
+            return True
+    except Image.DecompressionBombError:
+        return True  # `read_pictures` reports the error
+    except Exception:  # Pillow raises many types of errors for other content
+        return False
 
 
 def _cells(path: Path, table: Any, name: str) -> list[Any]:

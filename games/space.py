@@ -519,6 +519,8 @@ class Pixels(NDArrayOperatorsMixin):
 
     >>> Pixels(np.uint8([[0, 51], [255, 255]]))[0]
     array([0. , 0.2])
+    >>> 1 - Pixels(np.uint8([0, 51]))
+    array([1. , 0.8])
     """
 
     levels: NDArray[np.uint8]
@@ -536,6 +538,12 @@ class Pixels(NDArrayOperatorsMixin):
 
     def __array__(self, dtype: Any = None, copy: bool | None = None) -> NDArray[Any]:
         return np.asarray(self[...], dtype)
+
+    def __array_ufunc__(self, ufunc: np.ufunc, method: str, /, *inputs: Any, **options: Any) -> Any:
+        if any(isinstance(one, Pixels) for one in options.get("out", ())):  # Bytes cannot hold the result.
+            return NotImplemented
+        arrays = [np.asarray(one) if isinstance(one, Pixels) else one for one in inputs]
+        return getattr(ufunc, method)(*arrays, **options)
 
 
 def batch_with_pixels(space: Space, arrays: Mapping[str, Any], pixels: Collection[str] = ()) -> Batch:

@@ -10,8 +10,10 @@ import numpy as np
 from ....games.data.readers.arrays.npz import parts_in, read_archive
 from ....games.data.readers.media.folders import files_in
 from ....games.data.readers.media.images import medium_of_paths
-from ....games.data.readers.media.parquet_images import image_columns, read_parquet_table
+from ....games.data.readers.media.parquet_images import image_columns, likely_image_columns, read_parquet_table
 from ....games.data.readers.tables.cells import read_cells
+from ....games.data.readers.tables.column_names import width_options
+from ....games.data.readers.tables.hugging_face import with_missing_labels
 from .file_kinds import MEDIA, Kind, kind_of
 
 _CELL_OPTIONS = ("header", "encoding", "sheet", "decimal")
@@ -48,7 +50,8 @@ def contents_of(kind: Kind, path: Path, options: Mapping[str, Any] | None = None
 
 
 def _of_table(file: Path, options: Mapping[str, Any]) -> Contents:
-    frame = read_cells(file, **{key: options[key] for key in _CELL_OPTIONS if key in options}).frame
+    how = {key: options[key] for key in _CELL_OPTIONS if key in options}
+    frame = read_cells(file, **how, **width_options(options)).frame
     columns = {}
     paths = {}
     for name, column in frame.items():
@@ -70,10 +73,11 @@ def _of_arrays(file: Path) -> Contents:
 
 
 def _of_parquet(file: Path, options: Mapping[str, Any]) -> Contents:
-    table = read_parquet_table(file)
+    table = with_missing_labels(read_parquet_table(file))
     encoded = image_columns(table.schema)
-    columns = {name: len(set(map(str, table[name].to_pylist()))) for name in table.column_names if name not in encoded}
-    chosen = options["column"] if options.get("column") in encoded else encoded[0]
+    plain = [name for name in table.column_names if name not in encoded]
+    columns = {name: len(set(map(str, table[name].drop_null().to_pylist()))) for name in plain}
+    chosen = options["column"] if options.get("column") in encoded else likely_image_columns(table)[0]
     images = [cell["bytes"] if isinstance(cell, dict) else cell for cell in table[chosen].to_pylist()]
     return Contents(columns, images={"x": [image for image in images if image]})
 

@@ -45,7 +45,7 @@ class DataDraft:
         self._sites = layout.sites
         self._given = given
         paths = dict.fromkeys(path for site in layout.sites for path in (site.train, site.test) if path)
-        self._contents = {path: contents_of(layout.kind, path, given.get("options")) for path in paths}
+        self._contents = {path: contents_of(layout.kind, path, self._options_of(path)) for path in paths}
         self._name_files()
         if layout.kind in MEDIA:
             self._use_class_folders()
@@ -54,6 +54,16 @@ class DataDraft:
             self._choose_site_column()
         self._choose_test_rows()
         self._choose_image_form()
+
+    def _options_of(self, path: Path) -> dict[str, Any]:
+        """Returns the user's `data.options`, with the `columns` and `drop` that apply to a file."""
+        options = self._given.get("options", {})
+        site = next((site for site in self._sites if site.train == path), None)
+        if site is None:  # A test table may have any number of further columns.
+            return {**options, "columns": ()}
+        players = self._given.get("players", {})
+        settings = {**self._given, **options, **players.get("default", {}), **players.get(site.name, {})}
+        return {**options, "columns": settings.get("columns"), "drop": settings.get("drop")}
 
     def _name_files(self) -> None:
         kind = self._layout.kind

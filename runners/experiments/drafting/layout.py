@@ -116,7 +116,7 @@ def _main_kind(folder: Path, files: Mapping[Kind, Sequence[Path]], label: str | 
 
 
 def _lists_files(table: Path) -> bool:
-    paths = contents_of(Kind.TABLE, table).paths
+    paths = contents_of(Kind.TABLE, table, {"columns": ()}).paths  # The width is checked later.
     return any(file.is_file() for column in paths.values() for file in column)
 
 

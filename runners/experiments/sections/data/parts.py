@@ -12,6 +12,8 @@ from typing import Any
 import numpy as np
 
 from .....games import Dataset, Variable, split_dataset
+from .....games.data.class_count import require_few_classes
+from .....games.data.errors import abridged
 from .....games.data.partition.splits import Shard, holdout, limit_training_rows, split_by_owner, unowned_notes
 from ...experiment import Experiment, ExperimentError
 from ..section import given, require_unused
@@ -71,6 +73,7 @@ def parts_of(experiment: Experiment, players: Sequence[Hashable], wanted: Sequen
     if len(needed) == len(groups):
         names = [name for dataset in datasets for name in dataset.batch.space.names]
         require_encoded(experiment, [dataset.encoders for dataset in datasets], names)
+        _require_repeated_classes(experiment, datasets)
     observed = entries_of("data.observed", section.observed, players)
     missing = entries_of("data.missing", section.missing, players)
     for number, dataset in zip(needed, datasets, strict=True):
@@ -108,6 +111,15 @@ def split_off_tests(experiment: Experiment, dataset: Dataset) -> tuple[Dataset, 
     strata = _unstratified(experiment, dataset).strata
     kept, tests = holdout(np.arange(len(dataset)), share, spawned_rng(experiment, Purpose.TESTS), strata)
     return dataset.select(kept), dataset.select(tests)
+
+
+def _require_repeated_classes(experiment: Experiment, datasets: Sequence[Dataset]) -> None:
+    """Refuses classes of one row each if the test rows are taken from them, because no test row could be classified."""
+    section = experiment.data
+    labels = [one.labels[one.classed] for one in datasets if one.labels is not None]
+    if labels and section.test_share and not section.classes and not _holds_out_blindly(experiment):
+        place = abridged(list(dict.fromkeys(one.name for one in datasets)), 4)
+        require_few_classes(place, str(datasets[0].label), np.concatenate(labels), one_row_each=20)
 
 
 def _shards(experiment: Experiment, dataset: Dataset, names: Sequence[str], rng: np.random.Generator) -> list[Shard]:

@@ -2,13 +2,18 @@
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
+from functools import partial
 
+import numpy as np
+
+from .class_count import require_few_classes
 from .dataset import Dataset
+from .errors import abridged
 from .partition.parts import Part, partition
 from .partition.splits import Rows
 from .preprocessing.fitting import fit_transform
 from .preprocessing.preprocessor import Preprocessor
-from .readers.parsed_files import parsing_once
+from .readers.parsed_files import parsed, parsing_once
 from .readers.separation import with_separation
 from .readers.sources import read
 from .spec import DataSpec
@@ -50,10 +55,16 @@ def prepare_data(spec: DataSpec, wanted: Collection[int] | None = None) -> Prepa
     >>> [len(part.shard.train) for part in prepared.parts.values()]
     [719, 718]
     """
-    wanted = range(len(spec.players)) if wanted is None else wanted
+    positions = tuple(range(len(spec.players)) if wanted is None else wanted)
+    return parsed(("prepared", repr(spec), positions), partial(_prepared, spec, positions))
+
+
+def _prepared(spec: DataSpec, wanted: Collection[int]) -> PreparedData:
     positions = set(wanted)
-    numbers = [k for k, source in enumerate(spec.sources) if positions.intersection(source.players)]
+    numbers = [k for k, source in enumerate(spec.sources) if not positions.isdisjoint(source.players)]
     spec, preprocessors, datasets = preprocess(spec, numbers)
+    if len(numbers) == len(spec.sources):
+        _require_repeated_classes(datasets, spec)
     parts, test_shares = partition(dict(zip(numbers, datasets, strict=True)), preprocessors, spec, wanted)
     return PreparedData(spec, preprocessors, datasets, test_shares, parts)
 
@@ -66,3 +77,12 @@ def preprocess(spec: DataSpec, numbers: Sequence[int]) -> tuple[DataSpec, list[P
         raw = [read(source, spec) for source in sources]
         preprocessors, datasets = fit_transform(raw, spec)
     return spec, preprocessors, datasets
+
+
+def _require_repeated_classes(datasets: Sequence[Dataset], spec: DataSpec) -> None:
+    """Refuses classes of one row each if the test rows are taken from them, because no test row could be classified."""
+    how = spec.partitioning
+    labels = [one.labels[one.classed] for one in datasets if one.labels is not None]
+    if labels and how.test_share and how.stratified and not spec.classes:
+        place = abridged(list(dict.fromkeys(one.name for one in datasets)), 4)
+        require_few_classes(place, str(datasets[0].label), np.concatenate(labels), one_row_each=20)

@@ -10,7 +10,7 @@ OWN_FILES = ("audio", "images", "npz", "table", "text")
 """The kinds of sources that read a user's files."""
 
 FOLDER = "folder"
-"""The group of a file in a folder `CLASS/GROUP/FILE`."""
+"""The name that stands for a folder where a table has a column, such as the group in `CLASS/GROUP/FILE`."""
 
 ALL_FEATURES = "*"
 """The group of the rows that are equal in all variables but the label."""

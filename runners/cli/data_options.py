@@ -9,11 +9,15 @@ Label: TypeAlias = Annotated[str | None, typer.Option(metavar="COLUMN", help="Co
 Player: TypeAlias = Annotated[
     str | None, typer.Option(metavar="COLUMN", help="Column that assigns each row to a player.")
 ]
+Group: TypeAlias = Annotated[
+    str | None,
+    typer.Option(metavar="COLUMN", help="Column of patients, speakers or other groups, whose rows no split separates."),
+]
 Dropped: TypeAlias = Annotated[
     list[str] | None, typer.Option(metavar="COLUMN", help="Column to leave out. Repeatable.")
 ]
 
 
-def data_keys(label: str | None, player: str | None, drop: Sequence[str] | None) -> dict[str, Any]:
+def data_keys(label: str | None, player: str | None, drop: Sequence[str] | None, group: str | None) -> dict[str, Any]:
     """Maps the options to the experiment keys that they override."""
-    return {"data.label": label, "data.player": player, "data.drop": drop or None}
+    return {"data.label": label, "data.player": player, "data.drop": drop or None, "data.group": group}

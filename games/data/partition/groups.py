@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..dataset import Dataset
-from .shards import Shard, shard_of
+from .shards import holdout
 from .splits import Rows, SplitError
 
 
@@ -42,26 +42,24 @@ class Groups:
         self._chosen = order[np.unique(self._group_of[order], return_index=True)[1]]
         self.representatives = dataset.select(self._chosen)
 
-    def rows(self, kept: Rows, held: Rows) -> tuple[Rows, Rows]:
-        """Converts the kept and the held-out representatives to the kept and the held-out rows of the data set."""
+    def divided(
+        self, groups: Rows, fraction: float, rng: np.random.Generator, *, stratified: bool
+    ) -> tuple[Rows, Rows]:
+        """Holds out a fraction of some groups, and returns the kept and the held-out rows of the data set."""
+        kept, held = holdout(groups, fraction, rng, self.representatives.strata if stratified else None)
+        if not len(held):  # A stratified split keeps the only group of each class.
+            kept, held = holdout(groups, fraction, rng)
+
         sides: dict[bool, list[int]] = {False: [], True: []}
-        for groups, is_held in ((kept, False), (held, True)):
-            for group in groups.tolist():
+        for some, is_held in ((kept, False), (held, True)):
+            for group in some.tolist():
                 key = self._keys[self._chosen[group]]
                 sides[is_held if key == "" else self._sides.setdefault(key, is_held)].append(group)
         if not sides[False]:
             raise SplitError(
-                f"all groups of a player in {self._dataset.name} are held out, as other players hold them out; choose "
-                "a finer data.group"
+                f"all groups of a player in {self._dataset.name} are held out, because others hold them out"
             )
         return self._members(sides[False]), self._members(sides[True])
-
-    def shard(self, of_representatives: Shard) -> Shard:
-        """Returns a player's rows, given its share of the representatives."""
-        assert of_representatives.train_indices is not None
-        assert of_representatives.holdout_indices is not None
-        train, held = self.rows(of_representatives.train_indices, of_representatives.holdout_indices)
-        return shard_of(self._dataset, train, held, True, of_representatives.owner)
 
     def _members(self, groups: list[int]) -> Rows:
         return np.flatnonzero(np.isin(self._group_of, groups))

@@ -1,7 +1,8 @@
 """Divides the rows of each source among its players, and into training, held-out and test rows."""
 
 import logging
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from typing import Any, final
 
@@ -20,7 +21,7 @@ from .dividing import split_dataset, unowned_notes
 from .groups import Groups
 from .inferences import BLIND_SPLITS, split_inferences
 from .owners import split_by_owner
-from .shards import Shard, holdout, limit_training_rows
+from .shards import Shard, holdout, limit_training_rows, shard_of
 from .splits import Rows, SplitError
 
 _LOG = logging.getLogger(__name__)
@@ -132,9 +133,11 @@ class _Splitter:
             return np.arange(len(dataset)), np.arange(0)
         rng = spawned_rng(self._spec.seed, Purpose.TESTS)
         groups = self._groups(dataset, self._tested, rng)
-        drawn = dataset if groups is None else groups.representatives
-        kept, tests = holdout(np.arange(len(drawn)), how.test_share, rng, self._unstratified(drawn).strata)
-        return (kept, tests) if groups is None else groups.rows(kept, tests)
+        if groups is None:
+            return holdout(np.arange(len(dataset)), how.test_share, rng, self._unstratified(dataset).strata)
+        with _counting(groups):
+            everything = np.arange(len(groups.representatives))
+            return groups.divided(everything, how.test_share, rng, stratified=how.stratified)
 
     def shards(self, dataset: Dataset, number: int) -> list[Shard]:
         """Splits the data set of a source among its players, and holds out some rows of each."""
@@ -143,20 +146,21 @@ class _Splitter:
         rng = spawned_rng(spec.seed, Purpose.SPLIT, number) if number else spawned_rng(spec.seed, Purpose.SPLIT)
         self._require_applicable(dataset)
         groups = self._groups(dataset, self._held_out, rng)
-        if groups is None:
-            return self._split(dataset, names, rng)
-        try:
-            return [groups.shard(shard) for shard in self._split(groups.representatives, names, rng)]
-        except SplitError as error:
-            count = len(groups.representatives)
-            raise SplitError(f"with data.group, each of the {count:,} groups counts as one row: {error}") from error
-
-    def _split(self, dataset: Dataset, names: Sequence[str], rng: np.random.Generator) -> list[Shard]:
         how = self._how
-        held: dict[str, Any] = {
-            "holdout_fraction": how.test_share if how.holdout == "test" else how.holdout,
-            "holdout_gaps": how.holdout_gaps or how.group is not None,
-        }
+        fraction = how.test_share if how.holdout == "test" else how.holdout
+        if groups is None:
+            return self._split(dataset, names, fraction, rng)
+
+        shards = []
+        with _counting(groups):
+            for own in self._split(groups.representatives, names, 0.0, rng):
+                train, held = groups.divided(np.asarray(own.indices), fraction, rng, stratified=how.stratified)
+                shards.append(shard_of(dataset, train, held, True, own.owner))
+        return shards
+
+    def _split(self, dataset: Dataset, names: Sequence[str], fraction: float, rng: np.random.Generator) -> list[Shard]:
+        how = self._how
+        held: dict[str, Any] = {"holdout_fraction": fraction, "holdout_gaps": how.holdout_gaps}
         if dataset.owners is not None:
             return split_by_owner(self._unstratified(dataset), names, rng, **held)
 
@@ -180,6 +184,11 @@ class _Splitter:
                 f"data.holdout is {how.holdout}, but data set {dataset.name!r} was loaded with its published "
                 "held-out rows; set data.holdout=0, or load it without them"
             )
+        if dataset.held_out is not None and how.group is not None:
+            raise DataSpecError(
+                f"data set {dataset.name!r} was loaded with its published held-out rows, which data.group cannot "
+                "move; leave it out"
+            )
         if dataset.owners is not None and "split" in how.given:
             raise DataSpecError("option 'split' means nothing with data.player; leave it out")
 
@@ -190,6 +199,16 @@ class _Splitter:
     def _unstratified(self, dataset: Dataset) -> Dataset:
         """Returns the data set without its label if its splits must not be stratified."""
         return dataset if self._how.stratified else replace(dataset, label=None)
+
+
+@contextmanager
+def _counting(groups: Groups) -> Iterator[None]:
+    """Explains the numbers in a `SplitError`, which are those of groups."""
+    try:
+        yield
+    except SplitError as error:
+        count = len(groups.representatives)
+        raise SplitError(f"with data.group, each of the {count:,} groups counts as one row: {error}") from error
 
 
 def _held_out(shards: Sequence[Shard]) -> Rows:

@@ -7,6 +7,7 @@ from ..dataset import Dataset
 from ..errors import DataSpecError
 from ..readers.arrays.conversion import PIXEL_ADVICE
 from ..spec import Preprocessing
+from .matching import with_space
 
 
 def with_real_integers(dataset: Dataset, how: Preprocessing) -> Dataset:
@@ -34,4 +35,4 @@ def _as_real(dataset: Dataset, how: Preprocessing, names: list[str]) -> Dataset:
     units = COUNTS if how.compares_sources else INTEGERS  # Only the rows show that no value is negative.
     space = Space(tuple(replace(v, kind="real", units=units) if v.name in names else v for v in dataset.batch.space))
     notes = tuple(note.replace(PIXEL_ADVICE, "") for note in dataset.notes)
-    return replace(dataset, batch=space.batch(dataset.batch.arrays), notes=notes)
+    return replace(with_space(dataset, space), notes=notes)

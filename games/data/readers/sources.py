@@ -12,7 +12,7 @@ from ..errors import DataSpecError, EmptyLabel
 from ..preprocessing.classes import without_placeholder
 from ..preprocessing.columns.columns import Table
 from ..sets.registry import DATA_SETS, DECLARABLE, load_dataset
-from ..spec import OWN_FILES, DataSpec, Source
+from ..spec import ALL_FEATURES, OWN_FILES, DataSpec, Source
 from .arrays.npz import load_npz
 from .groups import with_group
 from .media.folders import load_folder
@@ -89,8 +89,10 @@ def _content_of(source: Source, spec: DataSpec) -> Table | Dataset:
         return cells_of(arguments_of(source, spec))
     if source.kind not in OWN_FILES:
         return with_group(partial(_data_set, spec=spec), source, spec)
-    # The positions of the players and the test source do not affect the rows.
-    key = repr((replace(source, players=(), test=None), spec.preprocessing, spec.label, spec.partitioning.group))
+    # Neither the players nor the test source affect the rows, and a group only if it is a column or an array.
+    group = spec.partitioning.group
+    column = None if group == ALL_FEATURES or loader_of(source) in ("audio", "images") else group
+    key = repr((replace(source, players=(), test=None), spec.preprocessing, spec.label, spec.classes, column))
     return parsed(key, partial(with_group, partial(_file, spec=spec), source, spec))
 
 

@@ -7,7 +7,7 @@ from typing import Annotated
 
 import typer
 
-from ..data_options import Dropped, Label, Player, data_keys
+from ..data_options import Dropped, Group, Label, Player, data_keys
 from ..options import (
     AsJson,
     Settings,
@@ -29,6 +29,7 @@ def data(
     label: Label = None,
     player: Player = None,
     drop: Dropped = None,
+    group: Group = None,
     settings: Settings = None,
     as_json: AsJson = False,
     modules: Trusted = None,
@@ -40,6 +41,7 @@ def data(
 
     The output lists column types, omitted columns and row counts. No rows are printed, and no model is trained.
     """
+    from ....games.data.readers.parsed_files import parsing_once
     from ...experiments.data_view import view_data, view_file
     from ...experiments.drafting.draft import draft_experiment, has_site_files
     from ...experiments.experiment import ExperimentError
@@ -48,10 +50,10 @@ def data(
     from ...storage.paths import run_path
     from ..output.data import data_parts
 
-    changes = overrides(settings, data_keys(label, player, drop))
+    changes = overrides(settings, data_keys(label, player, drop, group))
     output = sys.stdout
     with terminal(as_json=as_json) as term:
-        with term.request():
+        with term.request(), parsing_once():
             if (run_path(source) / "experiment.yaml").is_file():  # the source is a run directory
                 view = view_data(load_stored(run_path(source), changes, needs=("data.", "topology.")))
             elif source in experiment_names() or Path(source).suffix.lower() in (".yaml", ".yml"):

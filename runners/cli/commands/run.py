@@ -5,7 +5,7 @@ from typing import Annotated
 
 import typer
 
-from ..data_options import Dropped, Label, Player, data_keys
+from ..data_options import Dropped, Group, Label, Player, data_keys
 from ..options import (
     Address,
     AsJson,
@@ -61,11 +61,13 @@ def run(
     label: Label = None,
     player: Player = None,
     drop: Dropped = None,
+    group: Group = None,
 ) -> None:
     """Run an experiment or your own data, and compare the result with training alone and with theory.
 
     For data, the command also writes a report, and a short experiment file that you can edit.
     """
+    from ....games.data.readers.parsed_files import parsing_once
     from ...experiments.drafting.file_kinds import names_data
     from ...experiments.files.loading import load_experiment
     from ...runs.driver_scores import require_pooling
@@ -74,8 +76,10 @@ def run(
     from ..own_data import announce_draft, save_draft
 
     with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
-        with term.request():
-            changes = overrides(settings, run_keys(runner, seed, moves, address) | data_keys(label, player, drop))
+        with term.request(), parsing_once():
+            changes = overrides(
+                settings, run_keys(runner, seed, moves, address) | data_keys(label, player, drop, group)
+            )
             draft = None
             if names_data(experiment):
                 draft = announce_draft(experiment, changes, out, term)

@@ -6,13 +6,14 @@ from typing import Any, final
 
 from ....games.data.errors import abridged, warn_misread
 from ....games.data.preprocessing.columns.columns import key_of
+from ....games.data.spec import ALL_FEATURES, FOLDER
 from ..experiment import ExperimentError
 from ..files.loading import experiment_of
 from ..sections.data.loading import load_groups
 from .contents import Contents, Inspect
 from .file_kinds import MEDIA, Kind
 from .image_form import common_size, has_colour, needs_features, require_common_form
-from .layout import FOLDER, Layout, class_names
+from .layout import Layout, class_names
 from .roles import label_column, site_column
 from .withheld_labels import has_one_class, lack_of_labels
 
@@ -20,6 +21,9 @@ TEST_SHARE = 0.2
 
 _HELD_OUT = ("test", "validation")
 """The parts that can give the test rows, in order of preference."""
+
+_WHOLE_SPLITS = ("iid", "dirichlet", "quantity")
+"""The splits that leave no class out, so that the test rows of all sites together represent the data set."""
 
 _SOURCES = {
     Kind.TABLE: "table",
@@ -65,6 +69,7 @@ class DataDraft:
             self._choose_label()
             self._choose_site_column()
         self._choose_test_rows()
+        self._hold_out_once()
         self._choose_image_form()
         self._drop_unlabelled_arrays()
 
@@ -91,8 +96,8 @@ class DataDraft:
             self.notes.append(f"found: {kind} of {len(self._sites)} sites ({abridged(list(self.keys['players']), 6)})")
 
     def _use_class_folders(self) -> None:
-        for role in ("label", "player"):
-            if self._given.get(role) not in (None, FOLDER):
+        for role in ("label", "player", "group"):
+            if self._given.get(role) not in (None, FOLDER, ALL_FEATURES):
                 raise ExperimentError(
                     f"--{role} is {self._given[role]!r}, but folders of {self._layout.kind} have no columns; leave it "
                     "out, or pass a table with a column of paths relative to the table"
@@ -165,6 +170,13 @@ class DataDraft:
         else:
             self.keys["test_share"] = TEST_SHARE
             self.notes.append(f"test rows: a random {100 * TEST_SHARE:.0f} % of the rows, on which no player trains")
+
+    def _hold_out_once(self) -> None:
+        """Lets each site's test rows serve as its held-out rows, if the split gives every row to one site."""
+        split = self._given.get("split", {})
+        divides_all_rows = split.get("kind", "iid") in _WHOLE_SPLITS and "rows" not in split.get("options", {})
+        if {**self.keys, **self._given}.get("test_share") and divides_all_rows and "holdout" not in self._given:
+            self.keys["holdout"] = "test"
 
     def _test_files(self) -> list[Path]:
         """Returns the test file of each site, or nothing if they cannot be scored. A note then gives the reason."""
@@ -241,7 +253,7 @@ class DataDraft:
             return
         # Without other parts, the loader keeps the names of the arrays whole.
         keys = {**self.keys, **self._given}
-        for role in ("label", "player"):
+        for role in ("label", "player", "group"):
             if keys.get(role) in first.arrays:
                 self.amended[role] = first.arrays[keys[role]]
         if encoders := {**self.keys.get("encoders", {}), **self._given.get("encoders", {})}:
@@ -306,7 +318,7 @@ class DataDraft:
         self.keys.setdefault("encoders", {})[variable] = encoder
 
     def _is_feature(self, column: str) -> bool:
-        """Returns whether a column is neither the label nor left out by the user."""
-        excluded = [self.keys.get("label") or "", *self._given.get("drop", ())]
+        """Returns whether a column is neither the label, the group nor left out by the user."""
+        excluded = [self.keys.get("label") or "", self._given.get("group") or "", *self._given.get("drop", ())]
         kept = self._given.get("columns") or [column]
         return key_of(column) in set(map(key_of, kept)) - set(map(key_of, excluded))

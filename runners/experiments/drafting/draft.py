@@ -1,7 +1,8 @@
 """Drafts the experiment that plays a data file or folder.
 
 `find_layout` finds the files of each site, and `DataDraft` chooses the keys that read them. This module adds the
-players and the graph. The draft names no model, moves or message size, so that the derived defaults apply.
+players and the graph, and `with_checked_data` examines the result. The draft names no model, moves or message size,
+so that the derived defaults apply.
 """
 
 import itertools
@@ -13,6 +14,7 @@ from typing import Any
 
 from pydantic import ValidationError
 
+from ....games.data.readers.parsed_files import parsing_once
 from ...storage.credentials import without_credentials
 from ..experiment import Experiment, ExperimentError
 from ..files.inputs import Search, locate
@@ -22,18 +24,14 @@ from ..files.plain_yaml import dump_yaml
 from ..files.written_file import HEADER
 from ..sections.data.loading import load_data
 from ..sections.privacy.keys import PrivacySection
-from .contents import contents_of
+from .checked import with_checked_data
+from .contents import Inspect, contents_of
 from .data_section import DataDraft
 from .file_kinds import MEDIA, Kind, data_files, has_generic_suffix, stem_of
 from .layout import Layout, find_layout
 from .part_names import part_named
 from .passed_over import passed_over
-
-SIMULATED_SITES = 3
-"""The number of sites among which one data set is divided. The time of a run grows with its square."""
-
-_SIMULATED_SPLIT = {"kind": "dirichlet", "options": {"concentration": 0.5, "minimum": 5}}
-"""Label skew with the concentration of NIID-Bench. The minimum leaves each site rows to train on and to hold out."""
+from .simulated_sites import SIMULATED_SITES, simulate_sites
 
 _MOST_COMPLETE = 20
 """The most sites on a complete graph, which needs the fewest moves but a quadratic number of messages."""
@@ -82,6 +80,7 @@ class Draft:
         return header + dump_yaml(without_credentials(self.content), default_flow_style=None, width=120)
 
 
+@parsing_once()
 def draft_experiment(path: Path, settings: Sequence[str] = ()) -> Draft:
     """Drafts an experiment for a data file or folder. The `settings`, as `key=value`, replace its assumptions.
 
@@ -92,8 +91,8 @@ def draft_experiment(path: Path, settings: Sequence[str] = ()) -> Draft:
     name = _name_of(path)
     given = _given_keys(name, settings)
     given_data = given.get("data", {})
-    inspect = cache(partial(contents_of, options=given_data.get("options")))
-    roles = (given_data.get("label"), given_data.get("player"))
+    inspect = _inspector(given_data)
+    roles = (given_data.get("label"), given_data.get("player"), given_data.get("group"))
     layout = find_layout(path, *roles, named_sites=given_data.get("players", ()), inspect=inspect)
     data = DataDraft(layout, given_data, inspect, private=_has_budget(given))
     defaults = {"name": name, "description": "", "data": data.keys, "play": {"runner": "rounds"}}
@@ -110,10 +109,11 @@ def draft_experiment(path: Path, settings: Sequence[str] = ()) -> Draft:
         description = f"Data of {sites} sites."
     else:
         description = "The sites are simulated by dividing one data set."
-        notes.append(_simulate_sites(content["data"], layout))
+        notes.append(simulate_sites(content["data"], layout))
     content["description"] = content["description"] or description
     content["topology"] = _topology(sites or SIMULATED_SITES, given.get("topology", {}))
-    return Draft(content, tuple(notes), layout)
+    content, assumptions = with_checked_data(content, given_data)
+    return Draft(content, (*notes, *assumptions), layout)
 
 
 def has_site_files(path: Path, settings: Sequence[str] = ()) -> bool:
@@ -126,7 +126,7 @@ def has_site_files(path: Path, settings: Sequence[str] = ()) -> bool:
     if any(map(has_generic_suffix, data_files(path).get(Kind.TABLE, ()))):  # These may be texts.
         return False
     try:
-        layout = find_layout(path, inspect=cache(partial(contents_of, options=given.get("options"))))
+        layout = find_layout(path, inspect=_inspector(given))
     except ExperimentError:
         return False
     if len(layout.sites) > 1 or layout.nested:
@@ -149,6 +149,15 @@ def _given_keys(name: str, settings: Sequence[str]) -> dict[str, Any]:
     probe = {"name": name, "data": {"source": "table"}, "topology": {"generator": "complete"}}
     experiment_of(_merged(probe, {"data": given.get("data", {}), "model": {"kind": "trees"}}), name)
     return given
+
+
+def _inspector(given: Mapping[str, Any]) -> Inspect:
+    """Returns the function that reads the contents of files, given the keys of `data` that the user has set."""
+    options = given.get("options", {})
+    places = [given, options, *given.get("players", {}).values()]
+    columns = next((own["columns"] for own in places if own.get("columns") is not None), None)
+    drop = max((own.get("drop") or () for own in places), key=len)
+    return cache(partial(contents_of, options={**options, "columns": columns, "drop": drop}))
 
 
 def _has_budget(given: Mapping[str, Any]) -> bool:
@@ -178,18 +187,6 @@ def _real_sites(content: Mapping[str, Any]) -> int | None:
     if sites < 2:
         raise ExperimentError(f"{data['player']!r} names only one site; leave --player out to simulate several")
     return sites
-
-
-def _simulate_sites(data: dict[str, Any], layout: Layout) -> str:
-    """Adds the default split to the section `data`, and returns the note that says so."""
-    split = data.get("split", {})
-    has_labels = layout.kind in MEDIA or data["label"] is not None
-    method = "by data.split"
-    if has_labels and split.get("kind", "dirichlet") == "dirichlet":
-        data["split"] = _merged(_SIMULATED_SPLIT, split)
-        method = f"at random, with unequal class shares (Dirichlet {data['split']['options']['concentration']})"
-    remedy = "use folders SITE/CLASS" if layout.kind in MEDIA else "add --player COLUMN, or use one file per site"
-    return f"the sites are simulated: the rows are divided {method}; for real sites, {remedy}"
 
 
 def _topology(sites: int, given: Any) -> Any:

@@ -9,15 +9,13 @@ from pathlib import Path
 from ....games.data.errors import abridged, refuse_pickle
 from ....games.data.readers.folder_parts import visible_entries
 from ....games.data.readers.media.images import name_files
+from ....games.data.spec import FOLDER
 from ..experiment import ExperimentError
 from .contents import Inspect, contents_of
 from .extra_files import doubtful_sites, extra_files, narrow_sites
 from .file_kinds import MEDIA, Kind, data_files, holds_results, kind_of
 from .part_names import part_named, with_separate_parts
 from .sites import Site, sites_of, sources_of
-
-FOLDER = "folder"
-"""The value of `--label` or `--player` which says that the outer folders are the classes or the sites."""
 
 _EXPECTED = (
     "a table, an .npz or Parquet file, or a folder with such files or with class folders of images or recordings"
@@ -48,6 +46,7 @@ def find_layout(
     path: Path,
     label: str | None = None,
     player: str | None = None,
+    group: str | None = None,
     *,
     named_sites: Collection[str] = (),
     inspect: Inspect = contents_of,
@@ -55,7 +54,8 @@ def find_layout(
     """Returns the layout of a file or a folder.
 
     Arguments:
-        label, player: the user's options.
+        label, player, group: the user's options. `FOLDER` says that the outer folders are the classes or the sites, or
+            that the inner ones are groups.
         named_sites: the sites for which the user has settings. Their files are sites, whatever their columns are.
         inspect: the function that reads the columns of a file.
 
@@ -67,7 +67,7 @@ def find_layout(
     files = _require_files(path)
     kind = _main_kind(path, files, label, inspect)
     if kind in MEDIA:
-        return _class_folders(path, kind, files[kind], label, player)
+        return _class_folders(path, kind, files[kind], label, player, grouped=group == FOLDER)
     return _separate_files(path, kind, files[kind], named_sites, inspect)
 
 
@@ -144,10 +144,14 @@ def _separate_files(
     return Layout(kind, sites, doubts=(*doubtful_sites(sources), *narrow_sites(sources, columns_of)))
 
 
-def _class_folders(root: Path, kind: Kind, files: Sequence[Path], label: str | None, player: str | None) -> Layout:
+def _class_folders(
+    root: Path, kind: Kind, files: Sequence[Path], label: str | None, player: str | None, *, grouped: bool
+) -> Layout:
     """Returns the layout of folders of images or recordings."""
     innermost = _innermost_folders(files)
     classes = innermost if player == FOLDER and label is None else _without_common_subfolder(root, innermost)
+    if grouped and label is None:
+        classes = _without_common_subfolder(root, {folder.parent for folder in classes} - {root.parent})
     if label == FOLDER and player != FOLDER:
         parents = _outer_folders(root, files)
     else:
@@ -227,7 +231,8 @@ def _require_shared_classes(root: Path, sites: Sequence[Site]) -> None:
     if len(sites) > 1 and len(set(inner)) == len(inner):
         raise ExperimentError(
             f"the folders {abridged([site.name for site in sites], 4)} in {root} share no subfolder name, so they may "
-            f"be sites or classes; add --player {FOLDER} if they are sites, or --label {FOLDER} if they are classes"
+            f"be sites or classes; add --player {FOLDER} if they are sites, or --label {FOLDER} if they are classes "
+            "with a subfolder for each patient or other group"
         )
 
 

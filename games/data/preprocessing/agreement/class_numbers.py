@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from ....space import Space
+from ....space import Space, batch_with_pixels
 from ...coding import numbered_alike, renumbered
 from ...dataset import Dataset
 from ...readers.arrays.items import warn_of_numberings
@@ -86,7 +86,7 @@ def _renumbered(dataset: Dataset, numbering: Mapping[str, int], categories: int 
         categories = max(max(numbering.values()) + 1, dataset.classes or 0)
     variables = {v.name: v for v in dataset.batch.space}
     variables[label] = replace(variables[label], categories=max(categories, int(labels.max()) + 1))
-    batch = Space(tuple(variables.values())).batch({**dataset.batch.arrays, label: labels})
+    batch = batch_with_pixels(Space(tuple(variables.values())), {**dataset.batch.compact, label: labels})
     notes = tuple(note for note in dataset.notes if not note.startswith(f"{label}: "))
     return replace(dataset, batch=batch, notes=notes, coding=replace(dataset.coding, classes=numbering))
 

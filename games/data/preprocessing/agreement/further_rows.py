@@ -10,7 +10,7 @@ from ...spec import DataSpec
 from ...values import batch_with_gaps
 from ..classes import class_names, with_classes, without_label
 from ..encoders.encoder import require_same_encoders
-from ..matching import coded_like, with_number_types, with_same_words
+from ..matching import coded_like, with_number_types, with_same_words, with_space
 from .class_numbers import named_like, numbered_like
 from .label_values import labelled_like
 from .meanings import Holding, require_agreement
@@ -91,4 +91,4 @@ def _bounded_like(tests: Dataset, space: Space) -> Dataset:
         else v
         for v in tests.batch.space
     ]
-    return replace(tests, batch=Space(tuple(variables)).batch(tests.batch.arrays))
+    return with_space(tests, Space(tuple(variables)))

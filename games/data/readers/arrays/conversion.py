@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 
 from .....topology import require_name
 from ....space import INTEGERS, WHITE, Batch, BatchError, Variable, holds_integers
+from ...class_count import require_few_classes
 from ...coding import Coding, Scale
 from ...dataset import Dataset, owner_names
 from ...errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, is_whole, numbered, require_option
@@ -17,7 +18,7 @@ from ...origin import Origin
 from ...preprocessing.classes import integer_codes, with_integer_names
 from ...preprocessing.columns.columns import Column, alike
 from ...values import Values, batch_with_gaps
-from ..media.images import check_binarize
+from ..media.images import check_binarize, shades
 
 _Arrays = Mapping[str, NDArray[Any]]
 
@@ -58,6 +59,8 @@ def dataset_of_arrays(
     label_values: list[int] = []
     if label is not None:
         origins[label] = Origin(optional=origins[label].optional, inferred=classes is None)
+        if classes is None:
+            _require_few_classes(path, label, arrays[label])
         if signed_labels and classes is None:
             arrays, label_values = _without_negative_labels(arrays, label)
     stored_shapes = {name: array.shape[1:] for name, array in arrays.items()}
@@ -135,6 +138,12 @@ def _without_owners(
     return variables, owners
 
 
+def _require_few_classes(path: Path, label: str, array: NDArray[Any]) -> None:
+    if array.ndim == 1:  # `_variable_of` refuses other shapes.
+        labels, missing, _ = _values(array)
+        require_few_classes(path, label, labels[~missing])
+
+
 def _without_negative_labels(arrays: _Arrays, label: str) -> tuple[_Arrays, list[int]]:
     """Renumbers the labels from 0 if some are negative. Returns the arrays, and the old labels if they changed."""
     labels, missing, _ = _values(arrays[label])
@@ -151,7 +160,12 @@ def _binarized(path: Path, arrays: _Arrays, label: str | None, threshold: float)
     white = _white_of(arrays, label)
     if not white and not any(_is_binary(arrays[name]) for name in arrays if name != label):
         raise DatasetOptionError(f"binarize is {threshold}, but {path} holds no images of bytes or of values in [0, 1]")
-    images = {name: (arrays[name] / white[name] > threshold).astype(np.uint8) for name in white}
+    images = {}
+    for name in white:
+        if arrays[name].dtype.kind == "f":
+            images[name] = (arrays[name] > threshold).astype(np.uint8)
+        else:
+            images[name] = shades(arrays[name], int(white[name]), threshold)
     return {**arrays, **images}
 
 

@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....space import Variable
+from ...class_count import require_few_classes
 from ...coding import INTENSITIES, Coding
 from ...dataset import Dataset, label_column
 from ...errors import DatasetCorrupt, DatasetNotFound
@@ -56,6 +57,8 @@ def load_folder(
     folders = [path.relative_to(where).parts[0] for path in files]
     for empty in sorted(set(classes).difference(folders)) if files else [""]:
         raise DatasetCorrupt(f"{where / empty} holds no {noun}; add some, or remove the folder")
+    named = set(classes)
+    require_few_classes(where, "label", [folder for folder in folders if folder in named])
     raw = RawValues(medium, files, lambda k: str(files[k]), size, binarize, colour)
     values, note, identities = converted(variable, raw, (encoders or {}).get(variable))
     parts, notes, columns = [values], [note], list[Any]()
@@ -78,6 +81,8 @@ def load_folder(
 def _inner_folders(root: Path, files: Sequence[Path]) -> dict[str, NDArray[Any]]:
     """Returns the folder GROUP of each file `CLASS/GROUP/FILE` as a row key, if any file has one."""
     below_class = [file.relative_to(root).parts[1:-1] for file in files]
+    while all(below_class) and len({folders[0] for folders in below_class}) == 1:  # A common name is no group.
+        below_class = [folders[1:] for folders in below_class]
     if not any(below_class):
         return {}
     return {FOLDER: np.array([folders[0] if folders else "" for folders in below_class], object)}

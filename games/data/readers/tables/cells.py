@@ -20,7 +20,6 @@ from ...preprocessing.columns.stored_types import with_types
 from ...reading_rules import ALL_DATA_RULES, DataRule
 from ..parsed_files import parsed
 from .binary_formats import read_labelled, read_parquet, read_workbook
-from .column_names import require_few_columns
 from .delimited import read_delimited
 from .json_records import read_json
 from .statistical_files import STATISTICAL_SUFFIXES
@@ -44,15 +43,14 @@ _ROOM = 12
 def read_cells(file: str | Path, **how: Any) -> Table:
     """Reads the raw cells of a table, without converting text to numbers, dates or missing values.
 
-    `how` takes these keyword options. `header`, `encoding` and `sheet` are as for `load_table`. `wide` is whether the
-    file may have more columns than models can handle. For `schema`, `decimal` and `rules`, see `TableFile`.
+    `how` takes these keyword options. `header`, `encoding` and `sheet` are as for `load_table`. For `wide`, `dropped`,
+    `schema`, `decimal` and `rules`, see `TableFile`.
     """
     where = Path(file)
-    options = vars(TableFile(where.name, "", b"", **how)) | {"wide": True}
-    options["rules"] = sorted(options["rules"])
-    table = parsed(("cells", where.absolute(), repr(options)), partial(_parsed_cells, where, how))
-    if not how.get("wide", True):
-        require_few_columns(table.name, table.frame.shape[1])
+    settings = TableFile(where.name, "", b"", **how)
+    key = repr(vars(settings) | {"wide": None, "dropped": None, "rules": sorted(settings.rules)})
+    table = parsed(("cells", where.absolute(), key), partial(_parsed_cells, where, how))
+    settings.require_width(table.frame.shape[1])
     return table
 
 
@@ -70,7 +68,8 @@ def _parsed_cells(where: Path, how: Mapping[str, Any]) -> Table:
                 f"{memory / _ROOM / 1e9:,.1f} GB; take a sample of its rows, or fewer columns"
             )
         data = gzip.decompress(where.read_bytes()) if packed else where.read_bytes()
-        table = _READERS[suffix](TableFile(where.name, suffix, data, **how))
+        content = TableFile(where.name, suffix, data, **how)
+        table = _READERS[suffix](content)
     except DatasetError:
         raise
     except OSError as error:

@@ -17,6 +17,7 @@ from ...preprocessing.schemas.schema import Schema
 from ...reading_rules import ALL_DATA_RULES
 from ..media.images import medium_of_paths
 from .cells import read_cells
+from .column_names import width_options
 
 OF_FILES = ("file", "header", "encoding", "sheet")
 """The arguments of `load_table` that find the cells in a file. The others interpret the cells."""
@@ -62,9 +63,8 @@ def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
 
 def cells_of(arguments: Mapping[str, Any]) -> Table:
     """Reads the raw cells of a file, given the arguments of `load_table`."""
-    wide = arguments.get("columns") is not None or bool(arguments.get("drop"))
     how = {key: arguments[key] for key in OF_FILES if key in arguments}
-    return read_cells(**how, wide=wide, **reading_options(arguments))
+    return read_cells(**how, **width_options(arguments), **reading_options(arguments))
 
 
 def dataset_of_cells(cells: Table, label: str | None = None, **options: Any) -> Dataset:

@@ -1,0 +1,30 @@
+"""Divides one data set among simulated sites, if the data names none."""
+
+from typing import Any
+
+from .file_kinds import MEDIA
+from .layout import Layout
+
+SIMULATED_SITES = 3
+"""The number of sites among which one data set is divided. The time of a run grows with its square."""
+
+_CONCENTRATION = 0.5
+"""The parameter of the label skew, as in NIID-Bench."""
+
+_FEWEST_ROWS = 5
+FEWEST_GROUPS = 2
+"""The smallest numbers of rows and of groups that leave each site some to train on and some to hold out."""
+
+
+def simulate_sites(data: dict[str, Any], layout: Layout) -> str:
+    """Adds the default split to the section `data`, and returns the note that says so."""
+    split = data.get("split", {})
+    has_labels = layout.kind in MEDIA or data["label"] is not None
+    method = "by data.split"
+    if has_labels and split.get("kind", "dirichlet") == "dirichlet":
+        minimum = FEWEST_GROUPS if data.get("group") else _FEWEST_ROWS
+        options = {"concentration": _CONCENTRATION, "minimum": minimum, **split.get("options", {})}
+        data["split"] = {"kind": "dirichlet", **split, "options": options}
+        method = f"at random, with unequal class shares (Dirichlet {options['concentration']})"
+    remedy = "use folders SITE/CLASS" if layout.kind in MEDIA else "add --player COLUMN, or use one file per site"
+    return f"the sites are simulated: the rows are divided {method}; for real sites, {remedy}"

@@ -132,7 +132,7 @@ class _Splitter:
         if how.test_share == 0 or how.holdout == "test" or _lacks_labels(dataset, self._spec):
             return np.arange(len(dataset)), np.arange(0)
         rng = spawned_rng(self._spec.seed, Purpose.TESTS)
-        groups = self._groups(dataset, self._tested, rng)
+        groups = self._groups(replace(dataset, owners=None), self._tested, rng)  # The test rows have no owners.
         if groups is None:
             return holdout(np.arange(len(dataset)), how.test_share, rng, self._unstratified(dataset).strata)
         with _counting(groups):

@@ -50,6 +50,6 @@ def slurm(
         group: Any = context.find_root().command
         options = group.get_command(context, command[0]).make_context(command[0], command[1:], context).params
         keys = run_keys(*map(options.get, ("runner", "seed", "moves", "address"))) if "moves" in options else {}
-        keys |= data_keys(options.get("label"), options.get("player"), options.get("drop"))
+        keys |= data_keys(options.get("label"), options.get("player"), options.get("drop"), options.get("group"))
         settings = [*overrides(options["settings"], keys), *map(varying, options.get("vary") or ())]
         write_job(term, command, options, settings, request, script, load=load)

@@ -69,7 +69,7 @@ def test_bad_input_gets_one_message_and_writes_nothing(arguments, next_step):
 
 def test_data_command_reads_a_folder_of_sites():
     result = call("data", "my sites", "--label", "ill", "--json")
-    assert list(json.loads(result.stdout)["rows"].values()) == [48, 48]
+    assert list(json.loads(result.stdout)["rows"].values()) == [60, 60]
 
 
 def test_main_can_be_called_repeatedly():

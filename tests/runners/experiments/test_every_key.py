@@ -129,6 +129,7 @@ PROBES = {
     "data.judge": ("true", *WORDS),
     "data.test": ("{seed: 5}", *ZIPF),
     "data.test_share": ("0.25", *FAMILY),
+    "data.group": ("g", "data={source: table, file: groups.csv, label: c, holdout: 0}", "model={kind: naive-bayes}"),
     "data.test_groups": (
         "g",
         "data={source: table, file: groups.csv, label: c, test_share: 0.3}",

@@ -133,7 +133,7 @@ def test_seed_is_the_top_one_where_two_keys_end_so() -> None:
         ("model.step.size=.nan", "model.step: step size is nan, expected above 0"),
         ("model.step.horizon=.inf", "model.step: horizon of the step is inf, expected above 0 and finite"),
         ("play.every=.inf", "play.every: Input should be a finite number"),
-        ("data.holdout=1", "data.holdout: Input should be less than 1"),
+        ("data.holdout=1", "data.holdout: expected a fraction of at least 0 and less than 1"),
         ("seed=-1", "seed: Input should be greater than or equal to 0"),
         ("name=../up", "name: String should match pattern"),
         ("topology.file=a.graphml", "topology: give either `generator` or `file`"),

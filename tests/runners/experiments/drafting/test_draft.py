@@ -61,11 +61,12 @@ def write(names, shape=(6, 6), **columns):
 
 
 def counts(draft):
-    """Returns the number of players, their rows in all, and the test rows of the first, from the saved file."""
+    """Returns the number of players, their rows that are no test rows, and the test rows of the first."""
     plan = load_experiment(draft.save(Path()))
     assert plan == draft.experiment()
     rows = view_data(plan).rows
-    return len(rows), sum(rows.values()), len(load_tests(plan, list(topology_graph(plan)))[0])
+    tests = len(load_tests(plan, list(topology_graph(plan)))[0])
+    return len(rows), sum(rows.values()) - tests * (plan.data.holdout == "test"), tests
 
 
 @pytest.mark.slow_after(3)
@@ -293,7 +294,7 @@ def test_options_resolve_ambiguous_folders():
     ("settings", "expected"),
     [
         (["topology.arguments.n=2", "test_share=0.5"], (2, 20, 20)),
-        (["topology.generator=ring", "data.split.kind=iid"], (3, 32, 8)),
+        (["topology.generator=ring", "data.split.kind=iid"], (3, 31, 9)),
         (["topology={generator: edges, arguments: {edges: [[a, b]]}}"], (2, 32, 8)),
         (["data.split.options.concentration=5"], (3, 32, 8)),
     ],

@@ -9,9 +9,10 @@ from PIL import Image
 from nashgossip.games import Dataset, load_dataset
 from nashgossip.games.data.coding import renumbered
 from nashgossip.games.data.errors import EmptyLabel
-from nashgossip.games.data.preprocessing.columns.known_columns import load_table_like
+from nashgossip.games.data.preprocessing.columns.known_columns import table_like
 from nashgossip.games.data.readers.arrays.items import arrays_of_items, class_numbers
 from nashgossip.games.data.readers.media.parquet_images import load_parquet_images
+from nashgossip.games.data.readers.tables.cells import read_cells
 from nashgossip.games.data.readers.tables.table import load_table
 from nashgossip.games.data.readers.texts import load_texts
 from nashgossip.games.data.reading_rules import ALL_DATA_RULES, DataRule
@@ -38,7 +39,7 @@ def images():
 
 LOADERS = {
     "table": lambda folder: load_table(saved(rows(), folder), "label"),
-    "test table": lambda folder: load_table_like(Dataset.of(rows(), "label"), saved(rows(), folder)),
+    "test table": lambda folder: table_like(Dataset.of(rows(), "label"), read_cells(saved(rows(), folder)), {}),
     "images": lambda folder: load_parquet_images(saved(rows(image=images()), folder)),
     "object": lambda _: Dataset.of(rows(), "label"),
     "items": lambda _: load_dataset(rows()),

@@ -17,10 +17,13 @@ from nashgossip.runners import classify
 from nashgossip.runners.experiments.files.item_files import with_item_files
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.sections.data.entries import groups_of
-from nashgossip.runners.experiments.sections.data.loading import load_data, load_groups, load_tests
+from nashgossip.runners.experiments.sections.data.loading import load_data, load_groups, load_tests, prepared_data
 from nashgossip.topology import trust
 
-pytestmark = pytest.mark.filterwarnings("error::nashgossip.games.data.errors.DatasetWarning")
+pytestmark = pytest.mark.filterwarnings(
+    "error::nashgossip.games.data.errors.DatasetWarning",
+    "ignore:.* are duplicates of training rows",  # All containers hold the same images.
+)
 
 LABELS = np.repeat([0, 1, 2], 10)
 PIXELS = (80 * LABELS[:, None, None] + np.random.default_rng(0).integers(2, 60, (30, 4, 4))).astype(np.uint8)
@@ -166,9 +169,9 @@ def test_other_differences_of_scale_give_a_warning():
 
 def test_a_player_that_reads_its_own_unscaled_images_is_warned():
     experiment = plan(two_files("uint8.npz", "float32.npz") | {"where": "players"}, play={"runner": "ray"})
-    load_groups(experiment, [{"file": "uint8.npz"}])
+    prepared_data(experiment, [0, 1], [0])
     with pytest.warns(DatasetWarning, match=r"files are not compared with data\.where=players"):
-        load_groups(experiment, [{"file": "float32.npz"}])
+        prepared_data(experiment, [0, 1], [1])
 
 
 @pytest.mark.parametrize("style", ["classes", "class_to_idx", "strings"])
@@ -273,11 +276,13 @@ def test_a_table_of_paths_gives_a_warning_whose_advice_works():
     assert run.summary["accuracy"]["mean"] == 1
 
 
-def test_new_files_on_another_scale_give_a_warning(tmp_path):
+def test_new_files_on_another_scale_are_rescaled_or_give_a_warning(tmp_path):
     run = run_experiment(plan(two_files("uint8.npz", "float32.npz")), out=tmp_path / "run")
     assert classify(run, "uint8.npz", player=1).to_numpy().argmax(axis=1).tolist() == LABELS.tolist()
-    with pytest.warns(DatasetWarning, match="x has values from 2 to 219 in the new files, but player 1 generates"):
-        classify(run, "float32.npz", player=1)
+    assert classify(run, "float32.npz", player=1).to_numpy().argmax(axis=1).tolist() == LABELS.tolist()
+    np.savez(tmp_path / "deep.npz", x=10.0 * PIXELS)
+    with pytest.warns(DatasetWarning, match="x has values from 20 to .* in the new files, but player 1 generates"):
+        classify(run, tmp_path / "deep.npz", player=1)
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,142 @@
+"""Each check finds its fault, for Python callers too, and is silent on data without it."""
+
+import warnings
+
+import numpy as np
+import pandas as pd
+import pytest
+
+from nashgossip.games.data.errors import DatasetWarning
+from nashgossip.runners import load_experiment
+from nashgossip.runners.experiments.building import build_game
+from nashgossip.runners.experiments.prepare import prepare
+
+
+@pytest.fixture(autouse=True)
+def _in_a_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def table(n=300, seed=0, classes=("B", "M")):
+    rng = np.random.default_rng(seed)
+    frame = pd.DataFrame(rng.normal(size=(n, 4)).round(3), columns=list("abcd"))
+    return frame.assign(y=rng.choice(classes, n))
+
+
+def plan(n=2, **data):
+    data = {"source": "table", "label": "y", "test_share": 0.2, **data}
+    return load_experiment({"topology": {"generator": "complete", "arguments": {"n": n}}, "data": data})
+
+
+def findings(frame, **data):
+    frame.to_csv("rows.csv", index=False)
+    return findings_of(plan(file="rows.csv", **data))
+
+
+def findings_of(experiment):
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        found = prepare(experiment).findings
+    assert [str(one.message) for one in caught if one.category is DatasetWarning] == list(found)
+    return found
+
+
+def site_findings(*codings, **data):
+    for k, classes in enumerate(codings):
+        table(60, k, classes).to_csv(f"{k}.csv", index=False)
+    entries = {str(k): {"file": f"{k}.csv"} for k in range(len(codings))}
+    return findings_of(plan(len(codings), players=entries, **data))
+
+
+def test_ordinary_data_has_no_finding():
+    assert findings(table()) == ()
+
+
+def test_a_single_class_and_a_label_alone():
+    (found,) = findings(table(classes=("B",)))
+    assert "only the class 'B'" in found
+    (found,) = findings(table()[["y"]].assign(remark=[f"text {k}" for k in range(300)]))
+    assert "nothing but its label" in found
+    assert "remark" in found
+
+
+@pytest.mark.parametrize(
+    "codings",
+    [
+        (("B", "M"), ("benign", "malignant")),
+        (("B", "M"), ("B", "M"), ("malignant",)),
+        ((0, 1), (1, 2), (0, 1)),
+        ((0, 1), (2, 4)),
+        (("Yes", "No"), ("yes", "No")),
+    ],
+)
+def test_sites_that_code_the_label_differently(codings):
+    (found,) = site_findings(*codings)
+    assert "code the label 'y' differently" in found
+    assert site_findings(*codings, classes=sorted({str(name) for own in codings for name in own})) == ()
+
+
+@pytest.mark.parametrize(
+    "codings",
+    [(("a", "b"), ("b", "c"), ("c", "a")), ((0, 1), (2, 3), (4, 5)), (("a",), ("b",)), ((0, 1), (1, 2), (2, 3))],
+)
+def test_label_skew_is_no_difference_in_coding(codings):
+    assert site_findings(*codings) == ()
+
+
+def test_owners_in_a_column_are_compared_like_files():
+    frame = pd.concat([table(60).assign(site="east"), table(60, 1, ("benign", "malignant")).assign(site="west")])
+    (found,) = findings(frame, player="site")
+    assert "site west has benign, malignant" in found
+
+
+def test_a_column_that_gives_the_label_away():
+    frame = table()
+    sick = frame["y"] == "M"
+    leaks = {
+        "code": sick.map({True: "C50", False: "D24"}),
+        "dose": frame["a"] + 100 * sick,
+        "stay": frame["b"].where(sick),
+    }
+    for name, column in leaks.items():
+        (found,) = findings(frame.assign(**{name: column}))
+        assert f"the column {name} alone" in found
+    assert findings(frame.assign(marker=frame["a"] + 3 * sick)) == ()
+
+
+def test_patients_on_both_sides():
+    frame = table().assign(patient_id=np.arange(300) // 5 + 1001)
+    for data in ({}, {"test_share": 0}, {"drop": ["patient_id"]}):
+        (found,) = findings(frame, **data)
+        assert "--group patient_id" in found
+    assert findings(frame, group="patient_id") == ()
+    assert findings(frame.assign(patient_id=np.arange(300) + 1001)) == ()
+
+
+def test_duplicates_on_both_sides():
+    frame = pd.concat([table(100)] * 3)
+    (found,) = findings(frame)
+    assert "duplicates of training rows" in found
+    assert findings(frame, group="*") == ()
+    with pytest.warns(DatasetWarning, match="duplicates"):
+        build_game(plan(file="rows.csv"))
+
+
+def test_rows_with_few_values_repeat_by_chance():
+    rng = np.random.default_rng(0)
+    answers = pd.DataFrame(rng.integers(3, size=(600, 4)), columns=list("abcd"))
+    one_hot = pd.get_dummies(answers.astype(str))
+    hidden = rng.random(600) < 0.5
+    dependent = pd.DataFrame({f"q{k}": hidden ^ (rng.random(600) < 0.05) for k in range(24)})
+    for frame in (answers, one_hot, dependent):
+        assert findings(frame.assign(y=rng.choice(["B", "M"], 600))) == ()
+
+
+def test_a_test_file_is_compared_with_the_training_rows():
+    frame = table().assign(patient_id=np.arange(300) // 5 + 1001)
+    keys = {"test_share": 0, "test": {"file": "test.csv"}, "group": "patient_id"}
+    frame[:60].to_csv("test.csv", index=False)
+    patients, copies = findings(frame, **keys)
+    assert "test.csv share their patient_id" in patients
+    assert "test.csv are duplicates" in copies
+    assert findings(frame[60:], **keys) == ()

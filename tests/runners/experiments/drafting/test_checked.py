@@ -1,0 +1,77 @@
+"""A draft avoids the faults that the checks find, or refuses the data, and its command parses each file once."""
+
+import numpy as np
+import pandas as pd
+import pytest
+from PIL import Image
+from typer.testing import CliRunner
+
+from nashgossip.games.data.readers.tables import cells
+from nashgossip.runners import ExperimentError
+from nashgossip.runners.cli.main import app
+from nashgossip.runners.experiments.drafting.draft import draft_experiment
+from nashgossip.runners.experiments.prepare import prepare
+
+RNG = np.random.default_rng(0)
+TABLE = pd.DataFrame(RNG.normal(size=(120, 3)).round(3), columns=list("abc")).assign(label=RNG.choice(["x", "y"], 120))
+VISITS = TABLE.assign(patient_id=np.arange(120) // 4 + 1001)
+
+
+def draft(tmp_path, frame, *settings):
+    frame.to_csv(tmp_path / "rows.csv", index=False)
+    return draft_experiment(tmp_path / "rows.csv", settings)
+
+
+@pytest.mark.parametrize(("frame", "group"), [(TABLE, None), (VISITS, "patient_id"), (pd.concat([TABLE] * 2), "*")])
+def test_a_draft_keeps_groups_together_and_holds_rows_out_once(tmp_path, frame, group):
+    drafted = draft(tmp_path, frame)
+    assert drafted.content["data"].get("group") == group
+    ready = prepare(drafted.experiment())
+    assert ready.findings == ()
+    tested = len(ready.measurements.test_of(0))
+    assert sum(spec.rows for spec in ready.game.specs.values()) + tested == len(frame)
+
+
+@pytest.mark.parametrize(
+    "setting", ["data.group=null", "privacy.epsilon=1", "data.split={kind: iid, options: {rows: 20}}"]
+)
+def test_a_draft_that_must_not_group_warns(tmp_path, setting):
+    drafted = draft(tmp_path, VISITS, setting)
+    assert drafted.content["data"].get("group") is None
+    with pytest.warns(UserWarning, match="--group patient_id"):
+        prepare(drafted.experiment())
+
+
+@pytest.mark.parametrize("setting", ["data.label=folder", "data.group=folder"])
+def test_patients_within_class_folders_are_groups(tmp_path, setting):
+    for k in range(72):
+        file = tmp_path / "scans" / f"class{k // 36}" / f"patient{k // 4}" / f"{k}.png"
+        file.parent.mkdir(parents=True, exist_ok=True)
+        Image.new("L", (3, 3), k).save(file)
+    drafted = draft_experiment(tmp_path / "scans", [setting])
+    assert drafted.content["data"]["group"] == "folder"
+    assert prepare(drafted.experiment()).game.specs[0].columns[0].words == ("class0", "class1")
+
+
+def test_data_without_a_meaningful_score_is_refused(tmp_path):
+    with pytest.raises(ExperimentError, match="only the class 'x'"):
+        draft(tmp_path, TABLE.assign(label="x"), "data.label=label")
+    with pytest.raises(ExperimentError, match="nothing but its label"):
+        draft(tmp_path, TABLE[["label"]].assign(remark=[f"text {k}" for k in range(120)]))
+
+
+def test_the_command_parses_each_file_once_and_shows_the_classes(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "data").mkdir()
+    wide = VISITS.assign(site=np.arange(120) // 60, **{f"note{k}": "" for k in range(12)})
+    wide.to_csv("data/train.csv", index=False)
+    wide.assign(patient_id=wide["patient_id"] + 500, a=-wide["a"]).to_csv("data/test.csv", index=False)
+    names = []
+    parse = cells._parsed_cells
+    monkeypatch.setattr(cells, "_parsed_cells", lambda file, how: names.append(file.name) or parse(file, how))
+    result = CliRunner().invoke(
+        app, ["run", "data", "--moves", "1", "--set", "play.samples=20", "--group", "patient_id"]
+    )
+    assert result.exit_code == 0, result.output
+    assert sorted(names) == ["test.csv", "train.csv"]
+    assert "label: 2 categories (0 x, 1 y)" in result.output

@@ -1,0 +1,105 @@
+"""A run stores its fitted preprocessors, with which `classify`, `generate` and audits work."""
+
+import json
+
+import numpy as np
+import pandas as pd
+import pytest
+
+from nashgossip.runners import classify, generate, run_experiment
+from nashgossip.runners.experiments.files.loading import load_experiment
+from nashgossip.runners.experiments.remote_rows import answer_here, lean_plan_and_game, spec_sources
+from nashgossip.runners.runs.run import RunDirectoryError
+from nashgossip.runners.runs.trained.preprocessors import game_with_rows
+
+RNG = np.random.default_rng(0)
+SICK = RNG.random(90) < 0.5
+TABLE = pd.DataFrame(
+    {
+        "weight": (RNG.normal(70, 1, 90) + 20 * SICK).round(2),
+        "town": RNG.choice(["Plzeň", "Łódź"], 90),
+        "y": np.where(SICK, "ill", "well"),
+    }
+)
+
+
+@pytest.fixture(autouse=True)
+def _in_a_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def content(**data):
+    return {
+        "topology": {"generator": "complete", "arguments": {"n": 2}},
+        "data": {"source": "table", "label": "y", **data},
+        "play": {"runner": "rounds", "moves": 1, "samples": 50, "measure": 0},
+    }
+
+
+def played(**data):
+    return run_experiment(content(**data), out="run", progress=False)
+
+
+def workbook(file, **sheets):
+    with pd.ExcelWriter(file) as writer:
+        for name, frame in sheets.items():
+            frame.to_excel(writer, sheet_name=name, index=False)
+
+
+def labels(run, file):
+    return classify(run, file, player=0, with_class=True)["class"].tolist()
+
+
+@pytest.mark.parametrize("options", [{}, {"sheet": "patients"}])
+def test_classify_reads_the_sheet_that_the_run_read(options):
+    workbook("rows.xlsx", patients=TABLE, archive=TABLE[:5])
+    run = played(file="rows.xlsx", options=options)
+    workbook("new.xlsx", archive=TABLE[10:], patients=TABLE[:6])
+    workbook("other.xlsx", today=TABLE[:6])
+    assert labels(run, "new.xlsx") == labels(run, "other.xlsx") == TABLE["y"][:6].tolist()
+
+
+def test_classify_knows_the_encoding_and_the_decimal_separator():
+    TABLE.to_csv("rows.csv", index=False, sep=";", decimal=",", encoding="cp1250")
+    run = played(file="rows.csv", options={"encoding": "cp1250"})
+    for encoding in ("cp1250", "utf-8"):
+        with open("new.csv", "w", encoding=encoding) as file:
+            file.write("weight;town\n90,125;Plzeň\n70,250;Łódź\n")
+        assert labels(run, "new.csv") == ["ill", "well"]
+
+
+def test_the_file_holds_settings_and_inferences_and_serves_generate():
+    TABLE.to_csv("rows.csv", index=False)
+    run = played(file="rows.csv")
+    file = run.path / "preprocessor.json"
+    stored = json.loads(file.read_text("utf-8"))
+    assert stored["settings"]["separate"] is False
+    (fitted,) = stored["fitted"]
+    assert "weight, town, y" in fitted["inferred"][0]["what"]
+
+    fitted["columns"][0]["mean"] += 1000
+    file.write_text(json.dumps(stored))
+    assert generate(run, rows=5).table()["weight"].min() > 1000
+    with pytest.raises(RunDirectoryError, match="'weight'"):
+        game_with_rows(run.folder, run.experiment)
+    file.write_text("{}")
+    with pytest.raises(RunDirectoryError, match=r"preprocessor\.json is damaged"):
+        generate(run, rows=5)
+
+
+def test_an_audit_gets_the_rows_that_players_read_themselves(tmp_path):
+    for k in range(2):
+        TABLE[k::2].to_csv(f"{k}.csv", index=False)
+    keys = content(players={str(k): {"file": f"{k}.csv"} for k in range(2)}, where="players")
+    plan, _, _ = lean_plan_and_game(load_experiment({**keys, "play": {"runner": "ray"}}), answer_here)
+    game = game_with_rows(tmp_path, plan)
+    for k in range(2):
+        np.testing.assert_array_equal(game.specs[k].data["weight"], spec_sources(plan)(k)().data["weight"])
+
+
+@pytest.mark.filterwarnings("ignore:the column")
+def test_findings_are_notes_of_a_run():
+    pd.concat([TABLE.assign(a=RNG.normal(size=90), b=RNG.normal(size=90))] * 3).to_csv("rows.csv", index=False)
+    with pytest.warns(UserWarning, match="duplicates"):
+        run = played(file="rows.csv")
+    assert any("duplicates of training rows" in note for note in run.notes)

@@ -96,7 +96,7 @@ class Preprocessing:
     has_schema: bool = False
     gap_variables: bool = False
     detailed_kinds: bool = True
-    integers: Literal["real", "counts", "kept"] = "kept"
+    integers: Literal["real", "counts", "kept"] = "counts"
     imputation: Literal["median", "row mean", "none"] = "median"
     noise: float = 0.0
     label_values: bool = True

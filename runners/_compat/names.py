@@ -198,6 +198,7 @@ MODULES: dict[str, str] = {
     "runners.experiments.overrides": "runners.experiments.files.overrides",
     "runners.experiments.plain_yaml": "runners.experiments.files.plain_yaml runners.experiments.files",
     "runners.experiments.players": "runners.experiments.game",
+    "runners.experiments.prepare": "runners.experiments.measurements",
     "runners.experiments.privacy_scope": "runners.experiments.sections.privacy.scope",
     "runners.experiments.private_rows": "runners.experiments.sections.data.private_rows",
     "runners.experiments.quantities": "runners.experiments.files.quantities",

@@ -1,29 +1,22 @@
-"""Builds the game, the engine, the measurements and the examiner of an experiment."""
+"""Makes an experiment ready to be played: builds its game and its engine, and adds its evaluation."""
 
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Hashable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from inspect import signature
 from typing import Any, Literal
 
-import numpy as np
-
 from ...agents.exchange.plan import require_exchange
-from ...agents.models.text_judge import LanguageIdentifier
 from ...agents.personal.building import require_personal
-from ...games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space
+from ...games import FleetGame, Game, PlayerSpec
 from ...games.data.checks.findings import findings_of
-from ...games.data.partition.private_rows import by_variables
 from ...games.data.pipeline import PreparedData
-from ...games.data.preprocessing.noise import unbounded
 from ...games.data.preprocessing.preprocessor import Preprocessor
 from ...games.data.readers.parsed_files import forget_parsed, parsing_once
-from ...games.data.streams import Purpose, spawned_rng
 from ...games.fleet.game import as_arrays
 from ...games.fleet.prediction import FleetSchedule
 from ...games.game import with_exchange
-from ...games.space import is_text
-from ...topology import named, require_name
+from ...topology import named
 from ...topology._support.ignored import warn_ignored
 from ..engines.base import BaseEngine
 from ..engines.cluster.deployment import Deployment
@@ -36,7 +29,7 @@ from ..engines.local.engine import Rounds, Virtual
 from ..engines.observation import Measurements, require_whole
 from ..engines.registry import engine_of
 from ..evaluation.columns import metric_names
-from ..evaluation.quality.examiner import Examiner, References
+from ..evaluation.quality.examiner import Examiner
 from ..network.settings import edges_of
 from ..playing import Playthrough
 from .building import game_and_data
@@ -44,27 +37,22 @@ from .capabilities import simulates_time
 from .conditions import require_game, require_play, review_for_game, review_settings, warnings_of
 from .data_view import data_notes
 from .derived.choice import DerivedSettings
+from .examiner import build_examiner as build_examiner
 from .experiment import Experiment, ExperimentError, inputs_of
+from .measurements import build_measurements as build_measurements
+from .measurements import measurements_with
 from .remote_rows import SpecReader, forget_specs, lean_plan_and_game, spec_sources, summaries, summary_here
 from .sections.changes.building import build_changes as build_changes
 from .sections.changes.graph_files import contact_notes
 from .sections.changes.recurring import on_mean_graph
-from .sections.data.entries import entries_of, groups_of
-from .sections.data.loading import checked_tests, lexicon_of, load_data, load_tests, warn_of
+from .sections.data.loading import checked_tests, warn_of
 from .sections.data.preprocessors import summarised_preprocessors
-from .sections.model.black_boxes import judge_of
 from .sections.network.building import build_network as build_network
 from .sections.network.building import network_notes
 from .sections.network.coverage import event_notes
 from .sections.network.timeline import Timeline, read_timeline
 from .sections.player_names import players_named
 from .sections.topology.graph import topology_graph
-
-_MOST_TESTS = 10_000
-"""The largest number of test rows of each data set."""
-
-_MOST_REFERENCES = 20_000
-"""The largest number of real rows with which generated rows are compared."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -186,7 +174,7 @@ def _prepare(plan: Experiment, read: SpecReader | None, game: Game | FleetGame |
     tests, findings = checked_tests(plan, game.players, data)
     return replace(
         ready,
-        measurements=_measurements(plan, game.players, tests),
+        measurements=measurements_with(plan, game.players, tests),
         examiner=build_examiner(plan, game, None if data is None else data.datasets[0]),
         findings=(*ready.findings, *(finding.message for finding in findings)),
     )
@@ -340,132 +328,3 @@ def fleet_options(plan: Experiment) -> dict[str, Any]:
         "precision": plan.play.precision,
         "threads": plan.play.workers,
     }
-
-
-def build_measurements(experiment: Experiment, players: Sequence[Hashable]) -> Measurements:
-    """Builds the measurement settings of an experiment, with each player's test rows."""
-    return _measurements(experiment, players, load_tests(experiment, players))
-
-
-def _measurements(
-    experiment: Experiment, players: Sequence[Hashable], datasets: Sequence[Dataset | None] | None
-) -> Measurements:
-    play = experiment.play
-    # With `pool` and `distil` a player's rows include those of others, so training on them is not training alone.
-    mixed = experiment.data.pool or experiment.data.distil
-    baseline = False if mixed or others_train_on_held_out_rows(experiment, players) else play.baseline
-    if datasets is None:
-        return Measurements(play.measure, play.measurements, play.regret_steps, baseline=baseline)
-    tests, label = _tests_and_label(experiment, players, datasets)
-    return Measurements(play.measure, play.measurements, play.regret_steps, tests, label, baseline)
-
-
-def _tests_and_label(
-    experiment: Experiment, players: Sequence[Hashable], datasets: Sequence[Dataset | None]
-) -> tuple[dict[Hashable, Batch | tuple[Batch, ...]], str]:
-    """Returns the test rows of each player that has a test set, and the name of their common label."""
-    distinct = {id(dataset): dataset for dataset in datasets if dataset is not None}
-    rows = {key: _test_rows(experiment, dataset) for key, dataset in distinct.items()}
-    labels = {dataset.label or "" for dataset in distinct.values()}
-    if len(labels) > 1:
-        raise ExperimentError(f"players are tested on labels {', '.join(sorted(labels))}, expected one name for all")
-    tests = {player: rows[id(own)] for player, own in zip(players, datasets, strict=True) if own is not None}
-    if experiment.data.pool and not experiment.model.all_variables:  # The pool has variables that a player lacks.
-        observed = entries_of("data.observed", experiment.data.observed, players)
-        for player, (_, names) in zip(players, observed, strict=True):
-            if names is not None and player in tests:
-                tests[player] = _restricted(tests[player], {*names, *labels})
-    return tests, labels.pop()
-
-
-def _restricted(rows: Batch | tuple[Batch, ...], names: set[str]) -> tuple[Batch, ...]:
-    """Returns test rows with only the named variables."""
-    parts = (rows,) if isinstance(rows, Batch) else rows
-    return tuple(part.restrict(Space(tuple(v for v in part.space if (v.gap_of or v.name) in names))) for part in parts)
-
-
-def others_train_on_held_out_rows(experiment: Experiment, players: Sequence[Hashable]) -> bool:
-    """Returns whether several players receive the whole data set and hold out different rows of it."""
-    data = experiment.data
-    if data.split.kind != "whole" or not (data.holdout or data.train_rows is not None):
-        return False
-    return any(len(members) > 1 for _, members in groups_of(experiment, players))
-
-
-def _test_rows(experiment: Experiment, dataset: Dataset) -> Batch | tuple[Batch, ...]:
-    """Samples the test rows from a data set.
-
-    If `data.test_groups` names a variable, the result has one batch for each value of that variable, and the variable
-    itself is removed from the rows.
-    """
-    if not len(dataset):
-        raise ExperimentError(f"no test row of {dataset.name!r} has a {dataset.label}; use a larger test set")
-    chosen = np.sort(spawned_rng(experiment.seed, Purpose.REFERENCES).permutation(len(dataset))[:_MOST_TESTS])
-    rows = unbounded(dataset.batch.space).batch(dataset.batch.select(chosen).arrays)
-    name = experiment.data.test_groups
-    if name is None:
-        return rows if dataset.gaps is None else by_variables(rows, ~dataset.gaps[chosen])
-    require_name("data.test_groups:", name, [v.name for v in rows.space if v.kind == "categorical" and not v.shape])
-    if dataset.gaps is not None and dataset.gaps[chosen].any():
-        raise ExperimentError(
-            f"data.test_groups needs complete test rows, but {dataset.gaps[chosen].any(axis=1).sum()} have gaps; "
-            "leave it out, or name the columns with gaps in data.drop"
-        )
-    others = Space(tuple(v for v in rows.space if v.name != name))
-    return tuple(rows.select(np.flatnonzero(rows[name] == value)).restrict(others) for value in np.unique(rows[name]))
-
-
-def build_examiner(experiment: Experiment, game: Game, dataset: Dataset | None = None) -> Examiner:
-    """Builds the `Examiner`, which evaluates generated rows.
-
-    With `data.judge` it gets an evaluation classifier of all rows. `dataset` saves reading these again.
-    """
-    if not experiment.data.judge:
-        return Examiner(game, label=_ambiguous_label(experiment, game))
-    if experiment.data.source == "words":
-        # The language identifier is trained on a separate sample of words, not on the players' private words.
-        lexicon = lexicon_of(experiment)
-        drawn = lexicon.dataset(_MOST_REFERENCES, seed=Purpose.REFERENCES.value)
-        return Examiner(game, LanguageIdentifier.train(drawn.batch, str(drawn.label)), alphabets=lexicon.alphabets)
-    if dataset is None:
-        dataset = load_data(experiment)
-    if _has_labelled_words(dataset):
-        return Examiner(game, LanguageIdentifier.train(dataset.batch, str(dataset.label)))
-    return Examiner(game, _references(experiment, dataset), dataset.label)
-
-
-def _ambiguous_label(experiment: Experiment, game: Game) -> str | None:
-    """Returns the common label of black-box players if it is one of several categorical variables, or None."""
-    labels = {spec.label for spec in game.specs.values()}
-    if experiment.model.family or len(labels) != 1:
-        return None
-    for player in game.players:
-        if sum(variable.kind == "categorical" for variable in game.space(player)) > 1:
-            return labels.pop()
-    return None
-
-
-def _has_labelled_words(dataset: Dataset) -> bool:
-    """Returns whether a data set has labels and sequences of letters, but neither images nor texts."""
-    space = dataset.batch.space
-    has_words = any(v.kind == "categorical" and len(v.shape) == 1 for v in space)
-    has_images_or_texts = any(len(v.shape) == 2 or is_text(v) for v in space)
-    return has_words and dataset.labels is not None and not has_images_or_texts
-
-
-def _references(experiment: Experiment, dataset: Dataset) -> References:
-    """Returns the evaluation classifier of a data set, with its features of a sample of real rows."""
-    judge, name = judge_of(dataset)
-    classes = np.asarray(dataset.labels, np.int64)
-    chosen = spawned_rng(experiment.seed, Purpose.REFERENCES).permutation(len(classes))[:_MOST_REFERENCES]
-    features = judge.features(dataset.batch[name][chosen])
-    return References(judge, name, features, classes[chosen], _class_names(dataset))
-
-
-def _class_names(dataset: Dataset) -> tuple[str, ...]:
-    """Returns the names of the classes, or an empty tuple if they are only numbered."""
-    for column in dataset.columns:
-        if column.variable == dataset.label:
-            numbers = tuple(map(str, range(len(column.words))))
-            return () if column.words == numbers else column.words
-    return ()

@@ -9,7 +9,8 @@ from ..evaluation.quality.held_out_accuracy import held_out_accuracies
 from ..evaluation.quality.player_scores import PlayerScore
 from ..evaluation.quality.pooled_training import pooled_scores, pooling_obstacle
 from ..experiments.experiment import ExperimentError, inputs_of
-from ..experiments.prepare import Prepared, others_train_on_held_out_rows
+from ..experiments.measurements import others_train_on_held_out_rows
+from ..experiments.prepare import Prepared
 from .directory import DRIVER_SCORES, RunDirectoryError
 from .run import Run
 from .writer import RunWriter

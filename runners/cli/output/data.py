@@ -5,6 +5,7 @@ from collections.abc import Iterator
 
 from rich.table import Table
 
+from ....games.data.spec import DataSpec
 from ...experiments.data_view import DataView, rows_line
 from .cells import bare_table, one_line
 
@@ -38,5 +39,12 @@ def data_parts(data: DataView) -> Iterator[Table | str]:
         yield rows_line(data.rows)
     if data.spare:
         yield f"{data.spare:,} rows are kept for tests, or belong to no player"
-    if data.preparation:
-        yield f"preparation: {', '.join(f'{name}={json.dumps(value)}' for name, value in data.preparation.items())}"
+    if changed := _changed_switches(data):
+        yield f"preparation: {changed}; --json has all settings"
+
+
+def _changed_switches(data: DataView) -> str:
+    defaults = DataSpec(sources=()).switches()
+    return ", ".join(
+        f"{name}={json.dumps(value)}" for name, value in data.preparation.items() if value != defaults[name]
+    )

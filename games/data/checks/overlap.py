@@ -41,6 +41,8 @@ def overlap_of_split(prepared: PreparedData) -> Iterator[Finding]:
         return  # Players train on each other's held-out rows by design.
 
     for name, share in _shared_keys(_training_rows(prepared), scored):
+        if name == prepared.spec.partitioning.group:
+            continue  # Players that read their own files cannot agree on the sides of a group.
         yield Finding(
             f"{100 * share:.0f} % of the {title} share their {_noun(name)} with training rows, so the scores may not "
             f"hold for new ones; keep each on one side with --group {name} (data.group)",

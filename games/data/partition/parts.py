@@ -84,10 +84,13 @@ def partition(
     splitter = _Splitter(spec)
     parts: dict[int, Part] = {}
     test_shares = []
+    # A source without labels gives no test rows, but must give up the groups that the others test on.
+    labelled_first = sorted(datasets, key=lambda number: _lacks_labels(datasets[number], spec))
+    set_aside = {number: splitter.set_aside(datasets[number]) for number in labelled_first}
     for (number, dataset), preprocessor in zip(datasets.items(), preprocessors, strict=True):
         source = spec.sources[number]
-        kept, tests = splitter.set_aside(dataset)
-        pool = dataset.select(kept) if len(tests) else dataset
+        kept, tests = set_aside[number]
+        pool = dataset.select(kept) if len(kept) < len(dataset) else dataset
         if spec.classes and source.kind != "table":  # A table also infers the spelling and the gaps.
             pool = _with_public_classes(pool)
         shards = splitter.shards(pool, number)
@@ -109,11 +112,8 @@ def partition(
 
 
 def without_tests(dataset: Dataset, spec: DataSpec) -> Dataset:
-    """Returns the rows of the first source that `partition` does not make test rows."""
-    splitter = _Splitter(spec)
-    if spec.partitioning.holdout != "test":
-        return dataset.select(splitter.set_aside(dataset)[0])
-    return dataset.select(np.setdiff1d(np.arange(len(dataset)), _held_out(splitter.shards(dataset, 0))))
+    """Returns the rows that remain if test rows are set aside from this data set alone."""
+    return dataset.select(_Splitter(spec).set_aside(dataset)[0])
 
 
 @final
@@ -129,8 +129,11 @@ class _Splitter:
     def set_aside(self, dataset: Dataset) -> tuple[Rows, Rows]:
         """Returns the rows for the players, and the test rows that are taken before the split among players."""
         how = self._how
-        if how.test_share == 0 or how.holdout == "test" or _lacks_labels(dataset, self._spec):
+        if how.test_share == 0 or how.holdout == "test":
             return np.arange(len(dataset)), np.arange(0)
+        if _lacks_labels(dataset, self._spec):
+            keys = dataset.row_keys.get(str(how.group), np.full(len(dataset), ""))
+            return np.flatnonzero([not self._tested.get(key) for key in keys.tolist()]), np.arange(0)
         rng = spawned_rng(self._spec.seed, Purpose.TESTS)
         groups = self._groups(replace(dataset, owners=None), self._tested, rng)  # The test rows have no owners.
         if groups is None:
@@ -145,7 +148,8 @@ class _Splitter:
         names = [spec.players[k].name for k in spec.sources[number].players]
         rng = spawned_rng(spec.seed, Purpose.SPLIT, number) if number else spawned_rng(spec.seed, Purpose.SPLIT)
         self._require_applicable(dataset)
-        groups = self._groups(dataset, self._held_out, rng)
+        # A player that reads only its own file must get the same rows as a process that reads all.
+        groups = self._groups(dataset, {} if spec.preprocessing.at_players else self._held_out, rng)
         how = self._how
         fraction = how.test_share if how.holdout == "test" else how.holdout
         if groups is None:

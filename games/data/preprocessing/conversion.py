@@ -86,7 +86,8 @@ def _with_row_keys(datasets: Sequence[Dataset], tables: Sequence[Table], spec: D
     names = [] if group in (None, ALL_FEATURES) else [str(group)]
     for dataset, table in zip(datasets, tables, strict=True):
         omitted = {column.name for column in dataset.columns if column.kind in ("identifier", "dropped")}
-        names += [name for name in repeated_identifiers(table, omitted) if key_of(name) not in map(key_of, names)]
+        repeated = repeated_identifiers(table, omitted, dataset.owners)
+        names += [name for name in repeated if key_of(name) not in map(key_of, names)]
     keyed = [replace(one, row_keys=column_keys(table, names)) for one, table in zip(datasets, tables, strict=True)]
     return keyed if group is None else [_with_group_note(dataset, group) for dataset in keyed]
 

@@ -1,5 +1,6 @@
 """Finds rows that are equal in all features, and judges whether chance explains that."""
 
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -7,6 +8,7 @@ from numpy.typing import NDArray
 
 from ...space import Variable
 from ..dataset import Dataset
+from ..spec import ALL_FEATURES
 
 _CELLS_AT_ONCE = 2_000_000
 """The number of values that are converted at a time, which keeps images of bytes from becoming floats together."""
@@ -43,6 +45,12 @@ def row_digests(dataset: Dataset, rows: NDArray[np.int64]) -> NDArray[np.uint64]
         chunk = slice(start, start + step)
         digests[chunk] = _cells(dataset, rows[chunk]).view(np.uint32).astype(np.uint64) @ weights
     return digests
+
+
+def with_digests(dataset: Dataset) -> Dataset:
+    """Returns a data set with the row key `ALL_FEATURES`."""
+    digests = row_digests(dataset, np.arange(len(dataset)))
+    return replace(dataset, row_keys={**dataset.row_keys, ALL_FEATURES: digests})
 
 
 def improbable_share(dataset: Dataset, repeated: NDArray[np.int64]) -> float:

@@ -1,9 +1,6 @@
 """Fits the preprocessors of several sources, and transforms their rows in the same pass."""
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
-
-import numpy as np
 
 from ....topology import require_name
 from ..dataset import Dataset
@@ -12,7 +9,7 @@ from ..readers.sources import RawData, read
 from ..spec import ALL_FEATURES, FOLDER, DataSpec
 from .agreement.sources import in_agreement
 from .conversion import converted, converted_together
-from .equal_rows import row_digests
+from .equal_rows import with_digests
 from .preprocessor import Preprocessor
 
 
@@ -23,10 +20,10 @@ def fit_transform(raw: Sequence[RawData], spec: DataSpec) -> tuple[list[Preproce
     """
     datasets = converted_together(raw, spec)
     datasets = in_agreement(datasets, [one.source for one in raw], spec, _test_files(raw, spec))
-    if len(raw) == len(spec.sources):
+    if len(raw) == len(spec.sources) or spec.preprocessing.at_players:
         _require_group(datasets, spec.partitioning.group)
-    if spec.partitioning.group == ALL_FEATURES:
-        datasets = [_with_digests(dataset) for dataset in datasets]
+    if spec.partitioning.group == ALL_FEATURES and not spec.preprocessing.noise:  # See `with_noise`.
+        datasets = [with_digests(dataset) for dataset in datasets]
     preprocessors = [Preprocessor.of(one, dataset, spec) for one, dataset in zip(raw, datasets, strict=True)]
     return preprocessors, datasets
 
@@ -36,11 +33,6 @@ def _test_files(raw: Sequence[RawData], spec: DataSpec) -> Iterator[Dataset]:
     tests = {repr(one.source.test): one.source.test for one in raw if one.source.test is not None}
     for test in tests.values():
         yield converted(read(test, spec), spec)
-
-
-def _with_digests(dataset: Dataset) -> Dataset:
-    digests = row_digests(dataset, np.arange(len(dataset)))
-    return replace(dataset, row_keys={**dataset.row_keys, ALL_FEATURES: digests})
 
 
 def _require_group(datasets: Sequence[Dataset], group: str | None) -> None:

@@ -4,8 +4,9 @@ from dataclasses import replace
 
 from ...space import Space, holds_integers
 from ..dataset import Dataset
-from ..spec import DataSpec, Source
+from ..spec import ALL_FEATURES, DataSpec, Source
 from ..streams import Purpose, spawned_rng
+from .equal_rows import with_digests
 
 
 def with_noise(dataset: Dataset, source: Source, spec: DataSpec) -> Dataset:
@@ -13,6 +14,8 @@ def with_noise(dataset: Dataset, source: Source, spec: DataSpec) -> Dataset:
     sigma = spec.preprocessing.noise
     if sigma == 0:
         return dataset
+    if spec.partitioning.group == ALL_FEATURES:  # Equal rows can be recognised only before the noise.
+        dataset = with_digests(dataset)
     rng = spawned_rng(spec.seed, Purpose.NOISE, *source.noise_stream)
     space = Space(tuple(replace(v, units=None) if holds_integers(v) else v for v in unbounded(dataset.batch.space)))
     arrays = dict(dataset.batch.arrays)

@@ -85,11 +85,11 @@ class Preprocessor:
         return table
 
     def transform_columns(self, table: Table, names: Sequence[str]) -> Dataset:
-        """Returns the named variables of a new table. A cell that its variable cannot hold is an error."""
+        """Returns the named variables of a new table. Numbers are clipped to bounds, and a new category is an error."""
         template = restricted(self.template, names)
         known = {column.variable: replace(column, gap_variable=None) for column in template.columns}
         columns = [known.get(v.name) or Column(v.name, v.name, v.kind) for v in template.batch.space]
-        options = {key: self.source.options.get(key) for key in ("decimal", "day_first", "schema")}
+        options = {key: self.source.options.get(key) for key in ("decimal", "day_first")}
         template = replace(template, columns=tuple(columns))
         return table_like(template, table, {**options, "rules": self._rules}, strict=True)
 
@@ -112,7 +112,7 @@ class Preprocessor:
     def _knows_columns(self, table: Table, source: Source) -> bool:
         """Returns whether each variable is an ordinary column, whose kind the table might suggest differently."""
         how = self.spec.preprocessing
-        if not how.known_test_columns or source.unlabelled or source.variable:
+        if not how.known_test_columns or (how.separate and (source.unlabelled or source.variable)):
             return False
         space = self.template.batch.space
         columns = {column.name for column in self.template.columns if column.variable == column.name}

@@ -14,8 +14,10 @@ from ..preprocessing.columns.columns import Table, key_of, word_of, words_of
 from ..preprocessing.columns.identifiers import names_individuals
 from ..spec import ALL_FEATURES, DataSpec, Source
 from ..values import batch_with_gaps
+from .arrays.npz import array_named, read_archive
 from .media.parquet_images import read_parquet_table
-from .options import PARQUET_IMAGES, loader_of
+from .options import PARQUET_IMAGES, arguments_of, loader_of
+from .texts import text_columns
 
 _REPEATED_SHARE = 0.1
 """The share of the rows that must have the identifier of another row. Fewer are usually namesakes or typing errors."""
@@ -27,7 +29,8 @@ def with_group(load: Callable[[Source], Dataset], source: Source, spec: DataSpec
     if group is None or group == ALL_FEATURES:
         return load(source)
     if source.kind == "text":
-        return _texts_with_group(load, source, group)
+        has_group = key_of(group) in map(key_of, text_columns(arguments_of(source, spec)))
+        return _texts_with_group(load, source, group) if has_group else load(source)
     if loader_of(source) == PARQUET_IMAGES:
         return _images_with_group(load(source), Path(source.options["file"]), group)
 
@@ -35,7 +38,8 @@ def with_group(load: Callable[[Source], Dataset], source: Source, spec: DataSpec
     if source.kind == "npz" and group in options.get("drop", ()):
         options["drop"] = [name for name in options["drop"] if name != group]
     if source.kind == "npz" and options.get("columns") is not None:
-        options["columns"] = [*options["columns"], group]
+        has_group = array_named(read_archive(Path(options["file"])), group) is not None
+        options["columns"] = [*options["columns"], *[group] * has_group]
     return _variable_as_key(load(replace(source, options=options)), group)
 
 
@@ -50,13 +54,17 @@ def column_keys(table: Table, names: Iterable[str]) -> dict[str, NDArray[Any]]:
     return keys
 
 
-def repeated_identifiers(table: Table, omitted: Collection[str]) -> list[str]:
-    """Returns the columns among `omitted` that identify individuals, of which many have several rows."""
+def repeated_identifiers(table: Table, omitted: Collection[str], owners: NDArray[np.str_] | None) -> list[str]:
+    """Returns the columns among `omitted` that identify individuals, of which many have several rows.
+
+    Only the rows of one owner count, because sites often number their patients independently.
+    """
     names = []
     for name, cells in table.frame.items():
         if name not in omitted or any(isinstance(cell, list | dict | np.ndarray) for cell in cells.head(100)):
             continue
-        repeats = cells.dropna().astype(str).duplicated(keep=False).sum()
+        pairs = cells.astype(str).to_frame("key").assign(owner="" if owners is None else owners)
+        repeats = pairs[cells.notna()].duplicated(keep=False).sum()
         if repeats >= _REPEATED_SHARE * len(cells) and names_individuals(name, words_of(cells)):
             names.append(name)
     return names

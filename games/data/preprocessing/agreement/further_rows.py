@@ -10,7 +10,7 @@ from ...spec import DataSpec
 from ...values import batch_with_gaps
 from ..classes import class_names, with_classes, without_label
 from ..encoders.encoder import require_same_encoders
-from ..matching import coded_like, with_number_types, with_same_words, with_space
+from ..matching import coded_like, with_known_words, with_number_types, with_same_words, with_space
 from .class_numbers import named_like, numbered_like
 from .label_values import labelled_like
 from .meanings import Holding, require_agreement
@@ -27,6 +27,9 @@ def loader_rows_like(tests: Dataset, private: Dataset, spec: DataSpec) -> Datase
     """Returns test rows from a user's loader with the labels and pixel scale of the private rows, or warns."""
     if not spec.preprocessing.has_schema:
         (tests,) = with_same_words([tests])
+    # The players of several loaders share the union of their categories. Otherwise `named_like` matches the label.
+    matched = [name for name in private.batch.space.names if name != private.label or len(spec.sources) > 1]
+    tests = with_known_words(tests, restricted(private, matched)) if matched else tests
     tests = named_like(numbered_like(tests, private, spec), private, spec)
     return with_number_types(scaled_like(tests, private, spec), private.batch.space)
 

@@ -13,7 +13,6 @@ from ...errors import DatasetCorrupt, abridged, warn_misread
 from ...readers.tables.table import reading_options
 from ...values import Values, batch_with_gaps
 from ..schemas.grid import EMPTY, PRESENT
-from ..schemas.schema import DeclaredColumn
 from .columns import Column, Conventions, NumberReader, Table, clean, conventions_of, is_gap, key_of, number_in, word_of
 from .dates import DAY_OR_MONTH_FIRST, compact_dates
 
@@ -24,8 +23,7 @@ def table_like(known: Dataset, table: Table, options: Mapping[str, Any], *, stri
     Arguments:
         options: those of `load_table`. The option `label` is the table's name for the label of `known`.
         strict: whether a cell that its variable cannot hold, such as a new category, is an error. Otherwise it
-            becomes a missing value, with a warning. A schema replaces such cells in both cases, but with `strict`
-            it does not fill empty cells.
+            becomes a missing value, with a warning.
 
     Raises:
         UnknownNameError: the table lacks a column.
@@ -42,7 +40,6 @@ def table_like(known: Dataset, table: Table, options: Mapping[str, Any], *, stri
         for name, own in names.items()
     }
     conventions = conventions_of(readers.values(), options.get("day_first"))
-    conventions = replace(conventions, decimal=conventions.decimal or known.coding.decimal)
     declared = {} if how["schema"] is None else {key_of(name): one for name, one in how["schema"].columns.items()}
 
     space = known.batch.space
@@ -51,14 +48,13 @@ def table_like(known: Dataset, table: Table, options: Mapping[str, Any], *, stri
         reader = readers[column.name]
         if key_of(column.name) in declared:
             values, missing, _ = declared[key_of(column.name)].encode(reader.column, how["decimal"], how["rules"])
-            if strict:
-                missing = missing | reader.column.isna().to_numpy()
-                _warn_of_changes(table, declared[key_of(column.name)], reader.column, how)
         elif column.words:
             values = _codes(table, column, reader.column, is_label=column.name == known.label, strict=strict)
             missing = values < 0
         else:
-            values = _scaled(table, column, _numbers(table, column, reader, conventions), strict=strict)
+            values = _scaled(
+                table, column, _numbers(table, column, reader, conventions, known.coding.decimal), strict=strict
+            )
             missing = np.isnan(values)
         variable = space[column.name]
         parts[column.name] = Values(variable, np.where(missing, 0, values).astype(variable.dtype), missing)
@@ -66,11 +62,6 @@ def table_like(known: Dataset, table: Table, options: Mapping[str, Any], *, stri
             parts[column.gap_variable] = _gap_states(space[column.gap_variable], column, reader.column, missing)
     batch, gaps = batch_with_gaps([parts[name] for name in space.names])
     return Dataset(table.name, batch, known.label, gaps, notes=table.notes, columns=known.columns)
-
-
-def _warn_of_changes(table: Table, declared: DeclaredColumn, cells: Any, how: Mapping[str, Any]) -> None:
-    if change := declared.encode(cells.dropna(), how["decimal"], how["rules"])[2]:
-        warn_misread(f"{table.name} differs from the schema in the {change}")
 
 
 def _codes(table: Table, column: Column, cells: Any, *, is_label: bool, strict: bool) -> NDArray[Any]:
@@ -91,13 +82,24 @@ def _codes(table: Table, column: Column, cells: Any, *, is_label: bool, strict: 
     return np.array([numbering.get(text, -1) for text in texts])
 
 
-def _numbers(table: Table, column: Column, reader: NumberReader, conventions: Conventions) -> NDArray[np.float64]:
+def _numbers(
+    table: Table, column: Column, reader: NumberReader, conventions: Conventions, usual_decimal: str | None
+) -> NDArray[np.float64]:
     """Parses the cells of a numeric column. Missing values are NaN."""
     form = column.date or ""
     if conventions.day_first is None and any(map(form.startswith, DAY_OR_MONTH_FIRST)):
         conventions = replace(conventions, day_first=form.startswith("%d"))
     where = f"column {column.name!r} of {table.name}"
-    numbers = reader.numbers(conventions, asked=True)
+    try:
+        numbers = reader.numbers(conventions, asked=True)
+    except DatasetCorrupt:
+        if conventions.decimal is not None or usual_decimal is None:
+            raise
+        numbers = reader.numbers(replace(conventions, decimal=usual_decimal), asked=True)
+        warn_misread(
+            f"the numbers in {where} are ambiguous, and are read with the decimal separator {usual_decimal!r} of the "
+            "players' table; if that is wrong, write them like that table"
+        )
     if numbers is None:
         if all(is_gap(text) or text in column.gap_texts for text in reader.texts):
             return np.full(len(reader.column), np.nan)
@@ -117,7 +119,7 @@ def _scaled(table: Table, column: Column, numbers: NDArray[np.float64], *, stric
     """Converts numbers to the values of a column's variable. Those outside its range become NaN."""
     values = numbers if column.most is None else np.clip(numbers, column.least, column.most)
     if strict and column.kind == "count":
-        values = values.round()
+        values = np.trunc(values)
     if column.offset is not None:
         with np.errstate(divide="ignore", invalid="ignore"):
             values = np.log(values + column.offset)

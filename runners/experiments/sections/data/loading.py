@@ -5,8 +5,9 @@ In this module, `players` lists all nodes of the graph in its order.
 
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import replace
 from typing import Any
+
+import numpy as np
 
 from .....games import Dataset
 from .....games.data.checks.finding import Finding
@@ -20,7 +21,7 @@ from .....games.data.sets.words import Lexicon
 from ...experiment import Experiment, ExperimentError
 from .entries import groups_of
 from .evaluation_entries import require_new_rows
-from .spec import data_spec, player_data, spec_of_groups
+from .spec import data_spec, spec_of_groups
 from .summaries import require_encoded
 
 
@@ -78,10 +79,14 @@ def load_data(experiment: Experiment, **options: Any) -> Dataset:
 
 
 def rows_to_deal(experiment: Experiment, players: Sequence[Hashable]) -> Dataset:
-    """Returns the rows of `data.source` without its test rows."""
-    spec = spec_of_groups(experiment, [({}, range(len(players)))])
-    with as_experiment_errors():
-        return without_tests(load_data(experiment), replace(spec, players=player_data(experiment, players)))
+    """Returns the rows of the first source without its test rows."""
+    section = experiment.data
+    if section.players and section.group is None and section.holdout != "test":
+        # Released versions took `data.source` as it is without the entries, and stored runs depend on that.
+        return without_tests(load_data(experiment), spec_of_groups(experiment, [({}, ())]))
+    prepared = prepared_data(experiment, players)
+    dataset = prepared.datasets[0]
+    return dataset.select(np.setdiff1d(np.arange(len(dataset)), prepared.test_shares[0]))
 
 
 def lexicon_of(experiment: Experiment) -> Lexicon:

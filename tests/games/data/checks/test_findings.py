@@ -111,6 +111,8 @@ def test_patients_on_both_sides():
         assert "--group patient_id" in found
     assert findings(frame, group="patient_id") == ()
     assert findings(frame.assign(patient_id=np.arange(300) + 1001)) == ()
+    numbered_by_site = frame.assign(site=np.arange(300) // 100, patient_id=np.arange(300) % 100 + 1001)
+    assert findings(numbered_by_site, player="site", n=3) == ()
 
 
 def test_duplicates_on_both_sides():

@@ -83,6 +83,7 @@ def test_subfolders_of_classes_are_groups(tmp_path):
 def test_equal_rows_are_a_group():
     TABLE.groupby("who").transform("first").to_csv("rows.csv", index=False)
     assert_disjoint(places(plan({"group": "*"})))
+    assert_disjoint(places(plan({"group": "*", "noise": 0.1})))
 
 
 @pytest.mark.parametrize("holdout", [0.2, "test"])
@@ -102,6 +103,40 @@ def test_a_patient_of_several_sites_is_on_one_side_in_all(holdout):
     }
     assert tested
     assert tested.isdisjoint(trained)
+
+
+def test_a_site_without_labels_gives_up_the_tested_groups():
+    TABLE[::2].drop(columns="label").to_csv("0.csv", index=False)
+    TABLE[1::2].to_csv("1.csv", index=False)
+    data = prepared_data(plan({"players": {"0": {"file": "0.csv"}, "default": {"file": "1.csv"}}}), range(3))
+    tested = set(data.datasets[1].row_keys["who"][data.test_shares[1]])
+    assert tested
+    assert tested.isdisjoint(data.datasets[0].row_keys["who"][data.parts[0].training_rows])
+
+
+def test_players_that_read_their_own_files_get_the_same_rows_alone():
+    for k in range(3):
+        TABLE[k::3].to_csv(f"{k}.csv", index=False)
+    keys = {
+        "file": None,
+        "players": {str(k): {"file": f"{k}.csv"} for k in range(3)},
+        "test_share": 0,
+        "where": "players",
+    }
+    together = prepared_data(plan(keys), range(3))
+    for k in range(3):
+        alone = prepared_data(plan(keys), range(3), [k])
+        np.testing.assert_array_equal(alone.parts[k].training_rows, together.parts[k].training_rows)
+    with pytest.raises(UnknownNameError, match="whom"):
+        prepared_data(plan({**keys, "group": "whom"}), range(3), [0])
+
+
+def test_a_judge_gets_no_test_rows_of_the_real_split():
+    TABLE[:60].to_csv("other.csv", index=False)
+    experiment = plan({"group": None, "holdout": "test", "players": {"2": {"file": "other.csv"}}})
+    data = prepared_data(experiment, range(3))
+    tested = data.datasets[0].batch["a"][data.test_shares[0]]
+    assert not np.isin(rows_to_deal(experiment, range(3)).batch["a"], tested).any()
 
 
 def test_groups_with_all_classes_are_held_out_too():

@@ -65,7 +65,8 @@ def test_classify_knows_the_encoding_and_the_decimal_separator():
     for encoding in ("cp1250", "utf-8"):
         with open("new.csv", "w", encoding=encoding) as file:
             file.write("weight;town\n90,125;Plzeň\n70,250;Łódź\n")
-        assert labels(run, "new.csv") == ["ill", "well"]
+        with pytest.warns(UserWarning, match="decimal separator ','"):
+            assert labels(run, "new.csv") == ["ill", "well"]
 
 
 def test_the_file_holds_settings_and_inferences_and_serves_generate():

@@ -11,7 +11,7 @@ import pytest
 from PIL import Image
 
 from nashgossip import run_experiment
-from nashgossip.games import load_dataset
+from nashgossip.games import Dataset, load_dataset
 from nashgossip.games.data.errors import DatasetWarning
 from nashgossip.runners import classify
 from nashgossip.runners.experiments.files.item_files import with_item_files
@@ -66,6 +66,10 @@ class Trees:
         return float(TREES.index(self.names[k].lower())), self.labels[k]
 
 
+def wards(names, part="train"):
+    return Dataset.of({"ward": names * 5, "label": ["ill", "well"] * (5 * len(names) // 2)}, "label")
+
+
 def flat(images):
     return np.reshape(images, (len(images), -1))
 
@@ -75,7 +79,7 @@ def files(tmp_path_factory):
     with pytest.MonkeyPatch.context() as patch:
         patch.chdir(tmp_path_factory.mktemp("sources"))
         patch.setenv("XDG_CACHE_HOME", str(Path("cache").resolve()))
-        patch.setitem(sys.modules, "own_sets", SimpleNamespace(Pixels=Pixels, Trees=Trees, flat=flat))
+        patch.setitem(sys.modules, "own_sets", SimpleNamespace(Pixels=Pixels, Trees=Trees, flat=flat, wards=wards))
         for dtype in ("uint8", "float32", "int64"):
             np.savez(f"{dtype}.npz", x=PIXELS.astype(dtype), label=LABELS)
         paths = [Path(f"images/{label}/{k:02}.png") for k, label in enumerate(LABELS)]
@@ -165,6 +169,12 @@ def test_other_differences_of_scale_give_a_warning():
     ):
         with pytest.warns(DatasetWarning, match="in the test rows of .* if their scales differ, save both alike"):
             evaluation_set(data)
+
+
+def test_test_rows_of_loaders_get_the_categories_of_all_players():
+    entries = {"0": {"names": ["a", "b"]}, "1": {"names": ["b", "c"]}}
+    data = {"source": "own_sets:wards", "options": {"part": "train"}, "players": entries, "test": {"part": "test"}}
+    assert load_tests(plan(data), [0, 1])[1].batch["ward"][:2].tolist() == [1, 2]
 
 
 def test_a_player_that_reads_its_own_unscaled_images_is_warned():

@@ -56,7 +56,7 @@ class Gain:
         alone: the metric of the model that was trained alone.
         error: the standard error of `value` over the rows. It is None if there is only one row, or if `value` is
             infinite. For the AUC, it is also None if a class has only one row.
-        count: the number of rows.
+        count: the number of rows. With `data.group`, it is the number of independent rows that they are worth.
         rarest: for the AUC, the number of rows of the rarer class; otherwise None.
         alone_with_noise: the metric of a model that was trained alone under the player's privacy budget; None if the
             player has no budget. The model behind `alone` is always trained without privacy noise.

@@ -161,6 +161,7 @@ def data_notes(prepared: PreparedData) -> tuple[str, ...]:
     """Returns notes on how a user's data was interpreted, and on rows that no player owns. No file is opened."""
     parts = prepared.parts
     notes = [note for part in parts.values() for note in part.notes]
+    notes += _group_notes(prepared)
     if all(source.is_public for source in prepared.spec.sources):
         return tuple(dict.fromkeys(notes))
 
@@ -178,6 +179,14 @@ def data_notes(prepared: PreparedData) -> tuple[str, ...]:
                 f"{count:,} rows have no {dataset.label}: players learn from them, but they count towards no class"
             )
     return tuple(dict.fromkeys(notes))
+
+
+def _group_notes(prepared: PreparedData) -> list[str]:
+    group = prepared.spec.partitioning.group
+    if group is None:
+        return []
+    keys = {key for dataset in prepared.datasets for key in dataset.row_keys.get(group, ())} - {""}
+    return [f"{len(keys):,} groups of rows ({group}): a test of gains counts the rows of a group as one"]
 
 
 def _is_users_file(source: Source) -> bool:

@@ -1,12 +1,20 @@
 """Builds the `Examiner` of an experiment, which compares generated rows with real rows."""
 
-import numpy as np
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any
 
+import numpy as np
+from numpy.typing import NDArray
+
+from ...agents.metrics.gains import Rows
 from ...agents.models.text_judge import LanguageIdentifier
 from ...games import Dataset, Game
+from ...games.data.pipeline import PreparedData
 from ...games.data.streams import Purpose, spawned_rng
 from ...games.space import is_text
 from ..evaluation.quality.examiner import Examiner, References
+from ..evaluation.quality.grouped_gains import design_effect
 from .experiment import Experiment
 from .sections.data.loading import lexicon_of, load_data
 from .sections.model.black_boxes import judge_of
@@ -32,6 +40,25 @@ def build_examiner(experiment: Experiment, game: Game, dataset: Dataset | None =
     if _has_labelled_words(dataset):
         return Examiner(game, LanguageIdentifier.train(dataset.batch, str(dataset.label)))
     return Examiner(game, _references(experiment, dataset), dataset.label)
+
+
+def with_groups(examiner: Examiner, data: PreparedData, tests: Sequence[Dataset | None] | None) -> Examiner:
+    """Returns an examiner that allows for the groups among the evaluation rows when it tests gains."""
+    group = data.spec.partitioning.group
+    if group is None:
+        return examiner
+    held_out = [_keys(part.dataset, group)[part.held_out_rows] for part in data.parts.values()]
+    pooled = design_effect(np.concatenate(held_out).tolist())
+    effects: dict[str, dict[Rows, float]] = {}
+    for k, part in data.parts.items():
+        own = effects[part.player.name] = {"held_out": design_effect(held_out[k].tolist()), "pooled": pooled}
+        if tests is not None and (rows := tests[k]) is not None:
+            own["test"] = design_effect(_keys(rows, group).tolist())
+    return replace(examiner, _design_effects=effects)
+
+
+def _keys(dataset: Dataset, group: str) -> NDArray[Any]:
+    return dataset.row_keys.get(group, np.full(len(dataset), "")).astype(object)
 
 
 def _ambiguous_label(experiment: Experiment, game: Game) -> str | None:

@@ -38,6 +38,7 @@ from .conditions import require_game, require_play, review_for_game, review_sett
 from .data_view import data_notes
 from .derived.choice import DerivedSettings
 from .examiner import build_examiner as build_examiner
+from .examiner import with_groups
 from .experiment import Experiment, ExperimentError, inputs_of
 from .measurements import build_measurements as build_measurements
 from .measurements import measurements_with
@@ -172,10 +173,14 @@ def _prepare(plan: Experiment, read: SpecReader | None, game: Game | FleetGame |
         return ready
 
     tests, findings = checked_tests(plan, game.players, data)
+    if data is None:
+        examiner = build_examiner(plan, game)
+    else:
+        examiner = with_groups(build_examiner(plan, game, data.datasets[0]), data, tests)
     return replace(
         ready,
         measurements=measurements_with(plan, game.players, tests),
-        examiner=build_examiner(plan, game, None if data is None else data.datasets[0]),
+        examiner=examiner,
         findings=(*ready.findings, *(finding.message for finding in findings)),
     )
 

@@ -156,3 +156,6 @@ DRAFTS = {
     "sounds": [],
 }
 """The paths for `nashgossip run PATH`, with their settings."""
+
+FORMER_SPLIT = ["data.holdout=0.2", "data.group=null"]
+"""The settings with which a draft divides its rows as in 0.6.0."""

@@ -24,7 +24,7 @@ from nashgossip.runners.experiments.prepare import build_measurements
 from nashgossip.runners.experiments.remote_rows import spec_here
 from nashgossip.topology import trust
 
-from .cases import DRAFTS, EXPERIMENTS, ITEMS, RULES
+from .cases import DRAFTS, EXPERIMENTS, FORMER_SPLIT, ITEMS, RULES
 from .sample_files import write_samples
 
 RECORD = Path(__file__).with_name("hashes.json")
@@ -54,8 +54,8 @@ def of_case(name, rules):
 
 
 def of_draft(path):
-    """Returns the hashes of the experiment that `nashgossip run PATH` writes."""
-    return _hashes(lambda: draft_experiment(Path(path), DRAFTS[path]).experiment())
+    """Returns the hashes of the experiment that `nashgossip run PATH` writes with `FORMER_SPLIT`."""
+    return _hashes(lambda: draft_experiment(Path(path), [*DRAFTS[path], *FORMER_SPLIT]).experiment())
 
 
 def _hashes(load):

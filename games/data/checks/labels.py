@@ -21,6 +21,9 @@ _FEWEST_ROWS = 40
 _ROWS_OF_CATEGORY = 5
 """The mean number of rows that the categories of a column must have. Rare categories determine any label."""
 
+_EXCEPTIONS = 0.01
+"""The share of these rows in which a column may be wrong, as through typing errors."""
+
 _MOST_ROWS = 20_000
 """The number of rows on which a column is compared with the label."""
 
@@ -55,7 +58,7 @@ def differing_codes(prepared: PreparedData) -> Iterator[Finding]:
     if prepared.spec.classes or all(one.source.is_public for one in prepared.preprocessors):
         return
     sites = _classes_by_site(prepared)
-    pair = _spelled_differently(sites) or _shifted(sites) or _unconnected(sites)
+    pair = _spelled_differently(sites) or _two_codings(sites) or _unconnected(sites)
     if pair is not None:
         first, second = (f"{site} has {abridged(sorted(sites[site]), 4)}" for site in pair)
         count = len(set[str]().union(*sites.values()))
@@ -66,7 +69,7 @@ def differing_codes(prepared: PreparedData) -> Iterator[Finding]:
 
 
 def revealing_columns(prepared: PreparedData) -> Iterator[Finding]:
-    """Finds columns of which each alone gives the label of every row."""
+    """Finds columns of which each alone gives the label of nearly every row."""
     labelled = [dataset for dataset in prepared.datasets if dataset.classed.any()]
     features = {v.name: v for dataset in labelled for v in features_of(dataset)}
     if len(features) < 2:  # The only feature is meant to predict the label.
@@ -82,8 +85,9 @@ def revealing_columns(prepared: PreparedData) -> Iterator[Finding]:
     if names:
         subject = f"the column {names[0]}" if len(names) == 1 else f"each of the columns {abridged(names, 6)}"
         yield Finding(
-            f"{subject} alone gives the label {_label_of(prepared)!r} of every row; if it is derived from the label, "
-            "leave it out with --drop (data.drop)"
+            f"{subject} alone gives the label {_label_of(prepared)!r} of nearly every row; leave it out with --drop "
+            "(data.drop) if it is derived from the label, or name it with --group (data.group) if it identifies "
+            "patients or other individuals"
         )
 
 
@@ -139,14 +143,20 @@ def _spelled_differently(sites: Mapping[str, frozenset[str]]) -> tuple[str, str]
     return None
 
 
-def _shifted(sites: Mapping[str, frozenset[str]]) -> tuple[str, str] | None:
-    """Returns two sites if some have the classes 0, …, k − 1, and all others have 1, …, k."""
+def _two_codings(sites: Mapping[str, frozenset[str]]) -> tuple[str, str] | None:
+    """Returns two sites if there are just two sets of classes, which look like codings of one label.
+
+    They do if they are 0, …, k − 1 and 1, …, k, or pairs of numbers, or pairs that several sites use.
+    """
     examples = {classes: site for site, classes in reversed(list(sites.items()))}
-    count = len(next(iter(examples), ()))
-    from_zero = frozenset(map(str, range(count)))
-    from_one = frozenset(map(str, range(1, count + 1)))
-    if count > 1 and examples.keys() == {from_zero, from_one}:
-        return examples[from_zero], examples[from_one]
+    if len(examples) != 2:
+        return None
+    first, second = sorted(examples, key=examples.__getitem__)
+    count = len(first)
+    are_shifted = examples.keys() == {frozenset(map(str, range(start, start + count))) for start in (0, 1)}
+    are_pairs = count == len(second) == 2 and (len(sites) > 2 or all(map(is_number, first | second)))
+    if count > 1 and first & second and (are_shifted or are_pairs):
+        return examples[first], examples[second]
     return None
 
 
@@ -179,14 +189,20 @@ def _values_and_labels(dataset: Dataset, name: str) -> tuple[NDArray[np.float64]
 
 
 def _determines(values: NDArray[np.float64], labels: NDArray[Any], *, ordered: bool) -> bool:
-    """Returns whether each category has one class, or each class one interval of the ordered values."""
+    """Returns whether each category has one class, or each class one interval of the ordered values, or nearly so."""
     counts = np.unique(labels, return_counts=True)[1]
-    if len(labels) - counts.max() < _FEWEST_ROWS:
+    beside_largest = len(labels) - counts.max()
+    if beside_largest < _FEWEST_ROWS:
         return False
-    order = np.lexsort((labels, values))
-    new_value = values[order][1:] != values[order][:-1]
-    new_label = labels[order][1:] != labels[order][:-1]
-    if (new_label & ~new_value).any():
+    allowed = int(_EXCEPTIONS * beside_largest)
+
+    distinct, value_of = np.unique(values, return_inverse=True)
+    pairs, sizes = np.unique(np.column_stack([value_of, labels]), axis=0, return_counts=True)
+    commonest = np.zeros(len(distinct), np.int64)
+    np.maximum.at(commonest, pairs[:, 0], sizes)
+    if len(labels) - commonest.sum() > allowed:
         return False
-    has_few_values = _ROWS_OF_CATEGORY * (new_value.sum() + 1) <= len(values)
-    return bool(has_few_values or (ordered and new_label.sum() < len(counts)))
+    if _ROWS_OF_CATEGORY * len(distinct) <= len(values):
+        return True
+    changes = np.count_nonzero(np.diff(pairs[:, 1]))
+    return ordered and changes < len(counts) + 2 * allowed  # One exception interrupts an interval with two changes.

@@ -41,8 +41,10 @@ def _joined(tests: Sequence[Dataset], like: Dataset) -> Dataset:
     batch, gaps = batch_with_gaps(parts)
     incomplete = [name for name in space.names if any(name in rows.missing_cells for rows in tests)]
     cells = {name: np.concatenate([_missing_cells(rows, name) for rows in tests]) for name in incomplete}
+    names = dict.fromkeys(name for rows in tests for name in rows.row_keys)
+    keys = {name: np.concatenate([_row_keys(rows, name) for rows in tests]) for name in names}
     title = ", ".join(dict.fromkeys(rows.name for rows in tests))
-    return replace(like, name=title, batch=batch, gaps=gaps, owners=None, missing_cells=cells, row_keys={})
+    return replace(like, name=title, batch=batch, gaps=gaps, owners=None, missing_cells=cells, row_keys=keys)
 
 
 def _values_over(space: Space, dataset: Dataset) -> list[Values]:
@@ -59,3 +61,7 @@ def _values_over(space: Space, dataset: Dataset) -> list[Values]:
 
 def _missing_cells(dataset: Dataset, name: str) -> NDArray[np.bool_]:
     return dataset.missing_cells.get(name, np.zeros(dataset.batch[name].shape, bool))
+
+
+def _row_keys(dataset: Dataset, name: str) -> NDArray[np.object_]:
+    return dataset.row_keys.get(name, np.full(len(dataset), "")).astype(object)

@@ -30,6 +30,7 @@ from ....games.theory.mixtures import predicted_mixtures, private_mixtures, tota
 from ....topology import UnanchoredError
 from ...engines.observation import Observation
 from .class_presence import ClassPresence
+from .grouped_gains import DesignEffects, with_design_effects
 from .pooled_gains import with_pooled_gains
 from .table_rows import table_columns as table_columns
 from .table_rows import table_rows
@@ -248,6 +249,8 @@ class Examiner:
     references: Labeller | None = None
     label: str | None = None
     alphabets: Mapping[str, Alphabet] = field(default_factory=dict)
+    _design_effects: DesignEffects | None = field(default=None, kw_only=True, repr=False)
+    """The factors for evaluation rows that come in groups, which experiments with `data.group` set."""
 
     def __post_init__(self) -> None:
         spaces = [self.game.space(player) for player in self.game.players]
@@ -374,7 +377,7 @@ class Examiner:
             figures=tuple(observed.figures.get(p, {}) for p in players),
             scores=tuple(observed.scores.get(p) for p in players),
             varieties=tuple(map(self._variety, samples, shares)),
-            gains=with_pooled_gains(self.game, observed.baselines),
+            gains=with_design_effects(with_pooled_gains(self.game, observed.baselines), self._design_effects or {}),
         )
 
     @cached_property

@@ -24,7 +24,7 @@ def lack_of_labels(
     """
     labels = _labels(values)
     if not labels:
-        return f"has no {label!r}"
+        return f"has no {label!r} in any row"
     if len(labels) > 1:
         return None
     classes = set[str]().union(*map(_labels, training))

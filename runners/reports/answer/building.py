@@ -28,10 +28,13 @@ def answer_of_run(run: Run) -> Answer:
     scores = _counted_scores(run.players or (), run.measurements, read_scores(run))
     totals = {**run.summary, "undelivered": _undelivered(run)}
     comparisons = main_comparisons(scores, run.experiment.cares_about)
+    grouped = run.experiment.data.group is not None
     return Answer(
         comparisons,
         _status(run.headline, run.summary["gain"], scores, titles_in(run.players or ())),
-        final_facts(totals, (run.diagnosis or {}).get("theory"), run.clock, _counted(run.players or ())),
+        final_facts(
+            totals, (run.diagnosis or {}).get("theory"), run.clock, _counted(run.players or ()), grouped=grouped
+        ),
         _missing(comparisons, scores, run.players or (), run.summary["gain"]),
     )
 
@@ -43,10 +46,11 @@ def answer_of_outcome(outcome: Outcome, driver_scores: Iterable[PlayerScore] = (
     titles = {str(player.player): player.title for player in examined_players(outcome)}
     totals = {**outcome.summary(), "undelivered": outcome.last.undelivered}
     comparisons = main_comparisons(scores, outcome.cares_about)
+    grouped = outcome.examiner is not None and outcome.examiner._design_effects is not None
     return Answer(
         comparisons,
         _status(outcome.headline, outcome.gain, scores, titles),
-        final_facts(totals, agreement_with_theory(outcome), outcome.clock, _counted(players)),
+        final_facts(totals, agreement_with_theory(outcome), outcome.clock, _counted(players), grouped=grouped),
         _missing(comparisons, scores, players, outcome.gain),
     )
 

@@ -17,17 +17,24 @@ _FEW_ROWS: Final = 20
 """With fewer rows than this, a single row changes a player's accuracy by more than five points."""
 
 _ROW_NAMES: Final[Mapping[Rows, str]] = {"test": "test row", "held_out": "own held-out row"}
+_GROUP_NAMES: Final[Mapping[Rows, str]] = {"test": "test group", "held_out": "own held-out group"}
 
 
 def final_facts(
-    summary: Mapping[str, Any], agreement: str | None, clock: Clock, players: Sequence[Mapping[str, Any]]
+    summary: Mapping[str, Any],
+    agreement: str | None,
+    clock: Clock,
+    players: Sequence[Mapping[str, Any]],
+    *,
+    grouped: bool,
 ) -> dict[str, str]:
     """Returns the facts of a finished run by title.
 
     `agreement` is the key `theory` of its diagnosis, and `players` are the rows of `players.json` that the means cover.
+    `grouped` is whether the experiment has `data.group`, so that its gains count groups and not rows.
     """
     metrics = summary.get("metrics") or {}
-    gain_notes = [summary["gain"]["note"], *_few_rows_notes(players)]
+    gain_notes = [summary["gain"]["note"], *_few_rows_notes(players, _GROUP_NAMES if grouped else _ROW_NAMES)]
     facts = {
         "gain": "; ".join(filter(None, gain_notes)),
         "metrics": ", ".join(f"{name} {number_text(value)}" for name, value in metrics.items()),
@@ -50,10 +57,10 @@ def interim_facts(run: Run) -> dict[str, str]:
     return facts
 
 
-def _few_rows_notes(players: Sequence[Mapping[str, Any]]) -> Iterator[str]:
+def _few_rows_notes(players: Sequence[Mapping[str, Any]], nouns: Mapping[Rows, str]) -> Iterator[str]:
     """Names the player with the fewest rows of each kind if it has few, because a mean weights all players equally."""
     titles = titles_in(players)
-    for rows, noun in _ROW_NAMES.items():
+    for rows, noun in nouns.items():
         counts = [(count, player["player"]) for player in players for count in _scored_rows(player, rows)]
         if not counts:
             continue

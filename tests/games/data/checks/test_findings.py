@@ -67,6 +67,8 @@ def test_a_single_class_and_a_label_alone():
         (("B", "M"), ("B", "M"), ("malignant",)),
         ((0, 1), (1, 2), (0, 1)),
         ((0, 1), (2, 4)),
+        ((-1, 1), (0, 1)),
+        (("Y", "No"), ("Yes", "No"), ("Yes", "No")),
         (("Yes", "No"), ("yes", "No")),
     ],
 )
@@ -98,6 +100,7 @@ def test_a_column_that_gives_the_label_away():
         "dose": frame["a"] + 100 * sick,
         "stay": frame["b"].where(sick),
     }
+    leaks["typed"] = frame["y"].mask(frame.index == 0, frame["y"].map({"B": "M", "M": "B"}))
     for name, column in leaks.items():
         (found,) = findings(frame.assign(**{name: column}))
         assert f"the column {name} alone" in found

@@ -205,4 +205,4 @@ def _determines(values: NDArray[np.float64], labels: NDArray[Any], *, ordered: b
     if _ROWS_OF_CATEGORY * len(distinct) <= len(values):
         return True
     changes = np.count_nonzero(np.diff(pairs[:, 1]))
-    return ordered and changes < len(counts) + 2 * allowed  # One exception interrupts an interval with two changes.
+    return bool(ordered and changes < len(counts) + 2 * allowed)  # An exception within an interval adds two changes.

@@ -209,6 +209,7 @@ class DataSection(_WithSchema):
         "The column or array whose equal values [keep rows together](splits.md#groups-of-rows) in every split, such as "
         "a patient. `folder` is that of `CLASS/GROUP/FILE`, and `*` keeps equal rows together.",
         _NOT_WITH_SYNTHETIC,
+        _NEEDS_TABLE,
         Conflict(
             lambda s, e: s.split.kind in ("few", "sizes", "indices") or "rows" in s.split.options,
             "data.group divides whole groups, but data.split gives numbers or lists of rows; use another split, with "

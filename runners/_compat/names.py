@@ -272,7 +272,7 @@ MODULES: dict[str, str] = {
     "runners.studies.compare": "runners.studies.run",
     "runners.studies.curves": "runners.studies.columns.curves",
     "runners.studies.differences": "runners.studies.ranking.differences",
-    "runners.studies.directory": "runners._compat.mislabelled_trials",
+    "runners.studies.directory": "runners._compat.studies.mislabelled_trials",
     "runners.studies.figures": "runners.studies.plots.captions",
     "runners.studies.generated_rows": "runners.studies.columns.generated_rows",
     "runners.studies.idle_gpus": "runners.studies.playing.idle_gpus",

@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Any
 
 from ...topology._support.json_text import load_json
-from .._compat.mislabelled_trials import is_mislabelled, mislabelled_note
-from .._compat.old_study_keys import renewed_result
+from .._compat.studies.mislabelled_trials import is_mislabelled, mislabelled_note
+from .._compat.studies.old_study_keys import renewed_result
 from ..experiments.experiment import DESCRIPTIVE_KEYS
 from ..runs.provenance import about
 from ..runs.writer import parquet_bytes

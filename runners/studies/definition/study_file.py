@@ -12,8 +12,8 @@ import yaml
 from pydantic import AfterValidator, BeforeValidator, Field, ValidationError, field_validator, model_validator
 
 from ....topology import UnknownNameError
-from ..._compat.old_study_keys import renewed_study
-from ..._compat.stored_studies import as_study_was_stored
+from ..._compat.studies.old_study_keys import renewed_study
+from ..._compat.studies.stored_studies import as_study_was_stored
 from ...engines.clocks import Axis
 from ...experiments.experiment import Experiment
 from ...experiments.files.built_in import built_in_names, built_in_text

@@ -13,7 +13,7 @@ from ....games.families.registry import FAMILIES
 from ....games.fleet.graphs import ARRAY_GRAPHS
 from ....topology import SCHEMES, generator_names, named
 from ..._compat.stored_settings import replaced_defaults
-from ..._compat.stored_studies import restored_topology
+from ..._compat.studies.stored_studies import restored_topology
 from ...experiments.capabilities import simulates_time
 from ...experiments.conditions import require_play
 from ...experiments.engine_settings import BUILT_IN, automatic_clock, engine_uses, is_built_in

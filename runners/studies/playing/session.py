@@ -6,8 +6,8 @@ from contextlib import closing
 from dataclasses import dataclass, field
 from typing import Any, final
 
-from ..._compat.mislabelled_trials import order_mark
 from ..._compat.pooling import pooling_note
+from ..._compat.studies.mislabelled_trials import order_mark
 from ...experiments.conditions import warnings_of
 from ...experiments.files.input_record import record_inputs
 from ...runs.progress import in_notebook, optional_display

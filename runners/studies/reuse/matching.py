@@ -10,7 +10,7 @@ from functools import cached_property
 from typing import Any, final
 
 from ....topology._support.json_text import load_json
-from ..._compat.mislabelled_trials import REORDERED
+from ..._compat.studies.mislabelled_trials import REORDERED
 from ...experiments.experiment import DESCRIPTIVE_KEYS
 from ...experiments.files.inputs import SEARCH
 from ...experiments.files.loading import experiment_of, open_content, written_content

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from ..._compat.study_code import upgrade_digests
+from ..._compat.studies.study_code import upgrade_digests
 from ...storage.paths import RunPath
 from ..columns.measures import user_metrics
 from ..columns.metrics import loaded_metrics

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from ..._compat.stored_studies import as_begun
+from ..._compat.studies.stored_studies import as_begun
 from ...experiments.files.input_record import forget_checksums
 from ...storage.credentials import without_credentials
 from ...storage.paths import RunPath, listing, run_path

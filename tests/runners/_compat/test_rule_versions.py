@@ -7,7 +7,7 @@ from nashgossip.games._compat.rule_versions import DATA_VERSIONS
 from nashgossip.games.data.reading_rules import ALL_DATA_RULES, DataRule
 from nashgossip.runners import load_experiment
 from nashgossip.runners._compat.stored_settings import replaced_defaults
-from nashgossip.runners._compat.stored_studies import as_begun, restored_topology
+from nashgossip.runners._compat.studies.stored_studies import as_begun, restored_topology
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.files.loading import dump_experiment, load_stored, written_content
 from nashgossip.topology._support.reading_rules import ALL_GRAPH_RULES, GraphRule

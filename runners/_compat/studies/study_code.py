@@ -6,11 +6,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import cache
 from typing import Any
 
-from ...topology._support.json_text import load_json
-from ...topology._support.user_code.identity import CodeIdentity
-from ..storage.atomic import write_whole
-from ..storage.paths import RunPath, listing
-from .code_digest import code_digest
+from ....topology._support.json_text import load_json
+from ....topology._support.user_code.identity import CodeIdentity
+from ...storage.atomic import write_whole
+from ...storage.paths import RunPath, listing
+from ..code_digest import code_digest
 
 _OLD_LENGTH = 16
 """The length of a `code_digest`. Current digests are longer."""

@@ -3,9 +3,9 @@
 from collections.abc import Mapping
 from typing import Any
 
-from ...games.data.reading_rules import ALL_DATA_RULES, DataRule
-from ...topology._support.reading_rules import ALL_GRAPH_RULES
-from .stored_settings import predates_blind_splits, with_stored_roles, with_stored_split, with_stored_variables
+from ....games.data.reading_rules import ALL_DATA_RULES, DataRule
+from ....topology._support.reading_rules import ALL_GRAPH_RULES
+from ..stored_settings import predates_blind_splits, with_stored_roles, with_stored_split, with_stored_variables
 
 
 def as_study_was_stored(content: dict[str, Any]) -> dict[str, Any]:

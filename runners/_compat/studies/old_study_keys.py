@@ -3,8 +3,8 @@
 from collections.abc import Container, Mapping
 from typing import Any
 
-from ..experiments.files.loading import used_by
-from .old_keys import is_whole_of_format_1, renewed, renewed_column, renewed_settings, renewed_variants
+from ...experiments.files.loading import used_by
+from ..old_keys import is_whole_of_format_1, renewed, renewed_column, renewed_settings, renewed_variants
 
 
 def renewed_study(content: Mapping[str, Any]) -> dict[str, Any]:

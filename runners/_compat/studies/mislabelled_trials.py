@@ -7,9 +7,9 @@ key inside it. Later versions mark the trials for which they have corrected the 
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ..storage.paths import RunPath
-from ..studies.definition.overwrites import applying_order
-from ..studies.definition.study_file import StudyFile
+from ...storage.paths import RunPath
+from ...studies.definition.overwrites import applying_order
+from ...studies.definition.study_file import StudyFile
 
 REORDERED = "reordered"
 """The optional key that marks a trial whose varied keys were applied in another order than the study file lists."""

@@ -1,0 +1,1 @@
+"""What the study files and the stored studies of released versions need."""

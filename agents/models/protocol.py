@@ -130,6 +130,15 @@ def predicted_classes(model: HasClasses, batch: Batch, probabilities: Array) -> 
 
 
 @runtime_checkable
+class HasValues(Protocol):
+    """The optional protocol of models that predict a numeric target."""
+
+    def predict_values(self, batch: Batch) -> Array:
+        """Returns the expected target given the other variables of each row, `[n]`, on the scale of its variable."""
+        ...
+
+
+@runtime_checkable
 class HasParameters(Protocol):
     """The optional protocol of models whose parameters can be averaged with those of models of the same shape.
 

@@ -53,6 +53,7 @@ class Dataset:
             It omits rows without any value of the array.
         row_keys: the patient, speaker or other group of each row, `[n]`, by the name of its column. An empty text is
             no group. Keys are not variables, and only decide which rows stay together.
+        target: the name of the scalar numeric variable that is predicted in place of a class; None if there is none.
 
     Raises:
         DatasetOptionError: `label` is not a scalar categorical variable of the batch.
@@ -73,6 +74,7 @@ class Dataset:
         default_factory=dict, kw_only=True, repr=False, compare=False
     )
     row_keys: Mapping[str, NDArray[Any]] = field(default_factory=dict, kw_only=True, repr=False, compare=False)
+    target: str | None = field(default=None, kw_only=True)
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         vars(self).update(encoders={}, origins={}, coding=Coding(), missing_cells={}, row_keys={})  # for older pickles
@@ -98,6 +100,11 @@ class Dataset:
 
     def __len__(self) -> int:
         return len(self.batch)
+
+    @property
+    def predicted(self) -> str | None:
+        """The name of the variable that models are scored on, which is the class or the numeric target."""
+        return self.label or self.target
 
     @property
     def labels(self) -> NDArray[np.int32] | None:

@@ -52,7 +52,8 @@ def with_personal(
         variables = [name for name in spec.variables.names if name in dataset.batch.space]
     if not isinstance(variables, list | None):
         raise ExperimentError(f"`variables` of the personal model is {variables!r}, expected a list of names")
-    label, names = None if dataset is None else dataset.label, None if variables is None else tuple(variables)
+    label = None if dataset is None else dataset.predicted
+    names = None if variables is None else tuple(variables)
     space, label = personal_variables(replace(spec, personal=Personal("cnn", label=label, variables=names)))
     return replace(spec, personal=personal_of(experiment, section, position, space, label))
 
@@ -69,7 +70,7 @@ def personal_of(
         neural("Judge")  # reports a missing torch with its remedy
     elif name in BLACK_BOXES or (inspect.isclass(kind) and hasattr(kind, "generate") and hasattr(kind, "learn")):
         seed = int(spawned_rng(experiment.seed, Purpose.PERSONAL, position).integers(2**31))
-        dataset = Dataset(experiment.data.source, space.empty(), label if label in space else None)
+        dataset = Dataset(experiment.data.source, space.empty(), label if label in space.labels else None)
         kind = black_box(name, options, dataset, seed, key="model.personal.options", find=kind_finder(experiment))
         options = {}
     return Personal(

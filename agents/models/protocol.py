@@ -287,6 +287,7 @@ class Request(NamedTuple):
         threads: the maximum number of threads (see `limited_threads`); None for the defaults of the libraries.
         rounding: a function that rounds generated rows to the precision of the message encoding, or None for no
             rounding.
+        for_message: whether generated rows will be sent. A model with `_generate_message` then draws them with it.
     """
 
     player: Hashable
@@ -297,6 +298,7 @@ class Request(NamedTuple):
     rng: np.random.Generator
     threads: int | None = None
     rounding: Callable[[Batch], Batch] | None = None
+    for_message: bool = False
 
     def answer(self) -> Any:
         """Calls the model. Returns the generated rows, or None for `learn`.
@@ -309,6 +311,8 @@ class Request(NamedTuple):
         try:
             with WaitingFor(lambda: [self.player], self.model, fits=int(self.method == "learn")):
                 call = getattr(self.model, self.method)
+                if self.for_message and hasattr(type(self.model), "_generate_message"):
+                    call = self.model._generate_message
                 answer = (call if limit is None else limited_threads(limit)(call))(self.what, self.rng)
         except Exception as error:
             raise ModelError.of(self.player, self.move, self.method, error) from error

@@ -117,8 +117,19 @@ class BestResponse(Exchanger):
         rng = player.streams["generate"]
         is_honest = player.spec.conduct is None
         rounding = self.speaker.rounding if is_honest else None  # The output of an attack is rounded instead.
-        request = Request(player.name, player.moves, player.model, "generate", n, rng, player.threads, rounding)
-        if player.spec.balanced:
+        balanced = player.spec.balanced
+        request = Request(
+            player.name,
+            player.moves,
+            player.model,
+            "generate",
+            n,
+            rng,
+            player.threads,
+            rounding,
+            for_message=not balanced,
+        )
+        if balanced:
             return generate_balanced(request)
         return call_model(request), None
 

@@ -1,90 +1,29 @@
 """The joint distribution of a table as a chain of conditional distributions, one for each column."""
 
-import heapq
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass
 from typing import Any, NamedTuple, final
 
 import numpy as np
 from numpy.typing import NDArray
 
-from ....games.data.preprocessing.schemas.allowed import Allowed
-from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
-from ....games.data.preprocessing.schemas.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
-from ....games.data.preprocessing.schemas.rules import find_rules
+from ....games.data.preprocessing.schemas.grid import EMPTY, PRESENT, UNKNOWN, Cells
 from ....games.messages.stratified import stratify_by
 from ..protocol import Array
-from .coding import Codes, Coding, fit_codings
+from .clusters import ClusteredRows, Clusters
+from .coding import Codes, Coding
+from .copula import Copula
 from .curves import Curve
+from .link import Link
 from .logistic import Logistic
 from .marginal import Marginal
-from .pairs import Coded, analyse_pairs
 from .tree import Tree
-
-_PARENTS = 8
-"""The largest number of columns that the tree of a column may split on."""
-
-_BINS = 0.7
-"""The factor that sets the number of bins of a numeric column.
-
-The number of bins is this factor times the square root of the number of rows, but at least 6 and at most 32.
-"""
-
-_NOVEL = 2.0
-"""The pseudo-count, in rows, for values that the model would never generate. It is used in log-densities."""
 
 _NEGLIGIBLE = 1e-12
 """A tiny probability that is given to values that the model would never generate.
 
 Without it, the missing cells of rows with such values could not be imputed.
 """
-
-
-@final
-@dataclass(frozen=True, eq=False)
-class Link:
-    """The conditional distribution of one column given the columns before it in the chain.
-
-    The distribution is over the column's integer codes, which stand for categories, bins and kinds of missing value.
-
-    Arguments:
-        column: the position of the column in the table.
-        tree: the decision tree that gives the conditional distribution. For the label column, the tree only provides
-            interaction features for `logistic`.
-        logistic: the conditional distribution of the label; None for other columns.
-        masks: the constraints from earlier columns, as pairs (earlier column, mask). The mask marks the allowed
-            combinations of codes, `[codes of the earlier column, codes of this column]`.
-        factors: a factor for each code, `[codes]`. The probabilities are multiplied by these factors so that the
-            marginal distribution of the column matches the data.
-        novelty: the probability of a value that the model would never generate. It is used to evaluate probabilities,
-            and not to generate rows.
-    """
-
-    column: int
-    tree: Tree
-    logistic: Logistic | None
-    masks: Sequence[tuple[int, NDArray[np.bool_]]]
-    factors: Array
-    novelty: float = 0.0
-
-    def probabilities(self, codes: Codes, leaves: Codes | None = None) -> tuple[Array, NDArray[np.bool_]]:
-        """Returns the distribution of this column's code in each row, given the earlier columns.
-
-        A code is the index of a category, a bin or a kind of missing value. The result is a pair of arrays. The first,
-        `[n, codes]`, has the probabilities. The second, `[n]`, is False for rows in which the constraints from earlier
-        columns (`masks`) exclude every code. The constraints are ignored for these rows.
-        """
-        leaves = self.tree.leaves(codes) if leaves is None else leaves
-        free = self.tree.table[leaves] if self.logistic is None else self.logistic.probabilities(codes, leaves)
-        p = free = free * self.factors
-        for column, mask in self.masks:
-            p = p * mask[codes[:, column]]
-        total = p @ np.ones(p.shape[1])
-        possible = total > 0
-        if not possible.all():
-            p = np.where(possible[:, None], p, free)
-            total = p.sum(axis=1)
-        return p / total[:, None], possible
 
 
 class Drawn(NamedTuple):
@@ -112,68 +51,15 @@ class Chain:
         links: the conditional distributions, in the order in which columns are drawn.
         orders: pairs of column indices (first, second). In each row, the value of the first column must not exceed the
             value of the second column.
+        clusters: the clusters, of which one is drawn before all columns, or None.
     """
 
     codings: Sequence[Coding]
     links: Sequence[Link]
     orders: Sequence[tuple[int, int]]
+    clusters: Clusters | None = None
 
-    @staticmethod
-    def fit(
-        fields: Sequence[Field],
-        cells: Cells,
-        imputed: Cells,
-        weights: Array,
-        *,
-        real: int,
-        label: int,
-        leaf: float,
-        rows: float,
-        declared: DeclaredRules,
-        rng: np.random.Generator,
-        effect_scale: float = 1.0,
-    ) -> "Chain":
-        """Fits the coding and the conditional distribution of every column, and returns the resulting chain.
-
-        Arguments:
-            fields: the columns.
-            cells: the training rows.
-            imputed: the same rows without `UNKNOWN` cells. Imputed cells serve as inputs, but never as targets.
-            weights: the weight of each row, `[n]`. The weights sum to the effective number of rows.
-            real: the number of private rows. The private rows come before the received rows.
-            label: the index of the label column, or −1 if there is no label. The label is sampled last, from a logistic
-                regression.
-            leaf: the minimum total weight of the rows in a leaf of a tree.
-            rows: the number of rows from which the number of bins is chosen.
-            declared: the declared rules. Combinations of two codes that they exclude get the probability 0.
-            rng: the random generator that breaks ties between splits.
-            effect_scale: the scale of the effects of numeric columns on the label; see `Logistic.fit`.
-        """
-        rules = find_rules(fields, cells, real)
-        bins = int(np.clip(_BINS * np.sqrt(rows), 6, 32))
-        codings, clipped = fit_codings(fields, cells, weights, rules, bins, real, declared=declared)
-        observed = np.asfortranarray(cells.states != UNKNOWN)
-        whole = Cells(np.where(observed, clipped.values, imputed.values), imputed.states)
-        data = Coded(codings, _encode(codings, whole), observed, weights, real)
-        strength, allowed = analyse_pairs(data, rules, label)
-        order = _drawing_order(codings, strength, label)
-        position = {column: k for k, column in enumerate(order)}
-        ruled = _declared_masks(declared, codings)
-
-        links = []
-        for j in order:
-            earlier = [i for i in strength[j] if position[i] < position[j]]
-            parents = sorted(earlier, key=lambda i: -strength[j][i])[:_PARENTS]
-            parents = [i for i in parents if strength[j][i] > 0]
-            tree = Tree.fit(data, j, parents, leaf, int(rng.integers(2**31)))
-            pairs = ((i, allowed.get((min(i, j), max(i, j)))) for i in earlier)
-            masks = [(i, mask if i < j else mask.T.copy()) for i, mask in pairs if mask is not None]
-            masks += [(i, mask) for (i, k), mask in ruled.items() if k == j and position[i] < position[j]]
-            logistic = Logistic.fit(data, j, tree, effect_scale) if j == label else None
-            links.append(_calibrated(Link(j, tree, logistic, masks, np.ones(len(codings[j]))), data))
-        return Chain(codings, links, [(rule.first, rule.second) for rule in rules if rule.kind == "precedes"])
-
-    def draw(self, given: Cells, rng: np.random.Generator, *, density: bool = False) -> Drawn:
+    def draw(self, given: Cells, rng: np.random.Generator, *, density: bool = False, copies: int = 1) -> Drawn:
         """Draws the `UNKNOWN` cells column by column, and weights each row by the likelihood of its other cells.
 
         Arguments:
@@ -182,25 +68,36 @@ class Chain:
                 values within each bin.
             density: whether to compute the weights as smoothed densities. If a row is drawn repeatedly, its mean weight
                 then estimates the density of its given cells.
+            copies: the number of times that each row is drawn. The copies of a row are adjacent in the result.
         """
+        if copies > 1:
+            given = given.select(np.repeat(np.arange(len(given.values)), copies))
         inputs, log_slopes = _through_curves(self, given, rng, density=density)
-        cells, log_weights, possible = self._draw(inputs, rng, density=density)
+        cells, log_weights, possible = self._draw(inputs, rng, density=density, copies=copies)
         if inputs is not given:
             present = given.states == PRESENT
             cells.values[present], cells.states[present] = given.values[present], PRESENT
         return Drawn(cells, log_weights + log_slopes * density, possible)
 
-    def _draw(self, given: Cells, rng: np.random.Generator, *, density: bool) -> Drawn:
+    def _draw(self, given: Cells, rng: np.random.Generator, *, density: bool, copies: int) -> Drawn:
         values, states = given.values.copy(order="F"), given.states.copy(order="F")
         n, fixed = len(values), given.states != UNKNOWN
-        codes = _encode(self.codings, given) if fixed.any() else np.zeros(values.shape, np.int64, order="F")
+        codes = encode(self.codings, given) if fixed.any() else np.zeros(values.shape, np.int64, order="F")
         log_weights, possible, rows = np.zeros(n), np.ones(n, bool), np.arange(n)
         ahead = {} if density else self._masks_ahead(fixed.any(axis=0))
+        clustered = None
+        if self.clusters is not None:
+            posterior = self._posterior(given.select(slice(None, None, copies))) if fixed.any() else None
+            clustered = ClusteredRows(self.clusters, posterior, n, rng, density=density)
+            log_weights += clustered.log_weights
         for link in self.links:
             j, coding = link.column, self.codings[link.column]
             offset = _offset(self.codings, coding, Cells(values, states))
             leaves = link.tree.leaves(codes)
-            p, allowed = link.probabilities(codes, leaves)
+            p, allowed = link.probabilities(codes, leaves, None if clustered is None else clustered.indices)
+            in_bin = None
+            if clustered is not None and j in clustered.columns:
+                p, in_bin = clustered.place(coding, p, values[:, j], states[:, j], codes)
             possible &= allowed
             here, drawn = fixed[:, j], ~fixed[:, j]
             if here.any():
@@ -232,7 +129,8 @@ class Chain:
                 )
                 filling[gaps] = _pick(others, rng)
             new = drawn | (states[:, j] >= EMPTY)
-            in_bin = (rng if coding.marginal is None else stratify_by(rng, filling)).random(n)
+            if in_bin is None:
+                in_bin = (rng if coding.marginal is None else stratify_by(rng, filling)).random(n)
             values[:, j] = np.where(new, coding.decode(filling, in_bin, offset), values[:, j])
             states[:, j] = kinds
             if coding.base >= 0:
@@ -252,14 +150,14 @@ class Chain:
         `prior_ratios`, `[classes]`, multiply the fitted probabilities, which changes the class prior.
         """
         cells, _ = _through_curves(self, cells, None)
-        link, codes = self.links[-1], _encode(self.codings, cells)
-        assert link.logistic is not None  # the model has checked that there is a label
-        used = (cells.states != UNKNOWN) & [coding.known for coding in self.codings]
-        for j, coding in enumerate(self.codings):
-            if coding.base >= 0:
-                used[:, j] &= cells.states[:, coding.base] != UNKNOWN
-        whole_path = used[:, np.unique(link.tree.columns)].all(axis=1)
-        p = link.logistic.probabilities(codes, link.tree.leaves(codes), np.c_[used, whole_path]) * link.factors
+        link, codes = self.links[-1], encode(self.codings, cells)
+        used = self._known(cells)
+        if link.logistic is None:
+            assert link.cluster_factors is not None  # the model has checked that there is a label
+            p = self._posterior(cells, with_last=False) @ link.cluster_factors
+        else:
+            whole_path = used[:, np.unique(link.tree.columns)].all(axis=1)
+            p = link.logistic.probabilities(codes, link.tree.leaves(codes), np.c_[used, whole_path]) * link.factors
         for column, mask in link.masks:
             p *= np.where(mask[codes[:, column]] | ~used[:, column, None], 1.0, link.novelty)
         p = p[:, : self.codings[link.column].values] + 1e-300
@@ -288,7 +186,24 @@ class Chain:
             Link(**{**one, "tree": Tree(**one["tree"]), "logistic": one["logistic"] and Logistic(**one["logistic"])})
             for one in state["links"]
         ]
-        return Chain(codings, links, [(first, second) for first, second in state["orders"]])
+        clusters = state.get("clusters")
+        if clusters is not None:
+            clusters = Clusters(clusters["shares"], Copula(**clusters["copula"]))
+        return Chain(codings, links, [(first, second) for first, second in state["orders"]], clusters)
+
+    def _known(self, cells: Cells) -> NDArray[np.bool_]:
+        """Returns a mask of the cells whose codes mean something to the model, `[n, columns]`."""
+        known = (cells.states != UNKNOWN) & [coding.known for coding in self.codings]
+        for j, coding in enumerate(self.codings):
+            if coding.base >= 0:
+                known[:, j] &= cells.states[:, coding.base] != UNKNOWN
+        return np.asarray(known)
+
+    def _posterior(self, cells: Cells, *, with_last: bool = True) -> Array:
+        """Returns the approximate probability of each cluster given the known cells, `[n, clusters]`."""
+        assert self.clusters is not None
+        links = self.links if with_last else self.links[:-1]
+        return self.clusters.posterior(self.codings, links, cells, encode(self.codings, cells), self._known(cells))
 
     def _masks_ahead(self, given: NDArray[np.bool_]) -> dict[int, list[tuple[int, NDArray[np.bool_]]]]:
         """Collects the constraints that observed columns place on the columns that are sampled before them.
@@ -302,21 +217,6 @@ class Chain:
             for column, mask in link.masks if given[link.column] and self.codings[link.column].base < 0 else ():
                 ahead.setdefault(column, []).append((link.column, mask.T))
         return ahead
-
-
-def _declared_masks(rules: DeclaredRules, codings: Sequence[Coding]) -> dict[tuple[int, int], NDArray[np.bool_]]:
-    """Returns the combinations of codes that the declared rules allow, by ordered pair of columns."""
-    if not rules:
-        return {}
-    spans = {}
-    for j in rules.places.values():
-        spans[j] = codings[j].spans(rules.bounds(j) if codings[j].base >= 0 else (0.0, 0.0))
-        if not codings[j].known:  # Its values are arbitrary, and must not constrain other columns.
-            spans[j].states[:] = UNKNOWN
-    masks = Allowed(rules, spans).pairs()
-    return {(i, j): mask & masks.get((j, i), mask.T).T for (i, j), mask in masks.items()} | {
-        (j, i): mask.T.copy() for (i, j), mask in masks.items() if (j, i) not in masks
-    }
 
 
 def _offset(codings: Sequence[Coding], coding: Coding, cells: Cells) -> Any:
@@ -353,7 +253,8 @@ def _through_curves(
     return cells, log_slopes
 
 
-def _encode(codings: Sequence[Coding], cells: Cells) -> Codes:
+def encode(codings: Sequence[Coding], cells: Cells) -> Codes:
+    """Returns the code of each cell, `[n, columns]`."""
     codes = np.empty(cells.values.shape, np.int64, order="F")
     for j, coding in enumerate(codings):
         codes[:, j] = coding.encode(cells.values[:, j], cells.states[:, j], _offset(codings, coding, cells))
@@ -364,56 +265,3 @@ def _pick(p: Array, rng: np.random.Generator) -> Codes:
     """Samples one code for each row of `p`, with probabilities that are proportional to the entries of that row."""
     ends = np.cumsum(p, axis=1)
     return np.asarray((ends > rng.random((len(p), 1)) * ends[:, -1:] * (1 - 1e-15)).argmax(axis=1))
-
-
-def _drawing_order(codings: Sequence[Coding], strength: Sequence[Mapping[int, float]], label: int) -> list[int]:
-    """Returns the order in which the columns are sampled.
-
-    Each column is placed after a column on which it depends strongly, as in Prim's algorithm for a maximum spanning
-    tree.
-
-    A column that is modelled as a difference from a base column comes after that base column. The label comes last.
-    """
-    order: dict[int, None] = {}
-
-    def place(column: int) -> None:
-        if codings[column].base >= 0:
-            place(codings[column].base)
-        if column not in order:
-            order[column] = None
-            for other, value in strength[column].items():
-                heapq.heappush(queue, (-value, other))
-
-    queue: list[tuple[float, int]] = []
-    for start in sorted(range(len(codings)), key=lambda j: -sum(strength[j].values())):
-        heapq.heappush(queue, (0.0, start))
-        while queue:
-            if (column := heapq.heappop(queue)[1]) != label:
-                place(column)
-    return [*order, *([label] if label >= 0 else [])]
-
-
-def _calibrated(link: Link, data: Coded) -> Link:
-    """Adjusts a column's conditional distribution, `link`, so that each code is as frequent as in the training rows.
-
-    Iterative proportional fitting finds a factor for each code, so that the expected weight of the code equals its
-    weight in the data. The result is a copy of `link` with these factors. The copy also has an estimate of `novelty`,
-    the probability of a value that the model would never generate.
-    """
-    j, coding = link.column, data.codings[link.column]
-    rows = np.flatnonzero(data.observed[:, j])
-    if not len(rows):
-        return replace(link, novelty=1.0)
-    weights, factors = data.weights[rows], link.factors
-    total = np.bincount(data.codes[rows, j], weights, len(coding))
-    if link.masks or link.logistic is not None or len(link.tree.table) > 1:
-        p = link.probabilities(data.codes if len(rows) == len(data.codes) else data.codes[rows])[0]
-        for _ in range(4):
-            expected = (weights / (p @ factors)) @ p * factors
-            factors = factors * np.clip(total / np.maximum(expected, 1e-300), 0.2, 5.0)
-    unseen = (
-        (np.bincount(data.codes[rows, j]) == 1).sum() / len(rows)
-        if coding.marginal is None
-        else coding.marginal.novelty
-    )
-    return replace(link, factors=factors, novelty=float(min(0.5, unseen + _NOVEL / (total.sum() + 2))))

@@ -21,6 +21,9 @@ _PARTICLES, _MOST_PARTICLES, _EFFECTIVE = 16, 2048, 8.0
 until the effective sample size reaches `_EFFECTIVE`.
 """
 
+_CLUSTER_PARTICLES = 3
+"""The number of likely clusters from which the density of a complete row is estimated."""
+
 _RAREST = 2e-5
 """The acceptance rate below which rejection sampling gives up, because the condition is too rare."""
 
@@ -65,7 +68,7 @@ def sample_given(chain: Chain, rules: DeclaredRules, condition: Cells, n: int, r
     size = max(2000, _CHUNK_CELLS // len(chain.codings))
     parts, found, tried, highest = [condition.select(slice(0))], 0, 0, -np.inf
     while found < n:
-        drawn = _checked(chain, rules, chain.draw(condition.select(np.zeros(size, int)), rng))
+        drawn = _checked(chain, rules, chain.draw(condition, rng, copies=size))
         weights = np.where(drawn.possible, drawn.log_weights, -np.inf)
         highest, tried = max(highest, weights.max()), tried + size
         if np.isfinite(highest):
@@ -117,7 +120,8 @@ def log_density(chain: Chain, cells: Cells) -> Array:
     """Returns the log-density of each row. Unknown cells are summed out by a Monte Carlo estimate with a fixed seed."""
     rng, result = np.random.default_rng(0), np.zeros(len(cells.values))
     partial = (cells.states == UNKNOWN).any(axis=1)
-    for selected, count in ((~partial, 1), (partial, 4 * _PARTICLES)):
+    per_complete_row = 1 if chain.clusters is None else _CLUSTER_PARTICLES
+    for selected, count in ((~partial, per_complete_row), (partial, 4 * _PARTICLES)):
         for rows in _chunks(np.flatnonzero(selected), count * len(chain.codings)):
             weights = _particles(chain, cells, rows, count, rng, density=True).log_weights.reshape(-1, count)
             result[rows] = logsumexp(weights, axis=1) - np.log(count)
@@ -144,4 +148,4 @@ def _chunks(rows: np.ndarray, cells_per_row: int) -> list[np.ndarray]:
 def _particles(
     chain: Chain, cells: Cells, rows: np.ndarray, count: int, rng: np.random.Generator, *, density: bool = False
 ) -> Drawn:
-    return chain.draw(cells.select(np.repeat(rows, count)), rng, density=density)
+    return chain.draw(cells.select(rows), rng, density=density, copies=count)

@@ -219,6 +219,12 @@ class Marginal:
         )
         return np.asarray(np.floor(x) if self.stepped else x)
 
+    def ranks(self, x: Array) -> tuple[Array, Array]:
+        """Returns the probability below each value, and the probability up to and including it."""
+        half = 0.0 if self.stepped else 5e-7 * np.maximum(1.0, np.abs(x))
+        end = x + 1.0 if self.stepped else x + half
+        return np.interp(x - half, self.edges, self.cdf), np.interp(end, self.edges, self.cdf)
+
     def density_in_bin(self, x: Array) -> Array:
         """Returns the density of each value, conditional on the bin that contains the value.
 

@@ -1,7 +1,8 @@
 """`TreeModel`, the default model for tables."""
 
 import copy
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Any, get_args
 
 import numpy as np
@@ -13,18 +14,15 @@ from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
 from ....games.data.preprocessing.schemas.grid import PRESENT, UNKNOWN, Cells, Grid
 from ....games.model_traits import ModelTags
 from ..accounting import PrivacyPlan, ReleaseAccountant
-from ..protocol import Array, Source, State, not_learned, require_at_least
+from ..protocol import Array, Source, State, limited_threads, not_learned, require_at_least
 from . import inference
 from .chain import Chain
 from .class_prior import Prior, prior_ratios
+from .clustering import MOSTLY
+from .fitting import fit_chain
 from .release import fewest_rows, private_rows
-
-_RECEIVED = 2.0
-"""The largest relative increase of the effective number of rows, which applies if all rows were received.
-
-Received rows come from models that are already pruned and smoothed. Regularising them as much again would weaken the
-dependence between columns with every round.
-"""
+from .resampling import Resampler
+from .training_rows import WeightedRows, counted_row, effective_row, joined
 
 
 class TreeModel:
@@ -34,7 +32,7 @@ class TreeModel:
     stay within the range of the training rows, and frequent values are reproduced exactly. If the model detects a rule
     in the training rows, such as that one date never precedes another, the generated rows follow it too. They always
     keep the rules that the table's schema declares. The label is drawn last, from a logistic regression. Trees are
-    pruned by likelihood, so the model grows with the number of rows. Each call of `learn` refits it from scratch.
+    pruned by likelihood, so the model grows with the number of rows. Each call of `learn` replaces the last fit.
     docs/table-model.md describes the method and its limits.
 
     Arguments:
@@ -49,6 +47,11 @@ class TreeModel:
             alike. Generated rows and densities do not depend on it.
         effect_scale: the expected size of the effects of numeric columns on the label's log-odds. Larger values
             regularise the logistic regression less.
+        clusters: whether small clusters with local Gaussians draw the numeric columns and the label, in tables that
+            are mostly numeric. They keep far more detail than binned trees, and reveal more about single rows.
+        resample: whether a player's messages mix rows of a model of its private rows with received rows, by their
+            weights. The model of all rows, which every public method uses, is then fitted only when it is needed.
+            Rows that lack variables are never passed on.
         privacy: a differential privacy budget. The private rows are then read once, through noisy marginals.
         plan: the privacy plan, which gives the public number of private rows. If None, the private rows are counted.
 
@@ -79,6 +82,8 @@ class TreeModel:
         leaf: int = 10,
         prior: Prior = "fitted",
         effect_scale: float = 1.0,
+        clusters: bool = False,
+        resample: bool = False,
         privacy: Privacy | None = None,
         plan: PrivacyPlan | None = None,
     ) -> None:
@@ -91,6 +96,8 @@ class TreeModel:
             raise ValueError(f"effect_scale is {effect_scale!r}, expected a positive number")
         self._effect_scale = effect_scale
         self._prior = prior
+        self._clustered = clusters
+        self._resamples = resample
         self._prior_ratios: Array | None = None
         self.space, self._grid, self._leaf, self._plan = space, Grid(space), leaf, plan
         self._rules = DeclaredRules(self._grid.fields)
@@ -99,51 +106,43 @@ class TreeModel:
         self.accountant = ReleaseAccountant(privacy) if privacy is not None and privacy.finite else None
         self.rows_needed = 0 if self.accountant is None else fewest_rows(len(self._grid.fields), self.accountant.budget)
         self._chain: Chain | None = None
+        self._pending: Callable[[], Chain] | None = None  # the postponed fit that replaces `_chain`
+        self._resampler: Resampler | None = None
+        self._private_fit: tuple[WeightedRows, Chain] | None = None
+        self._seed: int | None = None
         self._released: Cells | None = None  # rows drawn from noisy marginals, which replace the private ones
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Fits the model to the weighted rows. A source may lack variables, which are then imputed."""
         sources = [source for source in sources if len(source.batch) and source.weight > 0]
-        own, received = [s for s in sources if s.own], [s for s in sources if not s.own]
         if not sources:
             return
-        mine, shares = self._grid.cells([s.batch for s in own]), _row_weights(own)
-        unit = float(shares.mean()) if own else 0.0
-        if own and self.accountant is not None:
-            if self._released is None:
-                rows = len(shares) if self._plan is None else self._plan.rows
-                self._released = private_rows(self._grid.fields, mine, rows, self._label, self.accountant.budget)
-            self.accountant.looked, mine = True, self._released
-            # The last bits of the sum depend on how missing values divide the private rows into sources.
-            unit = float(f"{sum(s.weight for s in own):.12g}") / len(mine.values)
-            shares = np.full(len(mine.values), unit)
-        others = self._grid.cells([s.batch for s in received])
-        cells = Cells(*(np.asfortranarray(np.concatenate(pair)) for pair in zip(mine, others, strict=True)))
-        weights = np.r_[shares, _row_weights(received)]
-        kish, one_row = _effective_row(weights), _counted_row(weights, len(shares))
-        self._chain = Chain.fit(
-            self._grid.fields,
-            cells,
-            self._imputed(cells, rng),
-            weights / one_row,
-            real=len(shares),
-            label=self._label,
-            leaf=self._leaf * max(unit, kish) / one_row,
-            rows=weights.sum() / max(unit, kish),
-            declared=self._rules,
-            rng=rng,
-            effect_scale=self._effect_scale,
-        )
+        own, unit = self._private_rows([source for source in sources if source.own])
+        received = WeightedRows.of(self._grid, [source for source in sources if not source.own])
+        if self._resamples and own and own.know_all_columns(MOSTLY) and received.know_all_columns(1.0):
+            self._resample(own, received, unit, int(rng.integers(2**31)))
+        else:
+            previous = self._chain if self._resampler is None else self._resampler.private
+            self._chain = self._fit(own, received, unit, previous, rng)
+            self._resampler = None
+            self._pending = None
         if self._label >= 0:
+            classes = self._grid.fields[self._label].categories
             self._prior_ratios = prior_ratios(
-                self._prior, self._class_weights(mine, shares), self._class_weights(others, _row_weights(received))
+                self._prior, own.class_weights(self._label, classes), received.class_weights(self._label, classes)
             )
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
         """Draws n rows."""
-        return self._batch(
-            inference.sample(self._fitted, self._rules, n, rng), np.zeros(len(self._grid.fields), bool), rng
-        )
+        cells = inference.sample(self._fitted, self._rules, n, rng)
+        return self._batch(self._fitted, cells, np.zeros(len(self._grid.fields), bool), rng)
+
+    def _generate_message(self, n: int, rng: np.random.Generator) -> Batch:
+        """Draws the n rows of a message. With `resample`, these include received rows."""
+        if self._resampler is None:
+            return self.generate(n, rng)
+        cells = self._resampler.sample(self._rules, n, rng)
+        return self._batch(self._resampler.private, cells, np.zeros(len(self._grid.fields), bool), rng)
 
     def generate_given(self, condition: Batch, n: int, rng: np.random.Generator) -> Batch:
         """Draws n rows that agree with a condition, which is one row over some of the variables.
@@ -153,7 +152,7 @@ class TreeModel:
         """
         given = self._grid.cells([condition])
         drawn = inference.sample_given(self._fitted, self._rules, given, n, rng)
-        return self._batch(drawn, given.states[0] != UNKNOWN, rng)
+        return self._batch(self._fitted, drawn, given.states[0] != UNKNOWN, rng)
 
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
         """Returns complete rows. Missing variables are drawn conditional on the variables that the batch has.
@@ -166,7 +165,7 @@ class TreeModel:
         if not self._rules:
             return whole
         stated = [field.gap is not None and field.gap.name in batch.space for field in self._grid.fields]
-        rank = (given.states == UNKNOWN) * np.where(stated, -1, 1) * self._ranks()
+        rank = (given.states == UNKNOWN) * np.where(stated, -1, 1) * _ranks(self._fitted)
         whole = self._grid.batch(mended(self._rules, self._grid.cells([whole]), rank, rng))
         return self.space.batch({**whole.arrays, **batch.arrays})
 
@@ -198,7 +197,10 @@ class TreeModel:
         With a privacy budget, the state also has the synthetic rows that were sampled from the noisy marginals and that
         replace the private rows.
         """
-        state: dict[str, Any] = {"chain": None if self._chain is None else self._chain.state()}
+        state: dict[str, Any] = {"chain": None if self._chain is None else self._fitted.state()}
+        if self._resamples:
+            state["resampler"] = None if self._resampler is None else self._resampler.state()
+            state["seed"] = self._seed
         if self._prior_ratios is not None:
             state["prior_ratios"] = self._prior_ratios.copy()
         if self.accountant is None:
@@ -210,6 +212,10 @@ class TreeModel:
         """Restores the model from a result of `state()`."""
         state = copy.deepcopy(state)
         self._chain = None if state["chain"] is None else Chain.load(state["chain"])
+        self._pending = None
+        self._private_fit = None
+        self._resampler = None if state.get("resampler") is None else Resampler.load(state["resampler"])
+        self._seed = state.get("seed")
         self._prior_ratios = state.get("prior_ratios")
         if self.accountant is not None:
             self.accountant.load(state["privacy"])
@@ -218,33 +224,82 @@ class TreeModel:
 
     @property
     def _fitted(self) -> Chain:
+        """The model of all training rows."""
+        if (pending := self._pending) is not None:
+            with limited_threads(1):  # The result must not depend on which caller needs it first.
+                self._chain = pending()
+            self._pending = None
         if self._chain is None:
             raise not_learned("TreeModel")
         return self._chain
 
-    def _class_weights(self, cells: Cells, weights: Array) -> Array:
-        """Returns the total weight of the rows of each class, `[classes]`."""
-        labelled = cells.states[:, self._label] == PRESENT
-        classes = cells.values[labelled, self._label].astype(np.int64)
-        count = self._fitted.codings[self._label].values
-        return np.asarray(np.bincount(classes, weights[labelled], count), np.float64)
+    def _private_rows(self, own: Sequence[Source]) -> tuple[WeightedRows, float]:
+        """Returns the private rows, or their replacement under a privacy budget, and the mean weight of a row."""
+        rows = WeightedRows.of(self._grid, own)
+        if not own:
+            return rows, 0.0
+        if self.accountant is None:
+            return rows, float(rows.weights.mean())
+        if self._released is None:
+            count = len(rows) if self._plan is None else self._plan.rows
+            self._released = private_rows(self._grid.fields, rows.cells, count, self._label, self.accountant.budget)
+        self.accountant.looked = True
+        # The last bits of the sum depend on how missing values divide the private rows into sources.
+        unit = float(f"{sum(s.weight for s in own):.12g}") / len(self._released.values)
+        return WeightedRows(self._released, np.full(len(self._released.values), unit)), unit
 
-    def _ranks(self) -> NDArray[np.int64]:
-        """Returns the order, from 1, in which columns keep their values when a row is mended."""
-        chain = self._fitted
-        order = sorted((link.column for link in chain.links), key=lambda j: not chain.codings[j].known)
-        return np.asarray(np.argsort(order) + 1, np.int64)
+    def _resample(self, own: WeightedRows, received: WeightedRows, unit: float, seed: int) -> None:
+        """Fits the private rows unless they are unchanged, and postpones the fit of all rows until it is needed."""
+        if self._seed is None:  # A restored model repeats the fit of its private rows with this seed.
+            self._seed = seed
+        alone = WeightedRows(own.cells, (own.weights / unit).astype(np.float32).astype(np.float64))
+        if self._private_fit is None or not alone.equals(self._private_fit[0]):
+            nothing = WeightedRows.of(self._grid, [])
+            self._private_fit = alone, self._fit(alone, nothing, 1.0, None, self._seed)
+        private = self._private_fit[1]
+        self._resampler = Resampler(private, float(own.weights.sum()), received)
+        self._chain = private
+        self._pending = partial(self._fit, own, received, unit, private, seed) if received else None
 
-    def _batch(self, cells: Cells, given: NDArray[np.bool_], rng: np.random.Generator) -> Batch:
+    def _fit(
+        self,
+        own: WeightedRows,
+        received: WeightedRows,
+        unit: float,
+        previous: Chain | None,
+        seed: int | np.random.Generator,
+    ) -> Chain:
+        """Fits a chain. `unit` is the weight of a private row, and `previous` imputes unknown cells."""
+        rng = np.random.default_rng(seed) if isinstance(seed, int) else seed
+        cells = joined(own.cells, received.cells)
+        weights = np.r_[own.weights, received.weights]
+        real_row = max(unit, effective_row(weights))
+        one_row = counted_row(weights, len(own))
+        return fit_chain(
+            self._grid.fields,
+            cells,
+            self._imputed(cells, previous, rng),
+            weights / one_row,
+            real=len(own),
+            label=self._label,
+            leaf=self._leaf * real_row / one_row,
+            rows=weights.sum() / real_row,
+            declared=self._rules,
+            rng=rng,
+            effect_scale=self._effect_scale,
+            clustered=self._clustered,
+        )
+
+    def _batch(self, chain: Chain, cells: Cells, given: NDArray[np.bool_], rng: np.random.Generator) -> Batch:
         """Converts sampled cells to a batch that keeps the declared rules. The columns `given` do not change.
 
         If a column had no known cell in the training rows, its cells are marked `UNKNOWN`, so that receivers ignore
         them.
         """
-        columns = zip(self._fitted.codings, self._grid.fields, strict=True)
+        columns = zip(chain.codings, self._grid.fields, strict=True)
         cells.states[:, [not coding.known and field.gap is not None for coding, field in columns]] = UNKNOWN
         if self._rules:
-            cells = mended(self._rules, cells, self._ranks() * ~given, rng)
+            cells = mended(self._rules, cells, _ranks(chain) * ~given, rng)
             broken = self._rules.broken(cells)
             if (left := np.asarray(broken.any(axis=0))).any():
                 if left.all():
@@ -253,7 +308,7 @@ class TreeModel:
                 cells = cells.select(np.where(left, rng.choice(np.flatnonzero(~left), len(left)), np.arange(len(left))))
         return self._grid.batch(cells)
 
-    def _imputed(self, cells: Cells, rng: np.random.Generator) -> Cells:
+    def _imputed(self, cells: Cells, previous: Chain | None, rng: np.random.Generator) -> Cells:
         """Returns the training rows with their unknown cells imputed.
 
         The cells are sampled from the previously fitted model. If there is no such model, or it has never seen one of
@@ -261,8 +316,8 @@ class TreeModel:
         """
         unknown = cells.states == UNKNOWN
         columns = [int(j) for j in np.flatnonzero(unknown.any(axis=0) & ~unknown.all(axis=0)) if j != self._label]
-        if columns and self._chain is not None and all(self._chain.codings[j].known for j in columns):
-            return inference.complete(self._chain, self._rules, cells, rng, quick=True)
+        if columns and previous is not None and all(previous.codings[j].known for j in columns):
+            return inference.complete(previous, self._rules, cells, rng, quick=True)
         values, states = cells.values.copy(), np.where(unknown, PRESENT, cells.states)
         for j in columns:
             donors = rng.choice(np.flatnonzero(~unknown[:, j]), unknown[:, j].sum())
@@ -270,24 +325,7 @@ class TreeModel:
         return Cells(values, states)
 
 
-def _row_weights(sources: Sequence[Source]) -> Array:
-    return np.repeat([s.weight / len(s.batch) for s in sources], [len(s.batch) for s in sources]).astype(np.float64)
-
-
-def _effective_row(weights: Array) -> float:
-    """Returns the total weight divided by Kish's effective sample size."""
-    return float((weights**2).sum() / weights.sum())
-
-
-def _counted_row(weights: Array, real: int) -> float:
-    """Returns the weight that counts as one row in pruning, smoothing and significance tests.
-
-    The first `real` weights are those of private rows. The effective sample size is increased by `_RECEIVED`, but only
-    until a received row counts as one row. Beyond that, the sampling noise of a message would look significant, and the
-    trees would fit it and pass it on.
-    """
-    kish = _effective_row(weights)
-    if real == len(weights):
-        return kish
-    increased = kish / (1 + _RECEIVED * (1 - weights[:real].sum() / weights.sum()))
-    return float(min(kish, max(increased, _effective_row(weights[real:]))))
+def _ranks(chain: Chain) -> NDArray[np.int64]:
+    """Returns the order, from 1, in which columns keep their values when a row is mended."""
+    order = sorted((link.column for link in chain.links), key=lambda j: not chain.codings[j].known)
+    return np.asarray(np.argsort(order) + 1, np.int64)

@@ -1,0 +1,165 @@
+"""Finds the clusters of a table, and estimates how its columns depend on them."""
+
+from collections.abc import Mapping, Sequence
+from typing import final
+
+import numpy as np
+from scipy import sparse
+
+from ....games.data.preprocessing.schemas.rules import Rule
+from ..protocol import Array
+from .clusters import Clusters
+from .coding import Codes
+from .gaussians import fit_copula, latent_scores, one_hot
+from .link import Link
+from .pairs import Coded
+from .partition import partition
+
+MOSTLY = 0.6
+"""The share of the training weight that must have a label for clusters, or a number for a column of the copula."""
+
+_MOST_COLUMNS = 80
+"""The largest number of columns in the copula, whose cost is quadratic in it."""
+
+_PARTITIONS, _USUAL_CLUSTERS = 4, 200
+"""Up to this many partitions are mixed, until they have this many clusters together."""
+
+_CLUSTER_SIZE = 0.6
+"""The smallest cluster, relative to the smallest leaf of a tree."""
+
+_FEW_ROWS = 2000
+"""With fewer rows, pruned trees miss most of the small effects that categories have on numbers."""
+
+_FINEST = 400
+"""The inverse of the smallest share of the rows to which a class is divided."""
+
+_CLASS_PRIOR, _CLUSTER_PRIOR = 1.0, 3.0
+"""The pseudo-counts that shrink the factors of a class towards 1, and those of a cluster towards its class's."""
+
+
+def copula_roles(
+    data: Coded, order: Sequence[int], rules: Sequence[Rule], strength: Sequence[Mapping[int, float]], label: int
+) -> tuple[list[int], list[int], list[int]]:
+    """Divides the columns into those that are drawn before the copula, by it, and after it. Each keeps the `order`.
+
+    The copula takes the numeric columns that all rows know, unless a rule ties them to another column.
+    """
+    exact = {j for rule in rules if rule.kind == "determines" for j in rule[1:3]}
+    bands = {rule.second for rule in rules if rule.kind == "bands"}
+    inputs = []
+    numeric = []
+    for j in order:
+        coding = data.codings[j]
+        if j == label or j in bands - exact or coding.base >= 0 or not data.observed[:, j].all():
+            continue
+        if coding.marginal is None or j in exact:
+            inputs.append(j)
+        elif data.weights @ (data.codes[:, j] < coding.values) >= MOSTLY * data.weights.sum():
+            numeric.append(j)
+    strongest = sorted(numeric, key=lambda j: -strength[j].get(label, 0.0))[:_MOST_COLUMNS]
+    numeric = [j for j in numeric if j in strongest]
+    placed = {*inputs, *numeric}
+    return inputs, numeric, [j for j in order if j not in placed]
+
+
+def suits_clusters(data: Coded, numeric: Sequence[int], label: int, rows: float) -> bool:
+    """Returns whether to use clusters. Trees alone model a table better if most of its columns are categories.
+
+    Arguments:
+        numeric, label: the columns that the copula would take, and the label column or −1.
+        rows: the number of real rows that the training rows are worth.
+    """
+    if not numeric:
+        return False
+    if label < 0:
+        return 2 * len(numeric) >= len(data.codings) or rows < _FEW_ROWS
+    labelled = data.observed[:, label]
+    if data.weights @ labelled < MOSTLY * data.weights.sum():
+        return False
+    return 2 * len(numeric) >= len(data.codings) - 1
+
+
+@final
+class Clustering:
+    """Several partitions of the labelled training rows into small clusters of one class each.
+
+    Arguments:
+        data, values: the codes and the values of the training rows.
+        inputs, numeric: the inputs and the columns of the copula.
+        label: the label column, or −1.
+        leaf: the smallest weight of a tree's leaf.
+        rng: the random generator.
+    """
+
+    def __init__(
+        self,
+        data: Coded,
+        values: Array,
+        inputs: Sequence[int],
+        numeric: Sequence[int],
+        label: int,
+        leaf: float,
+        rng: np.random.Generator,
+    ) -> None:
+        self._classes = np.zeros(len(values), np.int64)
+        if label >= 0:
+            rows = data.observed[:, label]
+            real = int(rows[: data.real].sum())
+            data = Coded(data.codings, data.codes[rows], data.observed[rows], data.weights[rows], real)
+            values = values[rows]
+            self._classes = data.codes[:, label]
+        self._data = data
+        self._inputs = inputs
+        self._numeric = numeric
+        self._label = label
+        self._scores = latent_scores(data, values, numeric, self._classes, rng)
+        points = np.hstack([self._scores, one_hot(data, inputs)[0]])
+        leaf = max(_CLUSTER_SIZE * leaf, data.weights.sum() / _FINEST) * (1 - 1e-9)  # Sums of equal weights are inexact.
+        self._members: list[Codes] = []
+        for _ in range(_PARTITIONS):
+            if len(self._members) < _USUAL_CLUSTERS:
+                self._members += partition(points, self._classes, data.weights, leaf, rng)
+        members = np.concatenate(self._members)
+        starts = np.cumsum([0, *map(len, self._members)])
+        self._by_cluster = sparse.csr_array((data.weights[members], members, starts))
+        self._by_class = sparse.csr_array((data.weights, (self._classes, np.arange(len(values)))))
+        self._cluster_classes = self._classes[members[starts[:-1]]]
+
+    def determines(self, column: int) -> bool:
+        """Returns whether a column needs no tree, because the clusters give its whole distribution."""
+        if column in self._numeric:
+            return bool((self._data.codes[:, column] < self._data.codings[column].values).all())
+        return column == self._label
+
+    def factors(self, link: Link) -> Array | None:
+        """Returns the `cluster_factors` of a link: the shrunk ratios of observed to expected counts, `[K, codes]`."""
+        data, j = self._data, link.column
+        codes = np.arange(len(data.codings[j]))
+        if j == self._label:
+            return np.asarray(self._cluster_classes[:, None] == codes, np.float64)
+        if self.determines(j):
+            return None
+        p = link.probabilities(data.codes)[0] * data.observed[:, j, None]
+        seen = (data.codes[:, j, None] == codes) * data.observed[:, j, None].astype(np.float64)
+        if j in self._numeric:  # The copula chooses the bin, so all bins share a factor.
+            starts = np.r_[0, codes[data.codings[j].values :]]
+            p, seen = (np.add.reduceat(table, starts, axis=1) for table in (p, seen))
+            codes = np.searchsorted(starts, codes, "right") - 1
+        of_class = np.ones((self._by_class.shape[0], p.shape[1]))
+        counts = self._by_class @ seen
+        for _ in range(4):
+            expected = self._by_class @ _normalised(p * of_class[self._classes])
+            of_class = (counts + _CLASS_PRIOR) / (expected / of_class + _CLASS_PRIOR)
+        expected = self._by_cluster @ _normalised(p * of_class[self._classes])
+        of_cluster = (self._by_cluster @ seen + _CLUSTER_PRIOR) / (expected + _CLUSTER_PRIOR)
+        return np.asarray((of_class[self._cluster_classes] * of_cluster)[:, codes])
+
+    def clusters(self, rng: np.random.Generator) -> Clusters:
+        """Returns the shares and the Gaussians of the clusters."""
+        masses = self._by_cluster.sum(axis=1)
+        copula = fit_copula(self._data, self._scores, self._classes, self._inputs, self._numeric, self._members, rng)
+        return Clusters(masses / masses.sum(), copula)
+
+
+def _normalised(p: Array) -> Array:
+    return np.asarray(p / np.maximum(p.sum(axis=1, keepdims=True), 1e-300))

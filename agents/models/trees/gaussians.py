@@ -1,0 +1,175 @@
+"""Estimates the local Gaussians of a `Copula`."""
+
+from collections.abc import Sequence
+
+import numpy as np
+from scipy.special import ndtr, ndtri
+
+from ..protocol import Array
+from .coding import Codes
+from .copula import LEVELS, Copula
+from .marginal import Marginal
+from .pairs import Coded
+
+_COVARIANCE_PRIOR = 2.0
+"""The pseudo-count that shrinks a cluster's covariance towards the pooled one.
+
+Without it, generated rows would lie in the subspace of a few private rows, which gives these rows away.
+"""
+
+_SMALL_CLASS_PRIOR = 0.4
+"""This multiple of columns² / rows of the class is added to it, because a small class's covariance reveals its rows."""
+
+_MEAN_NOISE = 0.75
+"""The noise of the mean of a class that has no more rows than columns, in standard errors."""
+
+_EFFECT_PRIOR = 3.0
+"""The pseudo-count that shrinks the effect of a category towards 0."""
+
+_MOST_CATEGORIES = 300
+"""The largest number of categories that have an effect. The most frequent ones are chosen."""
+
+_SKEWED = 3.0
+"""The skewness from which a column is replaced by its normal scores. A less skewed one is blended with them."""
+
+_SWEEPS = 6
+"""The sweeps of Gibbs sampling that impute missing numbers."""
+
+_SMALLEST_VARIANCE = 1e-5
+
+_SIMULATED = 8000
+"""The number of latent vectors from which their quantiles are estimated."""
+
+
+def fit_copula(
+    data: Coded,
+    scores: Array,
+    classes: Codes,
+    inputs: Sequence[int],
+    columns: Sequence[int],
+    members: Sequence[Codes],
+    rng: np.random.Generator,
+) -> Copula:
+    """Fits a Gaussian to the `scores` of the `members` of each cluster, with common effects of the `inputs`."""
+    rows = np.concatenate(members)
+    sizes = np.array([len(one) for one in members])
+    starts = np.cumsum(sizes) - sizes
+    clusters = np.repeat(np.arange(len(members)), sizes)
+    weights = data.weights[rows, None]
+    masses = np.add.reduceat(weights, starts)
+    partitions = len(rows) / len(scores)
+
+    def means_of(values: Array) -> Array:
+        return np.asarray(np.add.reduceat(weights * values[rows], starts) / masses)
+
+    def deviations_of(values: Array) -> Array:
+        return np.asarray(np.sqrt(weights) * (values[rows] - means_of(values)[clusters]))
+
+    indicators, lookups = one_hot(data, inputs)
+    design = deviations_of(indicators)
+    ridge = _EFFECT_PRIOR * partitions * np.eye(design.shape[1])
+    effects = np.linalg.solve(design.T @ design + ridge, design.T @ deviations_of(scores))
+    shifts = indicators @ effects
+    means = means_of(scores - shifts)
+    scatters = np.stack([part.T @ part for part in np.split(deviations_of(scores - shifts), starts[1:])])
+    freedom = (masses.sum() - (np.add.reduceat(weights**2, starts) / masses).sum()) / partitions
+    pooled = _pooled_covariance(scatters.sum(axis=0) / partitions, freedom)
+    class_of = classes[rows[starts]]
+    class_masses = np.bincount(classes, data.weights)[class_of]
+    priors = (_COVARIANCE_PRIOR + _SMALL_CLASS_PRIOR * len(columns) ** 2 / class_masses)[:, None, None]
+    covariances = (scatters + priors * pooled) / (masses[:, :, None] + priors)
+    means += _class_noise(scores, classes, data.weights, rng)[class_of]
+    covariances += _SMALLEST_VARIANCE * np.eye(len(columns))
+
+    drawn = np.searchsorted(weights.cumsum(), (np.arange(_SIMULATED) + 0.5) / _SIMULATED * weights.sum())
+    noise = rng.standard_normal(_SIMULATED)
+    quantiles = np.empty((len(columns), len(LEVELS)))
+    for position, j in enumerate(columns):
+        deviations = np.sqrt(covariances[clusters[drawn], position, position])
+        z = means[clusters[drawn], position] + shifts[rows[drawn], position] + deviations * noise
+        z = np.sort(z[data.codes[rows[drawn], j] < data.codings[j].values])
+        quantiles[position] = np.interp(ndtr(LEVELS), np.linspace(0, 1, len(z)), z)
+    roots = np.linalg.cholesky(covariances).astype(np.float32)
+    return Copula(list(columns), means, roots, list(inputs), [lookup @ effects for lookup in lookups], quantiles)
+
+
+def latent_scores(
+    data: Coded, values: Array, columns: Sequence[int], classes: Codes, rng: np.random.Generator
+) -> Array:
+    """Returns the numeric columns on a standard scale without long tails, `[n, d]`. Missing numbers are imputed."""
+    scores = np.full((len(values), len(columns)), np.nan)
+    for position, j in enumerate(columns):
+        coding = data.codings[j]
+        assert coding.marginal is not None
+        rows = data.codes[:, j] < coding.values
+        scores[rows, position] = _scores(values[rows, j], coding.marginal)
+    return _imputed(scores, classes, rng) if np.isnan(scores).any() else scores
+
+
+def one_hot(data: Coded, columns: Sequence[int]) -> tuple[Array, list[Array]]:
+    """Returns centred indicators of frequent categories for each row, and for each code of each column."""
+    shares = [np.bincount(data.codes[:, j], data.weights, len(data.codings[j])) / data.weights.sum() for j in columns]
+    every = np.concatenate([[], *shares])
+    chosen = np.argsort(-every * (1 - every), kind="stable")[: min(_MOST_CATEGORIES, np.count_nonzero(every))]
+    indicators = np.zeros((len(data.codes), len(chosen)))
+    lookups = []
+    start = 0
+    for j, of_column in zip(columns, shares, strict=True):
+        hot = (start + np.arange(len(of_column)))[:, None] == chosen
+        lookups.append(hot - of_column @ hot)
+        used = hot.any(axis=0)
+        indicators[:, used] = lookups[-1][:, used][data.codes[:, j]]
+        start += len(of_column)
+    return indicators, lookups
+
+
+def _class_noise(scores: Array, classes: Codes, weights: Array, rng: np.random.Generator) -> Array:
+    """Returns a random shift of each class, `[classes, d]`, because the exact mean of few rows identifies them."""
+    masses = np.bincount(classes, weights).clip(1)
+    means = np.zeros((len(masses), scores.shape[1]))
+    np.add.at(means, classes, scores * (weights / masses[classes])[:, None])
+    residuals = (scores - means[classes]) * np.sqrt(weights / weights.sum())[:, None]
+    variances = np.minimum(1.0, scores.shape[1] / masses) / masses
+    draws = rng.standard_normal((len(masses), len(scores))) @ residuals
+    return np.asarray(_MEAN_NOISE * np.sqrt(variances)[:, None] * draws)
+
+
+def _pooled_covariance(scatter: Array, freedom: float) -> Array:
+    """Returns the covariance within clusters. With few degrees of freedom per column, it is nearly diagonal."""
+    identity = np.eye(len(scatter))
+    covariance = (scatter + identity / (freedom + 1)) / (freedom + 1)
+    shrinkage = len(scatter) / (len(scatter) + 2 * freedom + 1)
+    return np.asarray(covariance * (1 - shrinkage + shrinkage * identity))
+
+
+def _scores(x: Array, marginal: Marginal) -> Array:
+    """The values themselves keep linear relations, but their normal scores suit a Gaussian if they have a long tail."""
+    low, high = marginal.ranks(x)
+    normal = _standardised(ndtri(np.clip((low + high) / 2, 0.5 / len(x), 1 - 0.5 / len(x))))
+    plain = _standardised(x)
+    blend = min(1.0, abs(np.mean(plain * plain * plain)) / _SKEWED)
+    return _standardised(blend * normal + (1 - blend) * plain)
+
+
+def _standardised(x: Array) -> Array:
+    if x.min() == x.max():
+        return np.zeros(len(x))
+    x = (x - x.min()) / np.ptp(x)  # Squares of the values themselves could overflow.
+    return np.asarray((x - x.mean()) / x.std())
+
+
+def _imputed(scores: Array, classes: Codes, rng: np.random.Generator) -> Array:
+    """Draws the missing scores from a Gaussian with a mean for each class, by stochastic expectation maximisation."""
+    missing = np.isnan(scores)
+    scores = np.where(missing, rng.standard_normal(scores.shape), scores)
+    counts = np.bincount(classes).clip(1)
+    for _ in range(_SWEEPS):
+        means = np.stack([np.bincount(classes, column) / counts for column in scores.T], axis=1)[classes]
+        residuals = scores - means
+        precision = np.linalg.inv(_pooled_covariance(residuals.T @ residuals, len(scores)))
+        for j in np.flatnonzero(missing.any(axis=0)):
+            rows = missing[:, j]
+            noise = rng.standard_normal(rows.sum()) / np.sqrt(precision[j, j])
+            residuals[rows, j] += noise - residuals[rows] @ precision[j] / precision[j, j]
+        scores = means + residuals
+    return scores

@@ -1,0 +1,73 @@
+"""The weighted private and received rows to which the table model is fitted."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import final
+
+import numpy as np
+
+from ....games.data.preprocessing.schemas.grid import PRESENT, UNKNOWN, Cells, Grid
+from ..protocol import Array, Source
+
+_RECEIVED = 2.0
+"""The largest relative increase of the effective number of rows, which applies if all rows were received.
+
+Received rows come from models that are already pruned and smoothed. Regularising them as much again would weaken the
+dependence between columns with every round.
+"""
+
+
+@final
+@dataclass(frozen=True, eq=False)
+class WeightedRows:
+    """The `cells` of some rows, and the `weights` of these rows, `[n]`."""
+
+    cells: Cells
+    weights: Array
+
+    @staticmethod
+    def of(grid: Grid, sources: Sequence[Source]) -> "WeightedRows":
+        """Joins sources, and divides the weight of each among its rows."""
+        weights = np.repeat([s.weight / len(s.batch) for s in sources], [len(s.batch) for s in sources])
+        return WeightedRows(grid.cells([s.batch for s in sources]), weights.astype(np.float64))
+
+    def __len__(self) -> int:
+        return len(self.weights)
+
+    def equals(self, other: "WeightedRows") -> bool:
+        """Returns whether both have the same cells and weights."""
+        return all(map(np.array_equal, (*self.cells, self.weights), (*other.cells, other.weights)))
+
+    def know_all_columns(self, share: float) -> bool:
+        """Returns whether each column is known in at least this share of the rows."""
+        return bool(((self.cells.states != UNKNOWN).sum(axis=0) >= share * len(self)).all())
+
+    def class_weights(self, label: int, classes: int) -> Array:
+        """Returns the total weight of the rows of each class, `[classes]`."""
+        labelled = self.cells.states[:, label] == PRESENT
+        labels = self.cells.values[labelled, label].astype(np.int64)
+        return np.asarray(np.bincount(labels, self.weights[labelled], classes), np.float64)
+
+
+def joined(first: Cells, second: Cells) -> Cells:
+    """Returns the rows of both, in this order."""
+    return Cells(*(np.asfortranarray(np.concatenate(pair)) for pair in zip(first, second, strict=True)))
+
+
+def effective_row(weights: Array) -> float:
+    """Returns the total weight divided by Kish's effective sample size."""
+    return float((weights**2).sum() / weights.sum())
+
+
+def counted_row(weights: Array, real: int) -> float:
+    """Returns the weight that counts as one row in pruning, smoothing and significance tests.
+
+    The first `real` weights are those of private rows. The effective sample size is increased by `_RECEIVED`, but only
+    until a received row counts as one row. Beyond that, the sampling noise of a message would look significant, and the
+    trees would fit it and pass it on.
+    """
+    kish = effective_row(weights)
+    if real == len(weights):
+        return kish
+    increased = kish / (1 + _RECEIVED * (1 - weights[:real].sum() / weights.sum()))
+    return float(min(kish, max(increased, effective_row(weights[real:]))))

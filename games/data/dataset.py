@@ -56,7 +56,7 @@ class Dataset:
         target: the name of the scalar numeric variable that is predicted in place of a class; None if there is none.
 
     Raises:
-        DatasetOptionError: `label` is not a scalar categorical variable of the batch.
+        DatasetOptionError: `label` is not a scalar categorical variable of the batch, or `target` no numeric one.
     """
 
     name: str
@@ -81,9 +81,16 @@ class Dataset:
         vars(self).update(state)
 
     def __post_init__(self) -> None:
+        space = self.batch.space
+        if self.target is not None:
+            numeric = [v.name for v in space if v.kind in ("real", "count") and not v.shape]
+            if self.label is not None or self.target not in numeric:
+                raise DatasetOptionError(
+                    f"{self.target!r} cannot be the target of data set {self.name!r}, expected a scalar real or count "
+                    f"variable among {', '.join(space.names)}, and no label"
+                )
         if self.label is None:
             return
-        space = self.batch.space
         if self.label not in space or space[self.label].kind != "categorical" or space[self.label].shape:
             raise DatasetOptionError(
                 f"{self.label!r} cannot label data set {self.name!r}, expected a scalar categorical variable"
@@ -117,13 +124,20 @@ class Dataset:
     @property
     def classed(self) -> NDArray[np.bool_]:
         """A mask of the rows whose class is known, `[n]`."""
-        if self.label is None or self.gaps is None:
-            return np.full(len(self), self.label is not None)
-        return ~self.gaps[:, self.batch.space.names.index(self.label)]
+        return self.labelled & (self.label is not None)
+
+    @property
+    def labelled(self) -> NDArray[np.bool_]:
+        """A mask of the rows whose class or numeric target is known, `[n]`."""
+        if self.predicted is None or self.gaps is None:
+            return np.full(len(self), self.predicted is not None)
+        return ~self.gaps[:, self.batch.space.names.index(self.predicted)]
 
     @property
     def strata(self) -> NDArray[np.int32] | None:
-        """The class of each row for stratified splits. It equals `labels`, but is -1 where the class is missing."""
+        """The class of each row for stratified splits, or the quintile of its target. It is -1 if that is missing."""
+        if self.target is not None:
+            return _quintiles(self.batch[self.target], self.labelled)
         return self.labels if self.labels is None or self.gaps is None else np.where(self.classed, self.labels, -1)
 
     @property
@@ -194,6 +208,8 @@ class Dataset:
 
     def __repr__(self) -> str:
         label = "" if self.label is None else f", label {self.label}"
+        if self.target is not None:
+            label = f", target {self.target}"
         return f"<Dataset {self.name}: {len(self):,} rows over {describe_variables(self.batch.space)}{label}>"
 
     def _repr_html_(self) -> str:
@@ -232,6 +248,7 @@ def dataset_of(
     name: str = "table",
     schema: Mapping[str, Any] | None = None,
     model_gaps: bool = False,
+    numeric_label: bool = False,
     rules: DataRules = ALL_DATA_RULES,
 ) -> Dataset:
     """Converts a pandas frame, or any input of `pandas.DataFrame`, to a data set with one variable per column.
@@ -257,7 +274,8 @@ def dataset_of(
 
     Arguments:
         frame: the rows, which may also be a Hugging Face `datasets.Dataset`. Its class −1 is a missing value.
-        label: the column that contains each row's class. It is always categorical.
+        label: the column to predict. It holds classes, unless `kinds` or `schema` declares it `real` or `count`. It is
+            then `Dataset.target`.
         player: the column that names the owner of each row. It becomes `Dataset.owners` instead of a variable.
         kinds: a mapping from column names to `binary`, `categorical`, `count`, `real` or `log`, to override the rules
             above. `log` models non-negative, right-skewed numbers, such as incomes, as continuous values after a log
@@ -274,6 +292,7 @@ def dataset_of(
         model_gaps: whether to add what a model needs to reproduce missing values and decimal places. Each column with
             missing values then gets a second variable that indicates them, and each numeric variable records its
             resolution. `agents.TreeModel` uses both, and experiments set this option for that model.
+        numeric_label: whether a label without a declared kind is `real`. Experiments set this option for amounts.
         rules: the set of reading rules that apply. A stored run uses those under which it began, so that it keeps
             its variables.
 
@@ -290,7 +309,15 @@ def dataset_of(
     table = _as_table(frame, name, rules)
     require_option("decimal", decimal, decimal in (None, ".", ","), "'.' or ','")
     selection = select_columns(
-        table, label=label, player=player, kinds=kinds or {}, columns=columns, drop=drop, schema=schema
+        table,
+        label=label,
+        player=player,
+        kinds=kinds or {},
+        columns=columns,
+        drop=drop,
+        schema=schema,
+        numeric_label=numeric_label,
+        rules=rules,
     )
     conversion = Conversion(table, selection, rules)
     conversion.read_columns(decimal, day_first)
@@ -302,7 +329,17 @@ def dataset_of(
     owners = conversion.owners
     described = tuple(conversion.columns.values())
     coding = Coding(decimal=conversion.conventions.decimal)
-    dataset = Dataset(table.name, batch, selection.label, gaps, owners, conversion.notes, described, coding=coding)
+    dataset = Dataset(
+        table.name,
+        batch,
+        selection.label,
+        gaps,
+        owners,
+        conversion.notes,
+        described,
+        coding=coding,
+        target=selection.target,
+    )
     if owners is None or not model_gaps:
         return dataset
     return with_lacking_columns(dataset, [np.flatnonzero(owners == owner) for owner in np.unique(owners)])
@@ -363,6 +400,14 @@ def has_items(source: Any) -> bool:
     kind = type(source)
     indexed = hasattr(kind, "__getitem__") and hasattr(kind, "__len__") and not hasattr(kind, "__iter__")
     return indexed or any(base.__module__ == "torch.utils.data.dataset" for base in kind.__mro__)
+
+
+def _quintiles(values: NDArray[Any], known: NDArray[np.bool_]) -> NDArray[np.int32]:
+    """Numbers the fifths of the known values from 0. Equal values stay together, so there may be fewer than five."""
+    ranks = np.searchsorted(np.sort(values[known]), values[known])
+    strata = np.full(len(values), -1, np.int32)
+    strata[known] = np.unique(5 * ranks // max(len(ranks), 1), return_inverse=True)[1]
+    return strata
 
 
 def _as_table(frame: Any, name: str, rules: DataRules) -> Table:

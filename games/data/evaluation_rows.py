@@ -88,9 +88,9 @@ def _log_imputation(tests: Sequence[Dataset | None], spec: DataSpec, method: str
 
 def _scorable(tests: Dataset) -> Dataset:
     """Returns the test rows that have a label, or all rows if the game has no label."""
-    if tests.label is None or tests.classed.all():
+    if tests.predicted is None or tests.labelled.all():
         return tests
-    return tests.select(np.flatnonzero(tests.classed))
+    return tests.select(np.flatnonzero(tests.labelled))
 
 
 def _or_none(tests: Dataset) -> Dataset | None:

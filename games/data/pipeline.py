@@ -16,6 +16,7 @@ from .preprocessing.preprocessor import Preprocessor
 from .readers.parsed_files import parsed, parsing_once
 from .readers.separation import with_separation
 from .readers.sources import read
+from .readers.task import with_task
 from .spec import DataSpec
 
 
@@ -73,7 +74,7 @@ def preprocess(spec: DataSpec, numbers: Sequence[int]) -> tuple[DataSpec, list[P
     """Reads the sources with these numbers, and returns the completed specification, their preprocessors and rows."""
     sources = [spec.sources[number] for number in numbers]
     with parsing_once():
-        spec = with_separation(spec, sources)
+        spec = with_task(with_separation(spec, sources), sources)
         raw = [read(source, spec) for source in sources]
         preprocessors, datasets = fit_transform(raw, spec)
     return spec, preprocessors, datasets

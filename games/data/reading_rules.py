@@ -44,6 +44,8 @@ class DataRule(StrEnum):
     """A time may be followed by its time zone."""
     CONSTANT_COLUMNS = auto()
     """A column with only one number has exactly this number in generated rows."""
+    NUMERIC_TARGETS = auto()
+    """A label of a numeric kind is a target for regression. Experiments also infer this kind from its values."""
 
     # Arrays and folders
     ARRAY_PARTS = auto()

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
-from typing import Any, Literal
+from typing import Any, Literal, TypeAlias
 
 from .reading_rules import ALL_DATA_RULES, DataRules
 
@@ -14,6 +14,8 @@ FOLDER = "folder"
 
 ALL_FEATURES = "*"
 """The group of the rows that are equal in all variables but the label."""
+
+Task: TypeAlias = Literal["classification", "regression"]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -83,6 +85,7 @@ class Preprocessing:
         matches_classes, matches_kinds, matches_scales: whether sources get the same numbers for their classes, the
             same kinds for their arrays, and the same scale for their pixels.
         known_test_columns: whether a test table gets the kinds and categories of its players' table.
+        task: whether the label holds classes or a numeric target; None until `with_task` has decided.
     """
 
     rules: DataRules = ALL_DATA_RULES
@@ -106,6 +109,7 @@ class Preprocessing:
     matches_kinds: bool = True
     matches_scales: bool = True
     known_test_columns: bool = True
+    task: Task | None = None
 
     @property
     def compares_sources(self) -> bool:

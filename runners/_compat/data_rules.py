@@ -11,6 +11,7 @@ _PREPROCESSING_WITHOUT: dict[DataRule, dict[str, Any]] = {
     DataRule.INTEGER_ARRAYS: {"integers": "kept"},
     DataRule.IMPUTED_CELLS: {"imputation": "none"},
     DataRule.LABEL_VALUES: {"label_values": False},
+    DataRule.NUMERIC_TARGETS: {"task": "classification"},
     DataRule.MATCHED_KINDS: {"matches_kinds": False},
     DataRule.MATCHED_CLASSES: {"matches_classes": False},
     DataRule.MATCHED_SCALES: {"matches_scales": False},

@@ -26,6 +26,8 @@ def split_dataset(
 ) -> list[Shard]:
     """Splits a data set among the players, and each player's part into training rows and held-out rows.
 
+    The quintiles of a numeric target take the place of classes.
+
     Arguments:
         players: the number of players.
         rng: the random generator. It is used first for the split, and then to choose each player's held-out rows in
@@ -60,15 +62,16 @@ def split_dataset(
         options["assignment"] = [_classes_named(dataset, owned) for owned in options["assignment"]]
     if dataset.owners is not None:
         raise SplitError(f"data set {dataset.name!r} already names each row's owner; omit `player` to split the rows")
+    strata = dataset.strata
     if "classes" in keywords:
         options.setdefault("classes", dataset.classes)
     if "labels" not in parameters:
         parts = split(len(dataset), players, rng, **options)
-    elif dataset.labels is None:
+    elif strata is None:
         raise SplitError(f"split {kind!r} needs labels, and data set {dataset.name!r} has none")
     else:
-        classed = np.flatnonzero(dataset.classed)  # rows without a class go to no player
-        parts = [classed[rows] for rows in split(dataset.labels[classed], players, rng, **options)]
+        labelled = np.flatnonzero(dataset.labelled)  # rows without a label go to no player
+        parts = [labelled[rows] for rows in split(strata[labelled], players, rng, **options)]
     return [
         random_shard(dataset, rows, holdout_fraction, holdout_gaps, rng, player) for player, rows in enumerate(parts)
     ]
@@ -90,8 +93,8 @@ def unowned_notes(dataset: Dataset, shards: Sequence[Shard]) -> list[str]:
         words, labels, classed = _class_names(dataset), dataset.labels, dataset.classed
         if lost := [words[c] if words else c for c in np.setdiff1d(labels[classed], labels[classed & owned]).tolist()]:
             note += f"; no player owns the class{'es' * (len(lost) > 1)} {name_some(lost)}"
-        if unlabelled := int((~classed & ~owned).sum()):
-            note += f"; {unlabelled:,} of the omitted rows have no {dataset.label}"
+    if dataset.predicted is not None and (unlabelled := int((~dataset.labelled & ~owned).sum())):
+        note += f"; {unlabelled:,} of the omitted rows have no {dataset.predicted}"
     return [note]
 
 

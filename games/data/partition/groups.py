@@ -38,7 +38,7 @@ class Groups:
         self._group_of = np.array([numbers.setdefault(name, len(numbers)) for name in names], np.int64)
 
         order = rng.permutation(len(dataset))
-        order = order[np.argsort(~dataset.classed[order], kind="stable")]  # Splits by class omit unlabelled rows.
+        order = order[np.argsort(~dataset.labelled[order], kind="stable")]  # Splits by class omit unlabelled rows.
         self._chosen = order[np.unique(self._group_of[order], return_index=True)[1]]
         self.representatives = dataset.select(self._chosen)
 

@@ -175,7 +175,7 @@ class _Splitter:
         stays_stratified = kind == "indices" and not self._spec.preprocessing.blind  # Stored runs depend on this.
         if kind in BLIND_SPLITS and not stays_stratified:
             dataset = self._unstratified(dataset)
-        if len(names) == 1 and dataset.label is not None and not dataset.classed.any():
+        if len(names) == 1 and dataset.predicted is not None and not dataset.labelled.any():
             kind = "iid"  # A split by class would leave the player without rows.
             options = {}
         with naming_options("data.split.options"):
@@ -202,7 +202,7 @@ class _Splitter:
 
     def _unstratified(self, dataset: Dataset) -> Dataset:
         """Returns the data set without its label if its splits must not be stratified."""
-        return dataset if self._how.stratified else replace(dataset, label=None)
+        return dataset if self._how.stratified else replace(dataset, label=None, target=None)
 
 
 @contextmanager
@@ -221,11 +221,11 @@ def _held_out(shards: Sequence[Shard]) -> Rows:
 
 def _lacks_labels(dataset: Dataset, spec: DataSpec) -> bool:
     """Returns whether the game has a label that a data set lacks. If the split is blind, only its layout counts."""
-    if dataset.label is None:
+    if dataset.predicted is None:
         return False
     if spec.preprocessing.blind:
-        return dataset.origin(dataset.label).absent
-    return not dataset.classed.any()
+        return dataset.origin(dataset.predicted).absent
+    return not dataset.labelled.any()
 
 
 def _with_public_classes(dataset: Dataset) -> Dataset:

@@ -75,7 +75,7 @@ def _observed_space(part: Part, space: Space) -> Space:
         _require_modelled(player.observed_key, player.observed, player.name, space)
         visible = player.observed
     if part.lacks_labels:
-        visible = [name for name in visible if name != part.dataset.label]
+        visible = [name for name in visible if name != part.dataset.predicted]
     observed = tuple(v for v in space if v.name in available and (v.gap_of or v.name) in visible)
     if not observed:
         raise DataSpecError(
@@ -89,7 +89,7 @@ def _training_rows(part: Part, space: Space, rng: np.random.Generator) -> Privat
     """Returns a player's training rows, grouped by their variables."""
     rows = space.batch({name: part.shard.train[name] for name in space.names})
     gaps = _gaps_over(space, part, part.shard.gaps)
-    grouped_by_gaps = gaps is not None and (gaps.any() or part.dataset.classed.any())
+    grouped_by_gaps = gaps is not None and (gaps.any() or part.dataset.labelled.any())
     if not part.player.missing and not grouped_by_gaps:
         return rows
     groups = _with_missing(rows, part.player, rng, gaps)

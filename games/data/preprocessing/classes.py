@@ -140,7 +140,7 @@ def integer_codes(labels: NDArray[Any], missing: NDArray[np.bool_]) -> tuple[NDA
 
 def without_label(dataset: Dataset) -> Dataset:
     """Returns a data set without the variable that is its label."""
-    if (label := dataset.label) is None:
+    if (label := dataset.predicted) is None:
         return dataset
     parts = [part for part in values_of(dataset) if label not in (part.variable.name, part.variable.gap_of)]
     if not parts:
@@ -149,7 +149,9 @@ def without_label(dataset: Dataset) -> Dataset:
     notes = tuple(note for note in dataset.notes if not note.startswith(f"{label}: "))
     columns = tuple(column for column in dataset.columns if column.variable != label)
     coding = replace(dataset.coding, classes={})
-    return replace(dataset, batch=batch, label=None, gaps=gaps, notes=notes, columns=columns, coding=coding)
+    return replace(
+        dataset, batch=batch, label=None, target=None, gaps=gaps, notes=notes, columns=columns, coding=coding
+    )
 
 
 def without_class(dataset: Dataset, name: str) -> Dataset:
@@ -213,6 +215,7 @@ def renamed(dataset: Dataset, old: str, new: str) -> Dataset:
         dataset,
         batch=batch_with_pixels(Space(tuple(variables)), arrays),
         label=dataset.label and name_of(dataset.label),
+        target=dataset.target and name_of(dataset.target),
         notes=tuple(map(noted, dataset.notes)),
         columns=tuple(
             replace(c, name=new, variable=new, note=noted(c.note)) if c.variable == old else c for c in dataset.columns

@@ -107,13 +107,13 @@ def _with_common_names(dataset: Dataset, source: Source, spec: DataSpec) -> Data
     if source.unlabelled is not None:
         dataset = without_placeholder(dataset, source.unlabelled, spec)
     if source.variable is not None and source.variable not in dataset.batch.space:
-        others = [name for name in dataset.batch.space.names if name != dataset.label]
+        others = [name for name in dataset.batch.space.names if name != dataset.predicted]
         if len(others) != 1:
             raise DataSpecError(
                 f"`variable` is {source.variable!r}, but {dataset.name} has the variables {', '.join(others)}, "
                 "expected one beside the label; leave it out"
             )
         dataset = renamed(dataset, others[0], source.variable)
-    if dataset.label is not None:
-        dataset = renamed(dataset, dataset.label, spec.label)
+    if dataset.predicted is not None:
+        dataset = renamed(dataset, dataset.predicted, spec.label)
     return dataset

@@ -28,7 +28,7 @@ _NEAR = 2
 
 def features_of(dataset: Dataset) -> list[Variable]:
     """Returns the variables beside the label and the indicators of missing values, in the order of their names."""
-    features = [v for v in dataset.batch.space if v.name != dataset.label and v.gap_of is None]
+    features = [v for v in dataset.batch.space if v.name != dataset.predicted and v.gap_of is None]
     return sorted(features, key=lambda variable: variable.name)
 
 

@@ -19,7 +19,7 @@ def with_noise(dataset: Dataset, source: Source, spec: DataSpec) -> Dataset:
     rng = spawned_rng(spec.seed, Purpose.NOISE, *source.noise_stream)
     space = Space(tuple(replace(v, units=None) if holds_integers(v) else v for v in unbounded(dataset.batch.space)))
     arrays = dict(dataset.batch.arrays)
-    for name in (v.name for v in space if v.kind == "real"):
+    for name in (v.name for v in space if v.kind == "real" and v.name != dataset.target):
         arrays[name] = arrays[name] + sigma * rng.standard_normal(arrays[name].shape)
     return replace(dataset, batch=space.batch(arrays))
 

@@ -123,14 +123,14 @@ class Preprocessor:
     def _variables_in(self, table: Table, source: Source) -> list[str]:
         """Returns the variables whose columns a table has."""
         present = set(map(key_of, table.frame.columns))
-        renamed = {self.template.label: source.options.get("label")}
+        renamed = {self.template.predicted: source.options.get("label")}
         columns = {v.name: v.gap_of or v.name for v in self.template.batch.space}
         return [name for name, column in columns.items() if key_of(str(renamed.get(column) or column)) in present]
 
     def _known_table(self, table: Table, source: Source) -> Dataset:
         template = self.template
         present = self._variables_in(table, source)
-        if self.spec.preprocessing.joins_plain_tables and template.label in present and len(present) > 1:
+        if self.spec.preprocessing.joins_plain_tables and template.predicted in present and len(present) > 1:
             template = restricted(template, present)  # As for separate tables, the rows are scored on these columns.
         with naming_options("data.test"):
             rows = table_like(template, table, arguments_of(source, self.spec))

@@ -43,6 +43,7 @@ def _fitted_values(preprocessor: Preprocessor) -> dict[str, Any]:
     template = preprocessor.template
     return {
         "label": template.label,
+        "target": template.target,
         "variables": [asdict(variable) for variable in template.batch.space],
         "columns": [column.as_json() for column in template.columns],
         "encoders": dict(template.encoders),
@@ -71,5 +72,11 @@ def _template(entry: Mapping[str, Any]) -> Dataset:
     scales = {name: Scale(0.0, 1.0, typical, intensities=True) for name, typical in entry["pixels"].items()}
     coding = Coding(entry["classes"], scales, entry["decimal"])
     return Dataset(
-        "the private rows", space.empty(), entry["label"], columns=columns, encoders=entry["encoders"], coding=coding
+        "the private rows",
+        space.empty(),
+        entry["label"],
+        columns=columns,
+        encoders=entry["encoders"],
+        coding=coding,
+        target=entry.get("target"),
     )

@@ -75,7 +75,7 @@ def _variable_as_key(dataset: Dataset, group: str) -> Dataset:
     if not parts:
         return dataset
     variable, values, missing = parts.pop(group)
-    if group == dataset.label or variable.size > 1 or not parts:
+    if group == dataset.predicted or variable.size > 1 or not parts:
         raise DataSpecError(
             f"data.group is {group!r}, which holds the labels or the features of {dataset.name}; name a column or an "
             "array with one patient, speaker or other group for each row"

@@ -7,9 +7,12 @@ from typing import Any
 
 from ....topology import require_name
 from ..errors import DataSpecError
+from ..preprocessing.columns.columns import key_of
+from ..preprocessing.columns.selection import NUMERIC_KINDS
 from ..preprocessing.encoders.encoder import Encoder, load_encoder
+from ..preprocessing.schemas.schema import Schema
 from ..reading_rules import DETAILED_KINDS, DataRule
-from ..spec import DataSpec, Preprocessing, Source
+from ..spec import DataSpec, Preprocessing, Source, Task
 from .folder_parts import training_folder
 
 PARQUET_IMAGES = "images in Parquet"
@@ -54,9 +57,23 @@ def arguments_of(source: Source, spec: DataSpec) -> dict[str, Any]:
         key = "its player a `file` in data.players" if how.separate else "data.file"
         raise DataSpecError(f"data.source is {loader}: give {key}, the path of the file")
     given = source.options if source.rules is None else {**source.options, "rules": source.rules}
+    if how.task == "regression":
+        given = {**given, "numeric_label": True}
     if loader == "table":
         return {**table_options(how), **given}
     return _with_implied_options(loader, given, how)
+
+
+def declared_task(source: Source, spec: DataSpec) -> Task | None:
+    """Returns the task that the option `kinds` or the schema of a source declares for its label, if any."""
+    kinds = dict(source.options.get("kinds") or {})
+    if (schema := source.options.get("schema")) is not None:
+        kinds |= {name: one.column.kind for name, one in Schema.of(schema).columns.items()}
+    label = key_of(str(source.options.get("label") or spec.label))
+    for name, kind in kinds.items():
+        if key_of(str(name)) == label:
+            return "regression" if kind in NUMERIC_KINDS else "classification"
+    return None
 
 
 def table_options(how: Preprocessing) -> dict[str, Any]:

@@ -78,7 +78,8 @@ def restricted(dataset: Dataset, names: Collection[str]) -> Dataset:
     batch, gaps = batch_with_gaps([part for part in values_of(dataset) if part.variable.name in names])
     columns = tuple(column for column in dataset.columns if column.variable in names)
     label = dataset.label if dataset.label in names else None
-    return replace(dataset, batch=batch, label=label, gaps=gaps, columns=columns)
+    target = dataset.target if dataset.target in names else None
+    return replace(dataset, batch=batch, label=label, target=target, gaps=gaps, columns=columns)
 
 
 def _require_label(tests: Dataset, label: str) -> None:

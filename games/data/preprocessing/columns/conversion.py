@@ -7,7 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...class_count import require_few_classes
-from ...errors import DatasetCorrupt, warn_misread
+from ...errors import DatasetCorrupt, EmptyLabel, warn_misread
 from ...readers.strings import array_of_cells
 from ...reading_rules import DataRule, DataRules
 from ...values import Values
@@ -59,6 +59,7 @@ class Conversion:
         """Encodes each column as the schema declares it, or else as its cells suggest; see `dataset_of`."""
         declared = self._selection.declared
         self._require_few_classes()
+        self._require_some_target()
         self._warn_of_filled_labels()
         omitted = self._omitted_columns()
         readers = {
@@ -106,6 +107,13 @@ class Conversion:
         if label is not None and label in self._cells and label not in self._selection.declared:
             codes = words_of(self._cells[label]).rows
             require_few_classes(self._table.name, label, codes[codes >= 0], most=MOST_CATEGORIES)
+
+    def _require_some_target(self) -> None:
+        target = self._selection.target
+        if target is None or target in self._selection.declared:
+            return
+        if target not in self._cells or self._cells[target].isna().all():
+            raise EmptyLabel.of(self._table.name, target)
 
     def _warn_of_filled_labels(self) -> None:
         """Warns if unlabelled rows get the first class, which is the default of a schema."""
@@ -170,8 +178,11 @@ class Conversion:
     def _add(self, column: Column, data: Values | None) -> None:
         self.columns[column.name] = replace(column, source_dtype=self._table.source_dtypes.get(column.name, ""))
         self._column_notes.append(column.note)
-        if data is not None:
-            self.variables.append(data)
+        if data is None:
+            return
+        if column.name == self._selection.target:  # Scores are converted to the user's unit, whatever the model.
+            data = data._replace(variable=with_units(data.variable, column))
+        self.variables.append(data)
 
 
 def _row_owners(table: Table, column: Any) -> tuple[NDArray[np.str_], list[str]]:

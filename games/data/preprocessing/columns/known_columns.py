@@ -33,8 +33,8 @@ def table_like(known: Dataset, table: Table, options: Mapping[str, Any], *, stri
     label = options.get("label")
     columns = [column for column in known.columns if column.variable is not None]
     names = {column.name: column.name for column in columns}
-    if known.label is not None and label is not None:
-        names[known.label] = label
+    if known.predicted is not None and label is not None:
+        names[known.predicted] = label
     readers = {
         name: NumberReader(table.frame[table.find(own)], table.place, how["decimal"], how["rules"])
         for name, own in names.items()
@@ -61,7 +61,7 @@ def table_like(known: Dataset, table: Table, options: Mapping[str, Any], *, stri
         if column.gap_variable is not None:
             parts[column.gap_variable] = _gap_states(space[column.gap_variable], column, reader.column, missing)
     batch, gaps = batch_with_gaps([parts[name] for name in space.names])
-    return Dataset(table.name, batch, known.label, gaps, notes=table.notes, columns=known.columns)
+    return Dataset(table.name, batch, known.label, gaps, notes=table.notes, columns=known.columns, target=known.target)
 
 
 def _codes(table: Table, column: Column, cells: Any, *, is_label: bool, strict: bool) -> NDArray[Any]:

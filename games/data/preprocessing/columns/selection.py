@@ -7,10 +7,14 @@ from typing import Any
 from .....topology import require_name
 from ...errors import DatasetOptionError
 from ...readers.tables.column_names import require_few_columns
+from ...reading_rules import DataRule, DataRules
 from ..schemas.schema import DeclaredColumn, Schema
 from .columns import Table
 
 _KINDS = ("binary", "categorical", "count", "log", "real")
+
+NUMERIC_KINDS = ("count", "log", "real")
+"""The kinds that make a label a numeric target."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -19,7 +23,8 @@ class Selection:
 
     Arguments:
         cells: the pandas series of each column that is kept, in the order of the table.
-        label, player, schema: see `dataset_of`.
+        label, target: the column to predict, if it holds classes or amounts respectively.
+        player, schema: see `dataset_of`.
         declared: the columns that the schema declares.
         kinds: the kinds that need not be inferred, by column.
         asked: the columns that an option names. They are never omitted as identifiers.
@@ -27,6 +32,7 @@ class Selection:
 
     cells: Mapping[str, Any]
     label: str | None
+    target: str | None
     player: str | None
     schema: Schema
     declared: Mapping[str, DeclaredColumn]
@@ -43,6 +49,8 @@ def select_columns(
     columns: Sequence[str] | None,
     drop: Sequence[str],
     schema: Mapping[str, Any] | None,
+    numeric_label: bool,
+    rules: DataRules,
 ) -> Selection:
     """Finds the columns that the options of `dataset_of` name, and checks that the options agree with each other."""
     for kind in kinds.values():
@@ -53,9 +61,13 @@ def select_columns(
     if player is not None:
         player = table.find(player)
     parsed = Schema({}) if schema is None else Schema.of(schema)
-    declared = _declared_columns(table, parsed, label, player, kinds)
+    declared = _declared_columns(table, parsed, player, kinds)
+    target = None
     if label is not None:
-        kinds[label] = "categorical"
+        given = kinds.get(label, "real" if numeric_label else "categorical")
+        kinds[label] = _kind_of_label(label, given, declared.get(label), rules)
+        if kinds[label] != "categorical":
+            target = label
 
     asked = set(kinds)
     if player is not None:
@@ -69,7 +81,23 @@ def select_columns(
         raise DatasetOptionError(f"drop names {', '.join(map(repr, needed))}, which is the label or the player column")
     cells = _cells_of(table, wanted - dropped)
     kinds = dict.fromkeys(table.codes, "categorical") | kinds
-    return Selection(cells, label, player, parsed, declared, kinds, frozenset(asked))
+    return Selection(cells, None if target else label, target, player, parsed, declared, kinds, frozenset(asked))
+
+
+def _kind_of_label(label: str, kind: str, declared: DeclaredColumn | None, rules: DataRules) -> str:
+    """Returns `categorical`, `count` or `real`, given the label's kind in the options and its entry in the schema."""
+    if declared is not None:
+        kind = declared.column.kind if declared.column.offset is None else "log"
+    if kind not in NUMERIC_KINDS or DataRule.NUMERIC_TARGETS not in rules:
+        if declared is not None and kind != "categorical":
+            raise DatasetOptionError(f"the label {label!r} is not categorical in the schema; declare its categories")
+        return "categorical"
+    if kind == "log":
+        raise DatasetOptionError(
+            f"the label {label!r} has the kind log, expected real or count, because errors are measured in its own "
+            "unit; to predict logarithms, save them as a column"
+        )
+    return kind
 
 
 def _cells_of(table: Table, kept: set[str]) -> dict[str, Any]:
@@ -79,11 +107,11 @@ def _cells_of(table: Table, kept: set[str]) -> dict[str, Any]:
 
 
 def _declared_columns(
-    table: Table, schema: Schema, label: str | None, player: str | None, kinds: Mapping[str, str]
+    table: Table, schema: Schema, player: str | None, kinds: Mapping[str, str]
 ) -> dict[str, DeclaredColumn]:
     """Returns the columns that the schema declares, keyed by their names in the table.
 
-    The function first checks that the declarations agree with the options `label`, `player` and `kinds`.
+    The function first checks that the declarations agree with the options `player` and `kinds`.
     """
     declared: dict[str, DeclaredColumn] = {}
     for given, one in schema.columns.items():
@@ -93,8 +121,6 @@ def _declared_columns(
         if name == player or name in kinds:
             option = "player" if name == player else "kinds"
             raise DatasetOptionError(f"column {name!r} is in the schema and in the option {option}; leave one out")
-        if name == label and column.kind != "categorical":
-            raise DatasetOptionError(f"the label {name!r} is not categorical in the schema; declare its categories")
         note = name + column.note.removeprefix(given)
         declared[name] = replace(one, column=replace(column, name=name, variable=column.variable and name, note=note))
     return declared

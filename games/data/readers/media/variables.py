@@ -70,7 +70,7 @@ def with_encoders(dataset: Dataset, encoders: Mapping[str, Encoder | None]) -> D
     for name, (variable, array, missing) in parts.items():
         if (encoder := encoders.get(name)) is None or name in dataset.encoders:
             continue
-        if name == dataset.label:
+        if name == dataset.predicted:
             raise EncoderError(f"{name} is the label of {dataset.name}, which cannot have an encoder; leave it out")
         parts[name], note, identities = converted(name, _raw(dataset.name, variable, array, missing), encoder, missing)
         batch, gaps = batch_with_gaps(list(parts.values()))

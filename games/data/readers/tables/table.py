@@ -201,7 +201,8 @@ def _by_file(dataset: Dataset, tables: Sequence[Table]) -> list[Dataset]:
     dataset = with_lacking_columns(dataset, parts)
     datasets = []
     for table, rows in zip(tables, parts, strict=True):
-        origins = {} if dataset.label is None else {dataset.label: Origin(absent=dataset.label not in table.frame)}
+        label = dataset.predicted
+        origins = {} if label is None else {label: Origin(absent=label not in table.frame)}
         datasets.append(replace(dataset.select(rows), name=table.name, origins=origins))
     return datasets
 

@@ -42,5 +42,5 @@ def require_few_classes(
         return
     raise DatasetCorrupt(
         f"the label {label!r} of {place} has {classes:,} classes in {len(labels):,} rows, expected {expected}; choose "
-        "another label, or group its values into fewer classes"
+        "another label, or group its values into fewer classes. If it is an amount, declare it real in the option kinds"
     )

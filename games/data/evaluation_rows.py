@@ -15,6 +15,7 @@ from .preprocessing.conversion import converted
 from .preprocessing.imputation import OWN_MEDIAN, ROW_MEAN, cells_to_impute, imputation_notes
 from .preprocessing.preprocessor import Preprocessor
 from .readers.sources import read
+from .readers.task import with_task
 from .spec import DataSpec
 
 _LOG = logging.getLogger(__name__)
@@ -60,6 +61,7 @@ def player_tests(prepared: PreparedData, tests: Sequence[Dataset | None]) -> lis
 
 def remote_player_tests(spec: DataSpec) -> list[Dataset | None]:
     """Returns the test rows of each player, if the private rows and their preprocessors stay with the players."""
+    spec = with_task(spec, ())  # The test rows must not decide it.
     found: list[Dataset | None] = []
     for source in spec.sources:
         rows = None if source.test is None else converted(read(source.test, spec), spec)

@@ -17,6 +17,8 @@ ALL_FEATURES = "*"
 
 Task: TypeAlias = Literal["classification", "regression"]
 
+InferredTargets: TypeAlias = Literal["likely", "clear", "none"]
+
 
 @dataclass(frozen=True, kw_only=True)
 class Source:
@@ -86,6 +88,9 @@ class Preprocessing:
             same kinds for their arrays, and the same scale for their pixels.
         known_test_columns: whether a test table gets the kinds and categories of its players' table.
         task: whether the label holds classes or a numeric target; None until `with_task` has decided.
+        task_is_assumed: whether nothing declares the task, and the values of the label would allow the other one.
+        inferred_targets: the undeclared labels that become targets: all `likely` amounts, only the `clear` ones, which
+            have fractions or at least 100 values, or `none`.
     """
 
     rules: DataRules = ALL_DATA_RULES
@@ -110,6 +115,8 @@ class Preprocessing:
     matches_scales: bool = True
     known_test_columns: bool = True
     task: Task | None = None
+    task_is_assumed: bool = False
+    inferred_targets: InferredTargets = "likely"
 
     @property
     def compares_sources(self) -> bool:

@@ -5,7 +5,9 @@ from typing import Annotated, Any, TypeAlias
 
 import typer
 
-Label: TypeAlias = Annotated[str | None, typer.Option(metavar="COLUMN", help="Column that holds the class label.")]
+Label: TypeAlias = Annotated[
+    str | None, typer.Option(metavar="COLUMN", help="Column to predict: a class or an amount.")
+]
 Player: TypeAlias = Annotated[
     str | None, typer.Option(metavar="COLUMN", help="Column that assigns each row to a player.")
 ]

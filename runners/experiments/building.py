@@ -23,6 +23,7 @@ from .experiment import Experiment, ExperimentError, inputs_of, releases_folder
 from .players import specs_and_data
 from .sections.data.family_rows import family_of_synthetic
 from .sections.data.loading import warn_of
+from .sections.data.task import target_notice
 from .sections.topology.graph import data_inputs, graph_with_alpha, topology_graph
 from .sections.topology.overlays import designed_graph
 
@@ -41,6 +42,7 @@ def build_game(experiment: Experiment) -> Game | FleetGame:
     game, prepared, derived = game_and_data(experiment)
     if prepared is not None:
         warn_of(findings_of(prepared))
+        tell_caller(target_notice(prepared.preprocessors))
     of_game = {key: value for key, value in derived.play.items() if key != "moves"}  # The caller chooses the length.
     tell_caller(replace(derived, play=of_game).notes())
     return game

@@ -14,7 +14,7 @@ from ...games.data.checks.findings import findings_of
 from ...games.data.errors import PICKLE_SUFFIXES, numbered
 from ...games.data.partition.owners import owner_notes
 from ...games.data.partition.parts import Part
-from ...games.data.pipeline import PreparedData
+from ...games.data.pipeline import PreparedData, preprocess
 from ...games.data.preprocessing.classes import class_names
 from ...games.data.preprocessing.schemas.grid import UNKNOWN, Grid
 from ...games.data.preprocessing.schemas.rules import find_rules
@@ -29,7 +29,9 @@ from .conditions import require_game
 from .experiment import Experiment, ExperimentError, inputs_of
 from .files.loading import experiment_of
 from .sections.data.family_rows import synthetic_shards
-from .sections.data.loading import load_data, prepared_data, warn_of
+from .sections.data.loading import as_experiment_errors, prepared_data, warn_of
+from .sections.data.spec import spec_of_groups
+from .sections.data.task import TASK_NOTE, task_notes
 from .sections.model.lookup import unavailable_kinds
 from .sections.topology.graph import topology_graph
 
@@ -81,7 +83,15 @@ class DataView:
         for dataset in self.datasets:
             words = {c.name: list(c.words) for c in dataset.columns if c.kind == "categorical"}
             columns = [{**vars(view), "categories": words.get(view.column)} for view in dataset.views]
-            data.append({"name": dataset.name, "rows": len(dataset), "label": dataset.label, "columns": columns})
+            data.append(
+                {
+                    "name": dataset.name,
+                    "rows": len(dataset),
+                    "label": dataset.label,
+                    "target": dataset.target,
+                    "columns": columns,
+                }
+            )
         rows, unplayed = dict(self.rows), dict(self.unplayed)
         described = {"data": data, "notes": list(self.notes), "rows": rows, "unplayed": unplayed, "spare": self.spare}
         return {
@@ -152,9 +162,11 @@ def view_file(file: str, settings: Sequence[str] = ()) -> DataView:
     }
     plan = experiment_of(content, file, settings)
     require_game(plan)
-    dataset = load_data(plan)
+    with as_experiment_errors():
+        spec, _, (dataset,) = preprocess(spec_of_groups(plan, [({}, ())]), [0])
+    notes = _remarks((dataset,), (*task_notes(spec), *dataset.notes))
     owners = Counter(() if dataset.owners is None else dataset.owners.tolist())
-    return DataView((dataset,), _remarks((dataset,), dataset.notes), owners, {}, 0, plan.data.source)
+    return DataView((dataset,), notes, owners, {}, 0, plan.data.source)
 
 
 def data_notes(prepared: PreparedData) -> tuple[str, ...]:
@@ -178,7 +190,9 @@ def data_notes(prepared: PreparedData) -> tuple[str, ...]:
             notes.append(
                 f"{count:,} rows have no {dataset.label}: players learn from them, but they count towards no class"
             )
-    return tuple(dict.fromkeys(notes))
+        if dataset.target is not None and (count := int((~dataset.labelled).sum())):
+            notes.append(f"{count:,} rows of {dataset.name} have no {dataset.target}, and are not scored")
+    return tuple(dict.fromkeys([*notes, *task_notes(prepared.spec)]))
 
 
 def _group_notes(prepared: PreparedData) -> list[str]:
@@ -194,10 +208,9 @@ def _is_users_file(source: Source) -> bool:
 
 
 def _label_notes(dataset: Dataset) -> list[str]:
-    """Returns the note that lists the classes, or nothing if the data set has no label."""
-    if dataset.label is None:
-        return []
-    if notes := [note for note in dataset.notes if note.startswith(f"{dataset.label}: ")]:
+    """Returns the note that describes the classes or the target, or nothing if the data set has neither."""
+    notes = [note for note in dataset.notes if note.startswith(f"{dataset.predicted}: ")]
+    if notes or dataset.label is None:
         return notes
     names = class_names(dataset.columns, dataset.batch.space[dataset.label])
     if isinstance(names, int):
@@ -226,7 +239,7 @@ def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: in
     """
     if not notes or isinstance(game, FleetGame):
         return []
-    labels = tuple({f"{spec.label}: " for spec in game.specs.values() if spec.label is not None})
+    labels = (TASK_NOTE, *{f"{spec.label}: " for spec in game.specs.values() if spec.label is not None})
     columns = {c.note for spec in game.specs.values() for c in spec.columns if c.variable is not None}
     plain = {note for note in columns if not note.startswith(labels)}
     room = most - 1 if len(notes) < most else most - 2  # one line is for the rows, and one for "and more"

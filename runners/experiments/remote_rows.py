@@ -3,6 +3,7 @@
 With `data.where: players`, rows are read where the players run, and the driver holds only summaries of them.
 """
 
+import logging
 from collections.abc import Callable, Hashable, Sequence
 from functools import lru_cache, partial
 from threading import Lock
@@ -11,6 +12,8 @@ from typing import Any, TypeAlias
 from ...agents.releases import release_of
 from ...games import Game, PlayerSpec
 from ...games.data.checks.findings import findings_of
+from ...games.data.readers.task import declared_task
+from ...games.data.spec import Task
 from ...games.player_spec import with_release, without_rows
 from ...topology.graph import first_names
 from .building import derived_game, game_of
@@ -20,9 +23,11 @@ from .experiment import Experiment, ExperimentError, releases_folder
 from .files.loading import parse_experiment, reloadable_content
 from .files.plain_yaml import dump_yaml
 from .players import player_specs, specs_and_data
-from .sections.data.entries import groups_of, reads_separately
+from .sections.data.entries import groups_of, label_name, reads_separately
 from .sections.data.loading import warn_of
-from .sections.data.summaries import agreed_classes, require_summaries_agree
+from .sections.data.spec import data_spec
+from .sections.data.summaries import agreed_classes, agreed_task, require_summaries_agree
+from .sections.data.task import assumption_note, keys_declaring
 from .sections.player_names import players_named
 from .sections.topology.graph import topology_graph
 
@@ -70,7 +75,8 @@ def _read_summaries(experiment: Experiment, read: SpecReader) -> tuple[Experimen
     """Returns the experiment with which players read their rows, and their specifications without rows.
 
     If the players' files have different classes, or some have no labels, that experiment lists all classes in
-    `data.classes`. The driver learns only the names of the classes.
+    `data.classes`. The driver learns only the names of the classes. If any player finds a numeric target, the
+    experiment declares one task for all.
     """
     require_game(experiment)
     players = list(topology_graph(experiment))
@@ -79,6 +85,10 @@ def _read_summaries(experiment: Experiment, read: SpecReader) -> tuple[Experimen
     secret = experiment.privacy.secret
     draws = secret and releases_folder(experiment) is None
     specs = read(dump_yaml(reloadable_content(experiment)), several, **({"draws": False} if secret else {}))
+    task = agreed_task(experiment, specs)
+    if task is not None and declared_task(data_spec(experiment, players)) is None:
+        experiment = _declaring(experiment, task)
+        specs = read(dump_yaml(reloadable_content(experiment)), several, **({"draws": False} if secret else {}))
     classes, again = agreed_classes(experiment, dict(zip(players, specs, strict=False)))
     if classes is not None:
         experiment = experiment.model_copy(update={"data": experiment.data.model_copy(update={"classes": classes})})
@@ -87,6 +97,19 @@ def _read_summaries(experiment: Experiment, read: SpecReader) -> tuple[Experimen
     if reads_separately(experiment):
         require_summaries_agree(experiment, dict(zip(players, specs, strict=False)))
     return experiment, specs
+
+
+def _declaring(experiment: Experiment, task: Task) -> Experiment:
+    """Returns an experiment with which all players and the test rows get this task."""
+    label = label_name(experiment)
+    if experiment.privacy.has_budget:
+        raise ExperimentError(
+            f"players with a privacy budget do not agree on a task from their rows; declare {label!r} as real or "
+            "categorical in data.options.kinds or data.schema"
+        )
+    logging.getLogger(__name__).warning(assumption_note(label, task))
+    keys = keys_declaring(dict(experiment.data), label, task)
+    return experiment.model_copy(update={"data": experiment.data.model_copy(update=keys)})
 
 
 def lean_game(experiment: Experiment, specs: Sequence[PlayerSpec]) -> Game:

@@ -34,6 +34,7 @@ from ..experiments.files.loading import (
 from ..experiments.files.overwriting import check_directory, module_files
 from ..experiments.files.python_values import Settings
 from ..experiments.prepare import Prepared, prepare, reading
+from ..experiments.sections.data.task import target_notice
 from ..experiments.sections.model.devices import require_devices
 from ..playing import Playthrough
 from ..storage.atomic import write_whole
@@ -100,7 +101,7 @@ def run_experiment(
             ready = prepare(plan, stack.enter_context(reading(plan)))
         with new_run(ready, out) as run, optional_display(wanted=progress) as display:
             if not isinstance(display, ProgressDisplay):  # A display shows them with the other notes.
-                tell_caller(ready.derived.notes())
+                tell_caller([*target_notice(ready.preprocessors), *ready.derived.notes()])
             Session(ready, run, display).play()
     if run._incomplete:
         raise OSError(f"not all results are stored; free disk space, then run: nashgossip resume {run.path}")

@@ -48,7 +48,7 @@ def label_alone(prepared: PreparedData) -> Iterator[Finding]:
     omitted = [column.name for column in columns if column.variable is None and column.kind != "player"]
     remedy = f"see with `nashgossip data` why {abridged(omitted, 4)} is left out" if omitted else "add features"
     yield Finding(
-        f"{prepared.datasets[0].name} has nothing but its label {label!r}, so classes can only be guessed; {remedy}",
+        f"{prepared.datasets[0].name} has nothing but its label {label!r}, so it can only be guessed; {remedy}",
         is_certain=True,
     )
 
@@ -105,7 +105,7 @@ def untrained_classes(prepared: PreparedData, tests: Sequence[Dataset]) -> Itera
 
 
 def _label_of(prepared: PreparedData) -> str | None:
-    return next((dataset.label for dataset in prepared.datasets if dataset.label is not None), None)
+    return next((dataset.predicted for dataset in prepared.datasets if dataset.predicted is not None), None)
 
 
 def _classes_of(dataset: Dataset, rows: NDArray[np.bool_] | bool = True) -> set[str]:

@@ -20,6 +20,7 @@ from .columns.columns import Table, key_of
 from .imputation import with_row_means
 from .integers import with_real_integers
 from .noise import with_noise
+from .targets import without_amount
 
 
 def are_joined(sources: Sequence[Source], spec: DataSpec) -> bool:
@@ -104,7 +105,9 @@ def _with_common_names(dataset: Dataset, source: Source, spec: DataSpec) -> Data
     """Applies the keys `label`, `unlabelled` and `variable` of a separate source, and names its label like all."""
     if source.label == "hidden":
         dataset = without_label(dataset)
-    if source.unlabelled is not None:
+    if source.unlabelled is not None and dataset.target is not None:
+        dataset = without_amount(dataset, source.unlabelled)
+    elif source.unlabelled is not None:
         dataset = without_placeholder(dataset, source.unlabelled, spec)
     if source.variable is not None and source.variable not in dataset.batch.space:
         others = [name for name in dataset.batch.space.names if name != dataset.predicted]

@@ -45,7 +45,12 @@ def inferences_of(dataset: Dataset, source: Source, spec: DataSpec) -> tuple[Inf
     """Returns what reading and converting a source has inferred. The rows of built-in data sets are public."""
     if source.is_public:
         return ()
-    return (*_of_variables(dataset, source, spec), *_of_loader(source), *_of_encoders(dataset, source))
+    return (
+        *_of_task(dataset, spec),
+        *_of_variables(dataset, source, spec),
+        *_of_loader(source),
+        *_of_encoders(dataset, source),
+    )
 
 
 def of_columns(columns: Iterable[Column]) -> Iterator[Inference]:
@@ -57,6 +62,16 @@ def of_columns(columns: Iterable[Column]) -> Iterator[Inference]:
             "which were taken from the private rows",
             "declare them in data.schema (`nashgossip data TABLE --draft-schema` prints a draft, which counts once you "
             "have reviewed it and deleted `draft: true`), or load a built-in table with `declared: true`",
+        )
+
+
+def _of_task(dataset: Dataset, spec: DataSpec) -> Iterator[Inference]:
+    """Yields the inference of a numeric target. That of classes is part of the inference of the label's categories."""
+    if dataset.target is not None and spec.preprocessing.task_is_assumed:
+        yield Inference(
+            "the task of regression, which was inferred from the values of {}",
+            "declare its kind in data.options.kinds or data.schema",
+            (dataset.target,),
         )
 
 

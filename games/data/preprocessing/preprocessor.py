@@ -22,6 +22,7 @@ from .conversion import converted
 from .inferences import Inference, inferences_of
 from .matching import with_known_words
 from .noise import with_noise
+from .targets import target_like
 
 
 @dataclass(frozen=True, eq=False)
@@ -62,6 +63,8 @@ class Preprocessor:
             return self._known_table(raw.content, raw.source)
 
         rows = converted(raw, self.spec)
+        if self.template.target is not None:
+            rows = target_like(rows, self.template)
         if how.separate:
             return separate_rows_like(rows, self.template, self.spec)
         if self.source.kind in OWN_FILES:

@@ -24,7 +24,7 @@ def are_amounts(numbers: NDArray[np.float64]) -> bool:
     values, counts = np.unique(numbers, return_counts=True)
     if len(values) <= FEW_VALUES:
         return False
-    if (values != values.round()).any():
+    if has_fractions(values):
         return True
 
     steps = values / np.diff(values).min()  # The codes 10, 20, 30 count as 1, 2, 3.
@@ -43,6 +43,11 @@ def are_amounts(numbers: NDArray[np.float64]) -> bool:
     # Ages fill a range such as 18 to 90, whereas a block of codes, such as 101 to 126, is short for its offset.
     fills_wide_range = filled >= _DENSE and values[-1] > 2 * values[0]
     return bool(fills_wide_range or np.mean(counts <= 2) >= 0.2)
+
+
+def has_fractions(numbers: NDArray[np.float64]) -> bool:
+    """Returns whether any number is not whole. NaN is ignored."""
+    return bool((numbers > np.floor(numbers)).any())
 
 
 def _has_trend(counts: NDArray[np.intp]) -> bool:

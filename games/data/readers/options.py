@@ -8,11 +8,9 @@ from typing import Any
 from ....topology import require_name
 from ..errors import DataSpecError
 from ..preprocessing.columns.columns import key_of
-from ..preprocessing.columns.selection import NUMERIC_KINDS
 from ..preprocessing.encoders.encoder import Encoder, load_encoder
-from ..preprocessing.schemas.schema import Schema
 from ..reading_rules import DETAILED_KINDS, DataRule
-from ..spec import DataSpec, Preprocessing, Source, Task
+from ..spec import DataSpec, Preprocessing, Source
 from .folder_parts import training_folder
 
 PARQUET_IMAGES = "images in Parquet"
@@ -49,31 +47,29 @@ def arguments_of(source: Source, spec: DataSpec) -> dict[str, Any]:
     known = _OPTIONS[loader].split()
     if loader == "table" and how.separate:
         known += MEDIA_OPTIONS
-    for option in source.options:
+    given = _without_kind_of_label(source, spec)
+    for option in given:
         if option in _INSTEAD and option not in known:
             raise DataSpecError(f"data.{option} means nothing with data.source {loader}; {_INSTEAD[option]}")
         require_name(f"option of data.source {loader},", option, known)
     if "file" not in source.options and "hub" not in source.options:
         key = "its player a `file` in data.players" if how.separate else "data.file"
         raise DataSpecError(f"data.source is {loader}: give {key}, the path of the file")
-    given = source.options if source.rules is None else {**source.options, "rules": source.rules}
-    if how.task == "regression":
-        given = {**given, "numeric_label": True}
+    if source.rules is not None:
+        given["rules"] = source.rules
+    if how.task == "regression" and loader in ("table", "npz", PARQUET_IMAGES):
+        given["numeric_label"] = True
     if loader == "table":
         return {**table_options(how), **given}
     return _with_implied_options(loader, given, how)
 
 
-def declared_task(source: Source, spec: DataSpec) -> Task | None:
-    """Returns the task that the option `kinds` or the schema of a source declares for its label, if any."""
-    kinds = dict(source.options.get("kinds") or {})
-    if (schema := source.options.get("schema")) is not None:
-        kinds |= {name: one.column.kind for name, one in Schema.of(schema).columns.items()}
-    label = key_of(str(source.options.get("label") or spec.label))
-    for name, kind in kinds.items():
-        if key_of(str(name)) == label:
-            return "regression" if kind in NUMERIC_KINDS else "classification"
-    return None
+def is_label(name: str, source: Source, spec: DataSpec) -> bool:
+    """Returns whether a name refers to the label of a source, in its own file or in the game."""
+    own = source.options.get("label")
+    if own is None and not spec.preprocessing.separate and loader_of(source) != PARQUET_IMAGES:
+        return False
+    return key_of(str(name)) in (key_of(str(own or spec.label)), key_of(spec.label))
 
 
 def table_options(how: Preprocessing) -> dict[str, Any]:
@@ -109,6 +105,22 @@ def naming_options(where: str) -> Iterator[None]:
             f"{where} has a value that cannot be used ({type(error).__name__}: {error!s:.200}); "
             "see docs/experiment-keys.md for the valid values"
         ) from error
+
+
+def _without_kind_of_label(source: Source, spec: DataSpec) -> dict[str, Any]:
+    """Returns the options without the entry of `kinds` that only declares the task, as a file may lack the label."""
+    options = dict(source.options)
+    kinds = {
+        name: kind
+        for name, kind in (options.pop("kinds", None) or {}).items()
+        if not (is_label(name, source, spec) and kind in ("real", "categorical"))
+    }
+    if kinds and source.kind != "table":
+        raise DataSpecError(
+            f"the option kinds is {kinds}, but with data.source {source.kind} it can only declare the label as real or "
+            "categorical"
+        )
+    return {**options, "kinds": kinds} if kinds else options
 
 
 def _with_implied_options(loader: str, given: Mapping[str, Any], how: Preprocessing) -> dict[str, Any]:

@@ -25,7 +25,7 @@ def data_parts(data: DataView) -> Iterator[Table | str]:
         table.add_column("column", overflow="fold", max_width=_NAME_WIDE)
         table.add_column("what it is", overflow="fold")
         for view in dataset.views[:_MOST_COLUMNS]:
-            label = "the label: " if view.column == dataset.label else ""
+            label = {dataset.label: "the label: ", dataset.target: "the target: "}.get(view.column, "")
             table.add_row(one_line(view.column, _LONGEST), label + one_line(view.meaning, _LONGEST))
         yield table
         if len(dataset.views) > _MOST_COLUMNS:
@@ -45,6 +45,7 @@ def data_parts(data: DataView) -> Iterator[Table | str]:
 
 def _changed_switches(data: DataView) -> str:
     defaults = DataSpec(sources=()).switches()
+    defaults |= {name: data.preparation.get(name) for name in ("task", "task_is_assumed")}  # A note reports these.
     return ", ".join(
         f"{name}={json.dumps(value)}" for name, value in data.preparation.items() if value != defaults[name]
     )

@@ -1,16 +1,18 @@
 """Prepares the data of a draft, and avoids or refuses the faults that the checks find in it."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from copy import deepcopy
 from typing import Any
 
 from ....games.data.checks.finding import Finding
 from ....games.data.checks.findings import findings_of
-from ....games.data.spec import ALL_FEATURES, FOLDER
+from ....games.data.pipeline import PreparedData
+from ....games.data.spec import ALL_FEATURES, FOLDER, DataSpec
 from ..conditions import require_game
 from ..experiment import ExperimentError
 from ..files.loading import experiment_of
 from ..sections.data.loading import prepared_data
+from ..sections.data.task import keys_declaring, task_notes
 from ..sections.topology.graph import topology_graph
 from .simulated_sites import FEWEST_GROUPS
 
@@ -18,37 +20,60 @@ _GROUPED_ROWS = {ALL_FEATURES: "equal rows are duplicates", FOLDER: "the files o
 
 
 def with_checked_data(content: dict[str, Any], given: Mapping[str, Any]) -> tuple[dict[str, Any], list[str]]:
-    """Returns the keys of a draft with a `data.group` if it needs one, and a note on that.
+    """Returns the keys of a draft with its task, and with a `data.group` if it needs one, and notes on these.
 
     `given` holds the keys of `data` that the user has set. The run warns of the findings that remain.
 
     Raises:
         ExperimentError: no score of the data could be meaningful.
     """
-    findings = _findings(content) or []
+    prepared = _prepared(content)
+    if prepared is None:
+        return content, []
+    findings = findings_of(prepared)
     for finding in findings:
         if finding.is_certain:
             raise ExperimentError(finding.message)
 
+    if prepared.spec.preprocessing.private:  # No budget covers groups, and a written task would count as declared.
+        return content, []
+    content, of_task = _with_task(content, prepared.spec)
+    content, of_group = _with_needed_group(content, findings, given)
+    return content, [*of_task, *of_group]
+
+
+def _with_task(content: dict[str, Any], spec: DataSpec) -> tuple[dict[str, Any], list[str]]:
+    """Writes the task that the values suggest into the keys, so that further rows cannot change it."""
+    how = spec.preprocessing
+    follows_from_settings = how.task == "classification" and how.inferred_targets != "likely"
+    if how.task is None or not how.task_is_assumed or follows_from_settings:
+        return content, []
+    data = content["data"] | keys_declaring(content["data"], spec.label, how.task)
+    return {**content, "data": data}, task_notes(spec)
+
+
+def _with_needed_group(
+    content: dict[str, Any], findings: Sequence[Finding], given: Mapping[str, Any]
+) -> tuple[dict[str, Any], list[str]]:
     groups = [finding.group for finding in findings if finding.group is not None]
-    if not groups or "group" in given or experiment_of(content).privacy.has_budget:  # No budget covers groups.
+    if not groups or "group" in given:
         return content, []
     group = groups[0]
     grouped = _with_group(content, group, given)
-    if _findings(grouped) is None:
+    if _prepared(grouped) is None:
         return content, []
     rows = _GROUPED_ROWS.get(group, f"rows with the same {group!r} belong together")
     return grouped, [f"assumed: {rows}, so no split separates them; --set data.group=null splits single rows"]
 
 
-def _findings(content: dict[str, Any]) -> list[Finding] | None:
-    """Returns the findings in the data of an experiment, or None if it cannot be prepared here."""
+def _prepared(content: dict[str, Any]) -> PreparedData | None:
+    """Returns the data of an experiment, or None if it cannot be prepared here."""
     try:
         plan = experiment_of(content, content["name"])
         require_game(plan, warn=False)
         if plan.data.where == "players":
             return None
-        return findings_of(prepared_data(plan, list(topology_graph(plan))))
+        return prepared_data(plan, list(topology_graph(plan)))
     except ValueError:  # The run reports the error, after the notes of the draft have explained its keys.
         return None
 

@@ -29,12 +29,14 @@ def label_column(file: Path, columns: Mapping[str, int], *, private: bool) -> st
     named = [name for name in candidates if _LABEL.fullmatch(name.strip())]
     if private and named:
         named += _near_candidates(columns, _LABEL)
+    if not named and not private:  # A numeric target may have any number of values.
+        named = [name for name, values in columns.items() if values > 1 and _LABEL.fullmatch(name.strip())]
     if len(named) == 1:
         return named[0]
-    if not candidates:
+    if not candidates and not named:
         raise ExperimentError(
             f"{file} has no column or array with 2 to {_MOST_VALUES} distinct values that could be the label; add one "
-            "with the class of each row, and name it with --label NAME"
+            "with the class of each row, and name it with --label NAME, which may also name a numeric target"
         )
     likeliest = named or candidates[::-1]  # Labels usually come last.
     choices = [f"{shlex.quote(name)} ({columns[name]} values)" for name in likeliest]

@@ -25,6 +25,6 @@ def simulate_sites(data: dict[str, Any], layout: Layout) -> str:
         minimum = FEWEST_GROUPS if data.get("group") else _FEWEST_ROWS
         options = {"concentration": _CONCENTRATION, "minimum": minimum, **split.get("options", {})}
         data["split"] = {"kind": "dirichlet", **split, "options": options}
-        method = f"at random, with unequal class shares (Dirichlet {options['concentration']})"
+        method = f"at random, with label skew (Dirichlet {options['concentration']})"
     remedy = "use folders SITE/CLASS" if layout.kind in MEDIA else "add --player COLUMN, or use one file per site"
     return f"the sites are simulated: the rows are divided {method}; for real sites, {remedy}"

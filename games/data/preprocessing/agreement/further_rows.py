@@ -11,6 +11,7 @@ from ...values import batch_with_gaps
 from ..classes import class_names, with_classes, without_label
 from ..encoders.encoder import require_same_encoders
 from ..matching import coded_like, with_known_words, with_number_types, with_same_words, with_space
+from ..targets import with_same_target
 from .class_numbers import named_like, numbered_like
 from .label_values import labelled_like
 from .meanings import Holding, require_agreement
@@ -19,7 +20,7 @@ from .pixel_scales import scaled_like
 
 def file_rows_like(tests: Dataset, private: Dataset, spec: DataSpec) -> Dataset:
     """Returns test rows from a file with all variables of the private rows."""
-    tests = without_label(tests) if private.label is None else labelled_like(tests, private)
+    tests = without_label(tests) if private.predicted is None else labelled_like(tests, private)
     return coded_like(scaled_like(tests, private, spec), private)
 
 
@@ -70,6 +71,8 @@ def unmatched_rows(tests: Dataset, spec: DataSpec) -> Dataset:
             f"the categories of {abridged(loose, 6)} in {tests.name} cannot be matched with data.where=players; "
             "declare them in data.schema"
         )
+    if tests.target is not None:
+        return with_same_target([tests], spec)[0]
     return with_classes(tests, label, spec.classes) if spec.classes else tests
 
 
@@ -83,7 +86,7 @@ def restricted(dataset: Dataset, names: Collection[str]) -> Dataset:
 
 
 def _require_label(tests: Dataset, label: str) -> None:
-    if tests.label is None:
+    if tests.predicted is None:
         raise DataSpecError(f"the test rows of {tests.name} have no {label}; give them labels")
 
 

@@ -9,6 +9,7 @@ from ...spec import DataSpec, Source
 from ..classes import class_names, common_classes, with_classes
 from ..conversion import are_joined
 from ..matching import with_same_kinds, with_same_words
+from ..targets import with_same_target
 from .class_numbers import with_same_numbers
 from .label_values import as_integers, has_integer_labels, integer_classes
 from .meanings import Holding, require_agreement
@@ -34,6 +35,10 @@ def in_agreement(
     how = spec.preprocessing
     datasets = with_same_scales(with_same_numbers(datasets, spec), spec)
 
+    are_one_table = not how.separate and all(source.kind == "table" for source in sources)
+    if not are_one_table and (how.task == "regression" or any(one.target for one in datasets)):
+        datasets = with_same_target(datasets, spec)
+
     integers = integer_classes(datasets, tests, spec)
     writes_integers = bool(integers or spec.classes) and has_integer_labels(datasets, spec)
     classes = spec.classes or integers or _found_classes(datasets, spec)
@@ -57,7 +62,7 @@ def in_agreement(
 
 def _found_classes(datasets: Sequence[Dataset], spec: DataSpec) -> Sequence[str] | int | None:
     """Returns the union of the classes of separate sources, or None if their labels stay as they are."""
-    if not spec.preprocessing.separate:
+    if not spec.preprocessing.separate or any(one.target for one in datasets):
         return None
     label = spec.label
     found = {}

@@ -300,7 +300,7 @@ def words_of(column: Any) -> Words:
         numbers = {float(word) for word in words}
         if not are_codes(words) and len(numbers) == len(set(words)):  # as codes, 250.1 and 250.10 differ
             words = [word if word.lstrip("-").isdecimal() else word_of(float(word)) for word in words]
-            decimals = _decimals(np.array(sorted(numbers)))
+            decimals = decimals_of(np.array(sorted(numbers)))
     ordered = sorted({word for word in words if word}, key=float if decimals is not None else str)
     numbered = {word: k for k, word in enumerate(ordered)}
     rows = np.full(len(column), -1, np.int64)
@@ -612,7 +612,9 @@ class NumberReader:
             else:
                 parsed[k] = round(number.thousands)
         values[self._others] = parsed[self._codes]
-        return Numbers(values, _decimals(values), self._strange(parsed), self._units[0], patterns.most_common(1)[0][0])
+        return Numbers(
+            values, decimals_of(values), self._strange(parsed), self._units[0], patterns.most_common(1)[0][0]
+        )
 
     def _strange(self, parsed: NDArray[np.float64]) -> dict[str, int]:
         """Returns a dictionary that maps each unparsable text to the number of cells that contain the text."""
@@ -702,7 +704,7 @@ def _plain_numbers(column: Any) -> tuple[NDArray[np.float64], NDArray[np.bool_],
     return values, uncertain.to_numpy(zero_copy_only=False), {"."} if proven else set()
 
 
-def _decimals(numbers: NDArray[np.float64]) -> int:
+def decimals_of(numbers: NDArray[np.float64]) -> int:
     """Returns the number of decimal places that the numbers need, at most 16."""
     finite = numbers[np.isfinite(numbers)]
     return next((k for k in range(16) if np.allclose(finite, finite.round(k), 1e-15, 0)), 16)

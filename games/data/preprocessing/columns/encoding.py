@@ -81,7 +81,7 @@ def as_numbers(table: Table, name: str, kind: str, numbers: Numbers) -> tuple[Co
     values = numbers.values
     missing = np.isnan(values)
     if kind in ("real", "log"):
-        column, values = _standardised(column, numbers)
+        column, values = standardised(column, numbers)
     gaps = int(missing.sum())
     note = f"{name}: {_meaning(column, numbers.present)}{_gap_note(gaps, numbers.strange)}"
     variable = Variable(name, column.kind)  # type: ignore[arg-type]
@@ -124,7 +124,7 @@ def _are_amounts(numbers: Numbers) -> bool:
     return numbers.date is None and bool(numbers.present.min() >= 0)
 
 
-def _standardised(column: Column, numbers: Numbers) -> tuple[Column, NDArray[np.float64]]:
+def standardised(column: Column, numbers: Numbers) -> tuple[Column, NDArray[np.float64]]:
     """Scales a `real` column, or the logarithms of a `log` column, to mean 0 and variance 1.
 
     Returns the metadata that reverses this, and the scaled values.

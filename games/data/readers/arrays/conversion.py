@@ -43,6 +43,7 @@ def dataset_of_arrays(
     rows: slice = _ALL,
     signed: bool = True,
     signed_labels: bool = False,
+    numeric_label: bool = False,
 ) -> Dataset:
     """Converts arrays, `[n, *shape]` each, to a data set; see `load_npz` for the rules and the options.
 
@@ -56,6 +57,10 @@ def dataset_of_arrays(
     arrays = _with_flat_roles(path, arrays, label, player)
     arrays, owners = _without_owners(path, arrays, label, player)
     origins = {name: _origin_of(array, binarized=binarize is not None) for name, array in arrays.items()}
+    target = label if numeric_label else None
+    if target is not None:
+        arrays = {**arrays, target: _target_values(path, target, arrays[target])}
+        label = None
     label_values: list[int] = []
     if label is not None:
         origins[label] = Origin(optional=origins[label].optional, inferred=classes is None)
@@ -82,7 +87,9 @@ def dataset_of_arrays(
             )
     notes, columns = _described(encoded, batch, stored_shapes)
     coding = _coding_of(encoded, batch)
-    dataset = Dataset(path.stem, batch, label, gaps, owners, notes, columns, coding=coding, origins=origins)
+    dataset = Dataset(
+        path.stem, batch, label, gaps, owners, notes, columns, coding=coding, origins=origins, target=target
+    )
     if label_values:
         dataset = with_integer_names(dataset, label_values)
     return dataset if gaps is None else replace(dataset, missing_cells=_missing_cells(arrays, rows))
@@ -136,6 +143,16 @@ def _without_owners(
     if not variables:
         raise DatasetCorrupt(f"{path} holds only the owners {player!r}, expected an array to learn from")
     return variables, owners
+
+
+def _target_values(path: Path, name: str, array: NDArray[Any]) -> NDArray[np.float64]:
+    if array.ndim != 1 or array.dtype.kind not in "biuf":
+        raise DatasetCorrupt(
+            f"{path}: the target {name!r} has shape {array.shape} and dtype {array.dtype}, expected one number a row"
+        )
+    if np.isnan(array).all():
+        raise EmptyLabel.of(path, name)
+    return array.astype(np.float64)
 
 
 def _require_few_classes(path: Path, label: str, array: NDArray[Any]) -> None:

@@ -13,6 +13,7 @@ from numpy.typing import NDArray
 from ...coding import numbered_alike
 from ...dataset import Dataset
 from ...errors import DatasetCorrupt, abridged, warn_misread
+from ..amounts import has_fractions
 from ..tables.hugging_face import UNLABELLED, class_names, is_hugging_face, unlabelled_columns
 from .conversion import dataset_of_arrays
 
@@ -27,14 +28,17 @@ def dataset_of_items(
 ) -> Dataset:
     """Converts a torch `Dataset` to a data set; see `arrays_of_items` for its items and `load_npz` for the options.
 
-    The label defaults to the variable `label`, if there is one.
+    The label defaults to the variable `label`, if there is one. A label with fractions is a numeric target.
     """
     arrays = _stacked(items)
     label = "label" if label is None and "label" in arrays else label
     if label in arrays and label in _unlabelled_columns(items):  # Stored runs depend on −1 in other variables.
         arrays[label] = _with_missing_labels(arrays[label])
     path = Path(type(items).__name__)
-    dataset = dataset_of_arrays(path, arrays, label, player=player, classes=classes, binarize=binarize)
+    numeric = label in arrays and classes is None and arrays[label].dtype.kind == "f" and has_fractions(arrays[label])
+    dataset = dataset_of_arrays(
+        path, arrays, label, player=player, classes=classes, binarize=binarize, numeric_label=numeric
+    )
     if label is None:
         return dataset
     return replace(dataset, coding=replace(dataset.coding, classes=class_numbers(items, arrays[label])))

@@ -37,6 +37,7 @@ def load_npz(
     columns: Sequence[str] | None = None,
     drop: Sequence[str] = (),
     signed_labels: bool = False,
+    numeric_label: bool = False,
     channels_first: bool = False,
     rules: DataRules = ALL_DATA_RULES,
 ) -> Dataset:
@@ -62,6 +63,7 @@ def load_npz(
         drop: the arrays to omit. Here and in `columns`, `x` also stands for `x_train` and `x_test`.
         signed_labels: whether labels may be negative. If one is, the classes are the labels that occur, and
             `Dataset.columns` has their names. Experiments set this option.
+        numeric_label: whether the label holds amounts, and becomes the real variable `Dataset.target`.
         channels_first: whether images with a channel axis in either position get the layout that all models accept:
             `[n, rows, columns]` for one channel, and `[n, 3, rows, columns]` for three. Experiments set this option.
         rules: the set of reading rules. Without `array_parts`, parts are looked for only if `part` is given.
@@ -79,6 +81,7 @@ def load_npz(
     options: dict[str, Any] = {"classes": classes, "binarize": binarize, "channels_first": channels_first}
     options["signed"] = DataRule.INTEGER_ARRAYS in rules
     options["signed_labels"] = signed_labels
+    options["numeric_label"] = numeric_label
     parts = parts_in(arrays) if DataRule.ARRAY_PARTS in rules or part is not None else {}
     if not parts:
         if part is not None:

@@ -6,6 +6,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from itertools import islice
+from numbers import Number
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -14,10 +15,12 @@ from numpy.typing import NDArray
 
 from .....topology import require_name
 from ...class_count import require_few_classes
-from ...dataset import Dataset, label_column, owner_names
+from ...dataset import Dataset, label_column, owner_names, values_of
 from ...errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, is_whole, require_option, unreadable
 from ...origin import Origin
 from ...preprocessing.classes import integer_codes, with_integer_names, without_label
+from ...values import batch_with_gaps
+from ..arrays.conversion import dataset_of_arrays
 from ..parsed_files import parsed
 from ..strings import array_of_cells
 from ..tables.hugging_face import stored_class_names, with_missing_labels
@@ -38,6 +41,7 @@ def load_parquet_images(
     binarize: float | None = None,
     colour: bool | None = None,
     signed_labels: bool = False,
+    numeric_label: bool = False,
 ) -> Dataset:
     """Loads the images of a Parquet file as the variable `x`, and their classes as the variable `label`.
 
@@ -50,7 +54,7 @@ def load_parquet_images(
         classes: the number of classes, for files in which the last class does not occur.
         size, binarize: see `load_images`.
         colour: whether images are read in colour, `[3, rows, columns]`; None for colour if any is stored in colour.
-        signed_labels: see `load_npz`.
+        signed_labels, numeric_label: see `load_npz`. A numeric target keeps the name of its column.
 
     Raises:
         DatasetNotFound: the file cannot be opened.
@@ -61,7 +65,8 @@ def load_parquet_images(
     path = Path(file)
     table = read_parquet_table(path)
     column, images = encoded_images(path, table, column)
-    labels, missing, words, integers = _labels(path, table, label, signed=signed_labels and classes is None)
+    of_classes = None if numeric_label else label
+    labels, missing, words, integers = _labels(path, table, of_classes, signed=signed_labels and classes is None)
     needed = len(words) or int(labels.max()) + 1
     require_option("classes", classes, classes is None or is_whole(classes, needed), f"at least {needed}")
     owners = None
@@ -80,6 +85,8 @@ def load_parquet_images(
     dataset = replace(dataset, gaps=gaps, owners=owners, notes=tuple(notes), columns=columns, origins=origins)
     if label is None:
         return without_label(dataset)
+    if numeric_label:
+        return _with_target(without_label(dataset), path, table, label)
     return with_integer_names(dataset, integers) if integers else dataset
 
 
@@ -100,6 +107,14 @@ def encoded_images(path: Path, table: Any, column: str | None) -> tuple[str, lis
             "or read their folder"
         )
     return column, images
+
+
+def numeric_column(table: Any, name: str) -> NDArray[np.float64] | None:
+    """Returns a column of a pyarrow table with NaN for empty cells, or None if it holds texts or named classes."""
+    cells = table[name].to_pylist()
+    if name in stored_class_names(table.schema) or not all(isinstance(cell, Number | None) for cell in cells):
+        return None
+    return np.array(cells, np.float64)
 
 
 def likely_image_columns(table: Any) -> list[str]:
@@ -187,6 +202,17 @@ def _cells(path: Path, table: Any, name: str) -> list[Any]:
     if None in cells:
         raise DatasetCorrupt(f"row {cells.index(None)} of {path} has no {name}; fill the cell, or remove the row")
     return cells
+
+
+def _with_target(images: Dataset, path: Path, table: Any, column: str) -> Dataset:
+    numbers = numeric_column(table, require_name(f"column of {path},", column, table.column_names))
+    if numbers is None:
+        raise DatasetCorrupt(f"column {column!r} of {path} holds classes, expected numbers for a numeric target")
+    name = "label" if column in images.batch.space else column
+    target = dataset_of_arrays(path, {name: numbers}, name, numeric_label=True)
+    batch, gaps = batch_with_gaps([*values_of(target), *values_of(images)])
+    notes = (*target.notes, *images.notes)
+    return replace(images, batch=batch, gaps=gaps, notes=notes, origins=target.origins, target=name)
 
 
 class _Labels(NamedTuple):

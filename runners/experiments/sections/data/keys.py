@@ -170,7 +170,7 @@ class DataSection(_WithSchema):
     )
     label: str | None = key(
         None,
-        "The file's class variable.",
+        "The column or array to predict: classes, or a [numeric target](data-formats.md#numeric-targets).",
         _NOT_WITH_SYNTHETIC,
         _taken_by_source("label"),
         _replaced_by_option("label"),

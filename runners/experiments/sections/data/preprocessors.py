@@ -1,6 +1,7 @@
 """The preprocessors of an experiment whose rows are not at hand."""
 
 from collections.abc import Hashable, Mapping, Sequence
+from dataclasses import replace
 
 from .....games import Dataset, FleetGame, Game, Space, Variable
 from .....games.data.preprocessing.columns.columns import Column
@@ -8,6 +9,7 @@ from .....games.data.preprocessing.preprocessor import Preprocessor
 from .....games.data.spec import DataSpec, Source
 from ...experiment import Experiment
 from .spec import data_spec
+from .summaries import target_of
 
 
 def summarised_preprocessors(experiment: Experiment, game: Game | FleetGame) -> tuple[Preprocessor, ...]:
@@ -19,6 +21,7 @@ def summarised_preprocessors(experiment: Experiment, game: Game | FleetGame) -> 
     for source in spec.sources:
         player = game.specs[game.players[source.players[0]]]
         template = template_of(player.variables, player.label, player.columns, player.encoders)
+        template = replace(template, target=target_of(experiment, player))
         preprocessors.append(Preprocessor(source, spec, template))
     return tuple(preprocessors)
 

@@ -32,6 +32,7 @@ from .entries import (
 )
 from .evaluation_entries import entry_of_tests
 from .keys import NO_DATA_SET, SizeRange
+from .task import inferred_targets
 
 _PLUG_IN = re.compile(r'"[\w.]+:[\w.]+"')
 """Matches a name `my_module:Name` in JSON."""
@@ -152,6 +153,7 @@ def _preprocessing(experiment: Experiment) -> Preprocessing:
         noise=section.noise,
         numbered_classes=_may_use_class_numbers(experiment),
         known_test_columns=not (separate and has_schema(experiment)),
+        inferred_targets=inferred_targets(experiment),
     )
 
 

@@ -7,10 +7,32 @@ from .....games import PlayerSpec
 from .....games.data.errors import DataSpecError
 from .....games.data.preprocessing.agreement.meanings import Holding, require_agreement
 from .....games.data.preprocessing.classes import class_names, common_classes
+from .....games.data.preprocessing.columns.columns import key_of
+from .....games.data.spec import Task
 from .....games.player_spec import row_spaces
 from .....topology import require_name
 from ...experiment import Experiment, ExperimentError
 from .entries import label_name
+
+
+def agreed_task(experiment: Experiment, specs: Sequence[PlayerSpec]) -> Task | None:
+    """Returns the task that the labelled player with the most rows has found, or None if no player has a target."""
+    targets = {target_of(experiment, spec) for spec in specs} - {None}
+    if not targets:
+        return None
+    labelled = [spec for spec in specs if any(targets.intersection(space.names) for space in row_spaces(spec))]
+    largest = max(labelled or specs, key=lambda spec: spec.rows)
+    return "classification" if target_of(experiment, largest) is None else "regression"
+
+
+def target_of(experiment: Experiment, spec: PlayerSpec) -> str | None:
+    """Returns the name of a player's numeric target, or None if it has none."""
+    section = experiment.data
+    is_named = section.label or any(own.get("label") for own in (section.options, *section.players.values()))
+    if spec.label is not None or not (is_named or section.separate or section.source == "images"):
+        return None
+    numeric = {key_of(v.name): v.name for v in spec.variables if v.units is not None and not v.shape}
+    return numeric.get(key_of(label_name(experiment)))
 
 
 def agreed_classes(experiment: Experiment, specs: Mapping[Hashable, PlayerSpec]) -> tuple[Any, bool]:

@@ -128,6 +128,10 @@ def _variable_names(kind: ModelKind, options: Mapping[str, Any], dataset: Datase
         return list(listed)
     names = list(dataset.batch.space.names)
     if dataset.label is None:
+        if asks_for_label and dataset.target is not None:
+            raise ExperimentError(
+                f"the model's option `label` needs classes, but {dataset.target!r} is a numeric target; leave it out"
+            )
         if asks_for_label:
             raise ExperimentError(f"the model has a label, but data set {dataset.name!r} has none; give data.label")
     elif not _models_label(kind, options):

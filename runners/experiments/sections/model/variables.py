@@ -63,7 +63,7 @@ def offers_of(
         if experiment.data.pool and kind_tags(experiment, own.get("kind", model.kind)).multimodal:
             variables += [v for name, v in everyone.items() if name not in space]
         held = holdings[k]
-        label = part.dataset.label
+        label = part.dataset.predicted
         if _lists_variables(model.options, own.get("options")):
             if sends_listed:  # These are not awaited, because players that lack each other's variables would deadlock.
                 held = held | {v.name for v in variables if v.name != label}
@@ -75,10 +75,17 @@ def offers_of(
 
 def _offer(dataset: Dataset, variables: Sequence[Variable], held: Collection[str], published: Any) -> Offer:
     if published in (None, "observed"):
-        published = [*held, dataset.label]
+        published = [*held, dataset.predicted]
     space = Space(tuple(v if _name(v) in published else replace(v, publish=False) for v in variables))
     awaited = tuple(v.name for v in space if v.publish and _name(v) not in held)
-    empty = Dataset(dataset.name, space.empty(), dataset.label, columns=dataset.columns, origins=dataset.origins)
+    empty = Dataset(
+        dataset.name,
+        space.empty(),
+        dataset.label,
+        columns=dataset.columns,
+        origins=dataset.origins,
+        target=dataset.target,
+    )
     return Offer(empty, awaited)
 
 
@@ -141,7 +148,7 @@ def _empty_variables(part: Part) -> set[str]:
         return set()
     variables = part.dataset.batch.space.variables
     empty = [variables[j] for j in np.flatnonzero(gaps.all(axis=0))]
-    return {v.name for v in empty if v.shape or v.name == part.dataset.label}
+    return {v.name for v in empty if v.shape or v.name == part.dataset.predicted}
 
 
 def _averages_generators(experiment: Experiment) -> bool:
@@ -166,7 +173,7 @@ def _sends_listed_variables(
     known = _allowed_by_settings(experiment, players, parts)
     if experiment.data.where == "driver":  # Otherwise processes that load different players would disagree.
         known += holdings.values()
-    labels = {part.dataset.label for part in parts.values()} - {None}
+    labels = {part.dataset.predicted for part in parts.values()} - {None}
     return all(labels <= names for names in known)
 
 

@@ -1,0 +1,106 @@
+"""Gives a numeric target the same variable and scale in all sources and test rows."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ...space import Units, Variable
+from ..dataset import Dataset, values_of
+from ..errors import DataSpecError, abridged
+from ..origin import Origin
+from ..spec import DataSpec
+from ..values import Values, batch_with_gaps
+from .classes import renamed
+from .columns.columns import Column, Numbers, decimals_of, number_in
+from .columns.encoding import standardised
+from .columns.gap_variables import with_units
+
+
+def with_same_target(datasets: Sequence[Dataset], spec: DataSpec) -> list[Dataset]:
+    """Returns data sets that were converted separately with one target. It is missing in those that had none.
+
+    The target is standardised over all sources if they may be compared. Otherwise it keeps its own unit.
+    """
+    labelled = [one for one in datasets if one.target is not None]
+    if not labelled and not spec.preprocessing.at_players:
+        raise DataSpecError(
+            f"{abridged([one.name for one in datasets], 4)} has no numeric {spec.label!r}; name a column or an array "
+            "of numbers in data.label, or remove it from the option kinds"
+        )
+    column = _column_of(labelled[0]) if labelled else Column(spec.label, spec.label, "real")
+    name = column.name
+    if column.most is not None or column.kind == "count":  # The user has declared the scale.
+        variable = labelled[0].batch.space[name]
+    elif spec.preprocessing.compares_sources:
+        numbers = np.concatenate([target_numbers(one) for one in labelled])
+        column, _ = standardised(column, Numbers(numbers, decimals_of(numbers), date=column.date))
+        variable = with_units(Variable(name, "real"), column)
+    else:
+        column = replace(column, mean=0.0, deviation=1.0)
+        variable = Variable(name, "real", units=Units(unit=column.unit))
+    return [_with_target(one, column, variable) for one in datasets]
+
+
+def target_like(tests: Dataset, private: Dataset) -> Dataset:
+    """Returns test rows whose target has the name and the scale that it has in the private rows."""
+    if tests.target is None:
+        raise DataSpecError(f"the test rows of {tests.name} have no numeric {private.target}; give them its values")
+    return _with_target(tests, _column_of(private), private.batch.space[str(private.target)])
+
+
+def without_amount(dataset: Dataset, placeholder: str) -> Dataset:
+    """Returns a data set whose target is missing where it was a placeholder, such as -1. Words are missing already."""
+    if (number := number_in(placeholder)) is None:
+        return dataset
+    gaps = np.stack([part.missing for part in values_of(dataset)], axis=1)
+    gaps[target_numbers(dataset) == number.value, dataset.batch.space.names.index(str(dataset.target))] = True
+    return replace(dataset, gaps=gaps)
+
+
+def target_numbers(dataset: Dataset) -> NDArray[np.float64]:
+    """Returns the target in the user's unit, `[n]`, with NaN where it is missing."""
+    if dataset.target is None:
+        return np.full(len(dataset), np.nan)
+    units = dataset.batch.space[dataset.target].units or Units()
+    numbers = dataset.batch[dataset.target] * units.deviation + units.mean
+    if units.step and units.unit != "date":  # This undoes the rounding errors of standardisation.
+        numbers = numbers.round(decimals_of(np.array([units.step])))
+    return np.where(dataset.labelled, numbers, np.nan)
+
+
+def _column_of(dataset: Dataset) -> Column:
+    """Returns the metadata of the target, which the loaders of arrays and images do not make."""
+    name = str(dataset.target)
+    note = next((note for note in dataset.notes if note.startswith(f"{name}: ")), f"{name}: real values")
+    plain = Column(name, name, dataset.batch.space[name].kind, note=note)
+    return next((column for column in dataset.columns if column.variable == name), plain)
+
+
+def _with_target(dataset: Dataset, column: Column, variable: Variable) -> Dataset:
+    name = variable.name
+    if dataset.target is not None:
+        dataset = renamed(dataset, dataset.target, name)
+        own = _column_of(dataset)
+    elif dataset.label is not None or name in dataset.batch.space:
+        raise DataSpecError(
+            f"{dataset.name} has classes, but {name!r} is a numeric target; give it numbers or no label"
+        )
+    else:
+        own = Column(name, name, column.kind, note=f"{name}: not in {dataset.name}, so it is learned from others")
+        dataset = replace(dataset, origins={**dataset.origins, name: Origin(absent=True)})
+    if own.unit and column.unit and own.unit != column.unit:
+        raise DataSpecError(f"{name} of {dataset.name} is in {own.unit}, expected {column.unit}; convert it")
+
+    values = np.nan_to_num((target_numbers(dataset) - column.mean) / column.deviation)
+    parts = {part.variable.name: part for part in values_of(dataset)}
+    parts[name] = Values(variable, values.astype(variable.dtype), ~dataset.labelled)
+    batch, gaps = batch_with_gaps(list(parts.values()))
+    note = own.note.removesuffix("; not standardised")
+    columns = {one.name: one for one in dataset.columns}
+    columns[name] = replace(
+        column, note=note, constant="", gaps=own.gaps, gap_variable=own.gap_variable, gap_texts=own.gap_texts
+    )
+    notes = (note, *(one for one in dataset.notes if one != own.note))
+    return replace(dataset, batch=batch, gaps=gaps, target=name, columns=tuple(columns.values()), notes=notes)

@@ -555,7 +555,7 @@ def has_timed_training(spec: PlayerSpec) -> bool:
 
 
 def personal_label(spec: PlayerSpec) -> str | None:
-    """Returns the class variable that a personal model of this player predicts, or None."""
+    """Returns the class variable or the numeric target that a personal model of this player predicts, or None."""
     if spec.personal is not None and spec.personal.label:
         return str(spec.personal.label)
     return spec.label or getattr(spec.family, "label", None) or label_of(spec.variables)

@@ -187,6 +187,11 @@ class Variable:
         return checked
 
 
+def is_numeric_scalar(variable: Variable) -> bool:
+    """Returns whether a variable is one real number or count per row, so that predicting it is regression."""
+    return variable.kind in ("real", "count") and not variable.shape
+
+
 def is_immutable(array: NDArray[Any]) -> bool:
     """Returns whether an array is read-only, and so is every array that it is a view of.
 

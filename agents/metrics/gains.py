@@ -11,11 +11,13 @@ from numpy.typing import NDArray
 
 from ...games import Batch, BoundaryError, PlayerSpec, Space, SpaceError
 from ...games.player_spec import label_of
+from ..models.classifiers import has_numeric_target
 from ..models.protocol import Array, GenerativeModel, HasClasses, HasLogDensity, predicted_classes
+from .regression import SquaredErrors, squared_errors
 from .scores import log_odds, own_label, thinned
 
 Rows: TypeAlias = Literal["held_out", "test", "pooled"]
-Metric: TypeAlias = Literal["log_likelihood", "auc", "accuracy"]
+Metric: TypeAlias = Literal["log_likelihood", "auc", "accuracy", "r2", "rmse"]
 
 CLEAR: Final = 2.0
 """The number of standard errors in the error bar of a gain. With few rows, a verdict needs more than that."""
@@ -31,15 +33,15 @@ and the excess kurtosis κ. This is 7.8 for a χ² variable with one degree of f
 two Gaussians differ if only their variances do.
 """
 
-_UNANIMOUS: Final = {"log_likelihood": 29, "auc": 6}
+_UNANIMOUS: Final = {"log_likelihood": 29, "auc": 6, "r2": 29, "rmse": 29}
 """The minimum number of rows for a verdict if the standard error is 0. For the AUC, it applies to each class.
 
-A difference of log-densities is unbounded, so rare rows can outweigh all others. A sample of 29 rows misses a tenth of
+A difference of losses is unbounded, so rare rows can outweigh all others. A sample of 29 rows misses a tenth of
 the distribution with a probability below 0.05. For the AUC, 6 is the minimum of a two-sided sign test.
 """
 
 _ROUNDING = 1e-9
-"""The tolerance for log-densities. Two log-densities count as equal if their relative difference is below it."""
+"""Two log-densities or squared errors count as equal if their relative difference is below this tolerance."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,7 +53,7 @@ class Gain:
     Arguments:
         rows: `held_out` for the player's own held-out rows, `test` for its test set, or `pooled` for the held-out rows
             of all players.
-        metric: `log_likelihood` in nats per row, `auc` or `accuracy`.
+        metric: `log_likelihood` in nats per row, `auc`, `accuracy`, `r2`, or `rmse` in the unit of the target.
         played: the metric of the model that took part in the game.
         alone: the metric of the model that was trained alone.
         error: the standard error of `value` over the rows. It is None if there is only one row, or if `value` is
@@ -77,8 +79,11 @@ class Gain:
 
     @property
     def value(self) -> float:
-        """The gain, `played` − `alone`. It is infinite if one of the two models gives a row the probability 0."""
-        return self.played - self.alone
+        """The gain, `played` − `alone`, or `alone` − `played` for the RMSE, so that a positive gain is always better.
+
+        It is infinite if one of the two models gives a row the probability 0.
+        """
+        return self.alone - self.played if self.metric == "rmse" else self.played - self.alone
 
     @property
     def verdict(self) -> Literal["gained", "lost", "unclear"]:
@@ -145,7 +150,7 @@ def compare(
         alone: the model that was trained alone.
         parts: the rows, with one batch for each pattern of missing variables. They hold only variables of the models.
         rows: the kind of the rows, which is `held_out`, `test` or `pooled`.
-        label: the class variable, or None. Rows that lack it are not classified.
+        label: the class variable, the numeric target, or None. Rows that lack it are not predicted.
         most: the maximum number of rows on which the log-density is computed; None for all.
         noisy: the model that was trained alone under a privacy budget, for `Gain.alone_with_noise`; or None.
     """
@@ -164,6 +169,9 @@ def compare(
     first = _classify(played, parts, label)
     if first is not None and (second := _classify(alone, parts, label)) is not None:
         gains += _class_gains(rows, first, second)
+    errors = squared_errors(played, parts, label)
+    if errors is not None and (errors_alone := squared_errors(alone, parts, label)) is not None:
+        gains += _regression_gains(rows, errors, errors_alone)
     if noisy is not None:
         with_noise = {gain.metric: gain.alone for gain in compare(played, noisy, parts, rows, label, most).measured}
         gains = [replace(gain, alone_with_noise=with_noise.get(gain.metric)) for gain in gains]
@@ -174,7 +182,7 @@ def model_metrics(
     model: GenerativeModel, parts: Sequence[Batch], label: str | None, most: int | None = None
 ) -> dict[str, float]:
     """Returns the metrics that apply to one model, on the rows that `compare` uses with the same arguments."""
-    metrics = class_metrics(model, parts, label)
+    metrics = prediction_metrics(model, parts, label)
     if parts and isinstance(model, HasLogDensity):
         dense = parts if most is None else thinned(parts, most)
         with suppress(BoundaryError):  # A model on the boundary of its family has no log-density.
@@ -182,8 +190,10 @@ def model_metrics(
     return metrics
 
 
-def class_metrics(model: GenerativeModel, parts: Sequence[Batch], label: str | None) -> dict[str, float]:
-    """Returns the accuracy of one model, and its AUC for two classes. The result is empty if it cannot classify."""
+def prediction_metrics(model: GenerativeModel, parts: Sequence[Batch], label: str | None) -> dict[str, float]:
+    """Returns those of accuracy, AUC, R² and RMSE that apply to one model."""
+    if (errors := squared_errors(model, parts, label)) is not None:
+        return {gain.metric: gain.played for gain in _regression_gains("held_out", errors, errors)}
     found = _classify(model, parts, label)
     if found is None:
         return {}
@@ -236,6 +246,8 @@ def _classify(model: GenerativeModel, parts: Sequence[Batch], label: str | None)
     A row is used only if it has the label and at least one other variable. The result is None if there are no such
     rows, or if the model cannot predict this label.
     """
+    if has_numeric_target(model.space, label):
+        return None
     labelled = [part for part in parts if label in part.space.names and len(part.space.names) > 1]
     if label is None or not labelled or not isinstance(model, HasClasses) or own_label(model) not in (None, label):
         return None
@@ -281,6 +293,21 @@ def _class_gains(rows: Rows, played: _Classified, alone: _Classified) -> Iterato
     right, right_alone = ((one.predicted == classes).astype(np.float64) for one in (played, alone))
     error = _standard_error(right - right_alone)
     yield Gain(rows, "accuracy", float(right.mean()), float(right_alone.mean()), error, len(classes))
+
+
+def _regression_gains(rows: Rows, played: SquaredErrors, alone: SquaredErrors) -> Iterator[Gain]:
+    """Yields the gain in R², unless the target is constant, and the gain in RMSE.
+
+    Each is the mean difference of the squared errors, divided by the variance of the target or by the sum of both
+    RMSEs. The standard errors treat these divisors as fixed, so both gains get the verdict of one paired test.
+    """
+    if np.allclose(played.by_row, alone.by_row, rtol=_ROUNDING, atol=_ROUNDING**2 * played.variance):
+        alone = played
+    count = len(played.by_row)
+    error = _standard_error(alone.by_row - played.by_row)
+    if played.r2 is not None and alone.r2 is not None:
+        yield Gain(rows, "r2", played.r2, alone.r2, error and error / played.variance, count)
+    yield Gain(rows, "rmse", played.rmse, alone.rmse, error and error / (played.rmse + alone.rmse), count)
 
 
 def _standard_error(*samples: Array) -> float | None:

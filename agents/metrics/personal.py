@@ -7,7 +7,7 @@ from typing import cast
 from ...games import Batch
 from ...games.personal import Personal
 from ..models.protocol import GenerativeModel, HasLogDensity, State
-from ..models.scikit_learn.classifier import SklearnClassifier
+from ..models.scikit_learn.predictor import SklearnPredictor
 from ..personal.building import personal_variables
 from ..personal.rows import rows_over
 from ..personal.training import train_personal
@@ -21,7 +21,7 @@ FAILED_ALONE = "the personal model failed when trained alone:"
 """The beginnings of the notes on failures."""
 
 _CHEAP_VALUES = 1_000_000
-"""A scikit-learn classifier gets a baseline by default if the private rows hold at most this many values."""
+"""A scikit-learn estimator gets a baseline by default if the private rows hold at most this many values."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -131,8 +131,8 @@ def _obstacle(
     if not player.data:
         return "a player without private rows has no model of its own to compare with"
     small = player.spec.rows * sum(v.size for v in model.space) <= _CHEAP_VALUES
-    is_small_classifier = small and isinstance(cast("object", model), SklearnClassifier)
-    if not is_small_classifier and not gets_baseline(model, baseline):
+    is_small_estimator = small and isinstance(cast("object", model), SklearnPredictor)
+    if not is_small_estimator and not gets_baseline(model, baseline):
         return (
             "the baseline trains each personal model again; request it with play.baseline=true or "
             "Measurements(baseline=True)"

@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 from ...games import Batch, BoundaryError, Space, Variable
 from ...games.space import is_text
 from ..blueprint import model_of
+from ..models.classifiers import has_numeric_target
 from ..models.protocol import (
     GenerativeModel,
     HasByteDensity,
@@ -20,6 +21,7 @@ from ..models.protocol import (
     predicted_classes,
 )
 from ..player import Player
+from .regression import squared_errors
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +41,8 @@ class Scores:
             move, and is None if the untrained model cannot score texts.
         by_part: the `accuracy` on each batch of test rows. It is empty unless the test rows come in several batches.
         by_byte: the log-probability of each byte of the test texts, for text models; see `HasByteDensity`.
+        r2: the coefficient of determination R² of a numeric target. It is None if all rows have the same target.
+        rmse: the root mean squared error of a numeric target, in the user's unit.
     """
 
     accuracy: float | None = None
@@ -49,6 +53,8 @@ class Scores:
     untouched: float | None = None
     by_part: tuple[float, ...] = field(default=(), repr=False, compare=False)
     by_byte: NDArray[np.float32] | None = field(default=None, repr=False, compare=False)
+    r2: float | None = None
+    rmse: float | None = None
 
 
 def score(player: Player, test: Batch | Sequence[Batch], label: str) -> Scores | None:
@@ -87,7 +93,7 @@ def score_model(
         model: the player's model.
         test: the test rows, with one batch for each pattern of missing variables. To classify a row, the model uses the
             variables that it shares with the row, except the label.
-        label: the name of the class variable; empty for unlabelled rows.
+        label: the name of the class variable or of the numeric target; empty for unlabelled rows.
         held: the names of the variables that the model may see, which are usually the variables of the player's private
             rows. If None, the model may see all of its variables.
     """
@@ -100,6 +106,7 @@ def score_model(
 
 def _score_on_rows(model: GenerativeModel, parts: Sequence[Batch], label: str, held: Collection[str] | None) -> Scores:
     has_label = label in model.space
+    has_classes = has_label and not has_numeric_target(model.space, label)
     total = max(1, sum(map(len, parts)))
     sizes = []
     truth = []
@@ -114,16 +121,19 @@ def _score_on_rows(model: GenerativeModel, parts: Sequence[Batch], label: str, h
         dense = part.restrict(Space((part.space[label], *shown))) if has_label else rows
         densities.append(mean_log_density(model, _evenly_spaced(dense, _MOST_DENSITIES * len(dense) / total)))
         sizes.append(len(part))
-        if has_label and isinstance(model, HasClasses) and own_label(model) in (None, label):
+        if has_classes and isinstance(model, HasClasses) and own_label(model) in (None, label):
             truth.append(part[label])
             probabilities.append(model.class_probabilities(rows))
             predictions.append(predicted_classes(model, rows, probabilities[-1]))
     if not sizes:
         return Scores()
     log_density = _pooled_mean(densities, sizes)
-    if not predictions:
+    if predictions:
+        return _classification_scores(np.concatenate(probabilities), np.concatenate(predictions), truth, log_density)
+    errors = squared_errors(model, visible_rows(model, parts, label, held), label)
+    if errors is None:
         return Scores(log_density=log_density)
-    return _classification_scores(np.concatenate(probabilities), np.concatenate(predictions), truth, log_density)
+    return Scores(log_density=log_density, r2=errors.r2, rmse=errors.rmse)
 
 
 def _pooled_mean(means: Sequence[float | None], sizes: Sequence[int]) -> float | None:

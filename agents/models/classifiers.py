@@ -1,4 +1,4 @@
-"""The input encoding of classifiers that train on weighted sources and generate nothing."""
+"""The input encoding of classifiers and regressors, which train on weighted sources and generate nothing."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple, final
@@ -8,6 +8,7 @@ from numpy.typing import NDArray
 
 from ...games import Batch, Space, SpaceError, Variable
 from ...games.exchange.moments import Moments
+from ...games.space import is_numeric_scalar
 from .protocol import Array, Source, State
 
 _CHUNK = 4096
@@ -17,16 +18,16 @@ _MOST_CHANNELS = 4
 
 
 class Examples(NamedTuple):
-    """Labelled training rows: `inputs` `[n, *shape]`, `classes` `[n]`, and `weights` `[n]`, which sum to 1."""
+    """Labelled training rows: `inputs` `[n, *shape]`, `targets` `[n]`, and `weights` `[n]`, which sum to 1."""
 
     inputs: NDArray[np.float32]
-    classes: NDArray[np.int64]
+    targets: NDArray[Any]
     weights: Array
 
 
 @final
 class Inputs:
-    """Encodes rows as the float32 input of a classifier.
+    """Encodes rows as the float32 input of a classifier or a regressor.
 
     A single array variable keeps its values, and an image gets the shape `[channels, height, width]`. Other variables
     form one vector, in which categories are one-hot, and numbers are standardised. Missing values become the mean of
@@ -34,25 +35,32 @@ class Inputs:
 
     Arguments:
         space: the variables, including the label.
-        label: the name of the class variable.
+        label: the name of the class variable or of the numeric target.
         standardise: whether a single array is standardised too. The pixels of one channel share their scale.
 
     Attributes:
         shape: the shape of one encoded row.
-        classes: the number of classes.
+        is_numeric: whether the label is a numeric target.
+        classes: the number of classes, which is 0 for a numeric target.
+        outputs: the number of outputs of a network: one for each class, or one for a numeric target.
+        target_mean, target_deviation: the mean and the standard deviation of a numeric target in the training rows.
 
     Raises:
-        SpaceError: the label is not a scalar categorical variable of `space`, or there is no other variable.
+        SpaceError: the label is no scalar categorical or numeric variable of `space`, or there is no other variable.
     """
 
     def __init__(self, space: Space, label: str | None, *, standardise: bool = False) -> None:
         self._variables = tuple(v for v in space if v.name != label and v.gap_of is None)
-        if label is None or label not in space.labels or not self._variables:
+        self.is_numeric = has_numeric_target(space, label)
+        if label is None or not (self.is_numeric or label in space.labels) or not self._variables:
             raise SpaceError(
                 f"a classifier needs a class label and another variable, but it has {', '.join(space.names)} and the "
-                f"label {label}; name the label, and use a generator that models it"
+                f"label {label}; name the label, or a regressor's numeric target, and use a generator that models it"
             )
         self.label, self.classes = label, space[label].categories or 0
+        self.outputs = self.classes or 1
+        self.target_mean = 0.0
+        self.target_deviation = 1.0
         first, widths = self._variables[0], [v.size * (v.categories or 1) for v in self._variables]
         self._array = len(self._variables) == 1 and bool(first.shape) and first.kind != "categorical"
         self._channels_last = len(first.shape) == 3 and first.shape[2] <= _MOST_CHANNELS < first.shape[0]
@@ -84,6 +92,11 @@ class Inputs:
 
     def fit_scaling(self, labelled: Sequence[Source]) -> None:
         """Sets the means and scales from labelled sources."""
+        if self.is_numeric:
+            targets = self._targets(labelled)
+            weights = _row_weights(labelled)
+            mean = weights @ targets
+            self._set_target_scaling(mean, weights @ (targets - mean) ** 2)
         if self._unscaled:
             return
         if self._array:
@@ -97,6 +110,8 @@ class Inputs:
 
     def use_moments(self, moments: Mapping[str, Moments]) -> None:
         """Sets the means and scales from the moments of the variables. One without any is not scaled."""
+        if self.is_numeric and self.label in moments:
+            self._set_target_scaling(moments[self.label].mean.item(), moments[self.label].variance.item())
         if self._unscaled:
             return
         columns = []
@@ -107,8 +122,8 @@ class Inputs:
 
     def examples(self, labelled: Sequence[Source]) -> Examples:
         """Returns the encoded rows of labelled sources."""
-        classes = np.concatenate([s.batch[self.label] for s in labelled]).astype(np.int64)
-        return Examples(self._standardised(self._raw([s.batch for s in labelled])), classes, _row_weights(labelled))
+        inputs = self._standardised(self._raw([s.batch for s in labelled]))
+        return Examples(inputs, self._targets(labelled), _row_weights(labelled))
 
     def encode(self, batch: Batch) -> NDArray[np.float32]:
         """Returns the encoded rows, `[n, *shape]`. Raises `SpaceError` if they have none of the input variables."""
@@ -118,11 +133,24 @@ class Inputs:
 
     def state(self) -> State:
         """Returns the means and scales."""
-        return {"mean": self._mean.copy(), "scale": self._scale.copy()}
+        state = {"mean": self._mean.copy(), "scale": self._scale.copy()}
+        if self.is_numeric:
+            state["target"] = np.array([self.target_mean, self.target_deviation])
+        return state
 
     def load(self, state: State) -> None:
         """Restores a result of `state()`."""
         self._mean, self._scale = np.array(state["mean"], np.float64), np.array(state["scale"], np.float64)
+        if self.is_numeric:
+            self.target_mean, self.target_deviation = map(float, state["target"])
+
+    def _targets(self, labelled: Sequence[Source]) -> NDArray[Any]:
+        values = np.concatenate([source.batch[self.label] for source in labelled])
+        return values.astype(np.float64 if self.is_numeric else np.int64)
+
+    def _set_target_scaling(self, mean: float, variance: float) -> None:
+        self.target_mean = float(mean)
+        self.target_deviation = float(np.sqrt(variance))
 
     def _set_scaling(self, mean: Array, variance: Array) -> None:
         if len(self.shape) > 1:
@@ -160,6 +188,11 @@ class Inputs:
         return np.asarray((filled - self._mean * self._numbers) / self._scale, np.float32)
 
 
+def has_numeric_target(space: Space, label: str | None) -> bool:
+    """Returns whether `label` names a variable of `space` that is predicted by regression."""
+    return label is not None and label in space and is_numeric_scalar(space[label])
+
+
 def _array_moments(sources: Sequence[Source], name: str) -> tuple[Array, Array]:
     """Returns the mean and the variance of each value of an array.
 
@@ -188,5 +221,5 @@ def _columns(variable: Variable, batch: Batch) -> Array:
 
 
 def not_trained() -> ValueError:
-    """Returns the error for a classifier that is used before its first call of `learn`."""
-    return ValueError("this classifier has not been trained yet; call learn or load first")
+    """Returns the error for a model that is used before its first call of `learn`."""
+    return ValueError("this model has not been trained yet; call learn or load first")

@@ -11,22 +11,25 @@ from typing import Any, Protocol
 import numpy as np
 
 from ...games import Game, GameError, PlayerSpec, Space
+from ...games.data.errors import abridged
 from ...games.data.preprocessing.columns.columns import Column
 from ...games.model_traits import ModelFactory, building_on_cpu
 from ...games.personal import ONLY_NETWORKS_CONTINUE, Personal, is_continual
 from ...games.player_spec import personal_label, row_spaces
 from ...topology import require_name
-from ..models.classifiers import Inputs
+from ..models.classifiers import Inputs, has_numeric_target
 from ..models.exponential_family import ExponentialFamilyModel
-from ..models.protocol import HasClasses, HasCompletion, HasLogDensity, Source, State
+from ..models.protocol import HasClasses, HasCompletion, HasLogDensity, HasValues, Source, State
 from ..models.scikit_learn.classifier import SklearnClassifier
+from ..models.scikit_learn.predictor import SklearnPredictor
+from ..models.scikit_learn.regressor import SklearnRegressor
 
 _STEPS_PER_MOVE = 200
 """The default of the option `steps` with continual training."""
 
 
 class PersonalModel(Protocol):
-    """A model that need not generate. It also has `class_probabilities`, `log_density` or both."""
+    """A model that need not generate. It also has `class_probabilities`, `predict_values` or `log_density`."""
 
     @property
     def space(self) -> Space:
@@ -68,13 +71,13 @@ def personal_model_of(spec: PlayerSpec, seed: int) -> PersonalModel:
 def build_personal(
     personal: Personal, space: Space, label: str | None, seed: int, columns: Sequence[Column] = ()
 ) -> PersonalModel:
-    """Returns a new, untrained personal model. Networks and scikit-learn classifiers are wrapped.
+    """Returns a new, untrained personal model. Networks and scikit-learn estimators are wrapped.
 
     Arguments:
         personal: the specification.
-        space, label: the variables and the class variable, as `personal_variables` returns them.
+        space, label: the variables and the one that is predicted, as `personal_variables` returns them.
         seed: the seed of the initial weights.
-        columns: the columns of the user's table, which a scikit-learn classifier may get as a frame.
+        columns: the columns of the user's table, which a scikit-learn estimator may get as a frame.
 
     Raises:
         ValueError: the model is of no supported kind, or does not fit the variables or the options.
@@ -93,16 +96,18 @@ def build_personal(
                 model = _copy(model)  # A function may return the same network at each call.
         else:
             model = _copy(kind)
-        wrapper = _wrapper_of(model)
+        wrapper = _wrapper_of(model, space, label)
         parameters = () if wrapper is None else inspect.signature(wrapper).parameters.values()
         known = [*_parameters(kind), *(p.name for p in parameters if p.kind is p.KEYWORD_ONLY)]
         for option in options:
             require_name("option", option, known)
+        if options.get("label_smoothing") and has_numeric_target(space, label):
+            raise ValueError(f"label_smoothing applies to classes, but the target {label} is numeric; leave it out")
         if is_continual(personal):
-            if wrapper in (None, SklearnClassifier):
+            if wrapper in (None, SklearnClassifier, SklearnRegressor):
                 raise ValueError(f"it is {personal.name}, but {ONLY_NETWORKS_CONTINUE}")
             options.setdefault("steps", _STEPS_PER_MOVE)
-        if wrapper is SklearnClassifier:
+        if wrapper in (SklearnClassifier, SklearnRegressor):
             options["columns"] = columns
         built: PersonalModel = model if wrapper is None else wrapper(model, space, label, **options)
     if seeding is not _seeding():  # The user's function imported torch, so its initial weights were not seeded.
@@ -111,7 +116,7 @@ def build_personal(
 
 
 def personal_variables(spec: PlayerSpec) -> tuple[Space, str | None]:
-    """Returns the variables that a player's personal model may use, and its class variable or None."""
+    """Returns the variables that a player's personal model may use, and the one that it predicts or None."""
     personal, space = spec.personal, spec.variables
     assert isinstance(personal, Personal)
     for name in personal.variables or ():
@@ -158,11 +163,11 @@ def unusable(player: Hashable, error: Exception) -> GameError:
 
 def _require_trainable(model: PersonalModel, spec: PlayerSpec, received: list[Space], label: str | None) -> None:
     assert isinstance(spec.personal, Personal)
-    if not isinstance(model, HasClasses | HasLogDensity):
+    if not isinstance(model, HasClasses | HasValues | HasLogDensity):
         raise ValueError(f"{type(model).__name__} has no log-density and does not classify, so it cannot be scored")
     if spec.personal.class_weights == "equal" and label not in model.space.labels:
         raise ValueError("class_weights is 'equal', but the model has no class label; leave class_weights out")
-    if isinstance(model, SklearnClassifier):
+    if isinstance(model, SklearnPredictor):
         model.check()
     if inputs_of(model) is not None or isinstance(model, HasCompletion):
         return
@@ -175,7 +180,7 @@ def _require_trainable(model: PersonalModel, spec: PlayerSpec, received: list[Sp
 
 
 def inputs_of(model: PersonalModel) -> Inputs | None:
-    """Returns the input encoding of a wrapped classifier, or None for any other model."""
+    """Returns the input encoding of a wrapped network or estimator, or None for any other model."""
     inputs = getattr(model, "inputs", None)
     return inputs if isinstance(inputs, Inputs) else None
 
@@ -190,7 +195,7 @@ def _called(make: Any, options: dict[str, Any], space: Space, label: str | None,
         "label": lambda: label,
         "seed": lambda: seed,
         "shape": lambda: Inputs(space, label).shape,
-        "classes": lambda: Inputs(space, label).classes,
+        "classes": lambda: Inputs(space, label).outputs,
     }
     arguments = {name: options.pop(name) for name in parameters if name in options}
     bound = make.keywords if isinstance(make, partial) else {}
@@ -217,22 +222,47 @@ def _copy(model: Any) -> Any:
     return copy_network(model)
 
 
-def _wrapper_of(model: Any) -> Callable[..., PersonalModel] | None:
-    """Returns the class that adapts a network or a scikit-learn classifier, or None if the model needs no adapter."""
+def _wrapper_of(model: Any, space: Space, label: str | None) -> Callable[..., PersonalModel] | None:
+    """Returns the class that adapts a network or a scikit-learn estimator, or None if the model needs no adapter."""
     if all(hasattr(model, name) for name in ("space", "learn", "state", "load")):
         return None
+    is_numeric = has_numeric_target(space, label)
     if _is_network(model):
         from ..models.neural.classification.classifier import TorchClassifier
+        from ..models.neural.classification.regressor import TorchRegressor
 
-        return TorchClassifier
+        return TorchRegressor if is_numeric else TorchClassifier
+    name = type(model).__name__
     if hasattr(model, "fit") and hasattr(model, "get_params"):
-        from sklearn.base import is_classifier
+        from sklearn.base import is_classifier, is_regressor
 
-        if is_classifier(model):
-            return SklearnClassifier
+        if is_classifier(model) or is_regressor(model):
+            _require_task(name, space, label, classifies=is_classifier(model))
+            return SklearnRegressor if is_numeric else SklearnClassifier
     raise ValueError(
-        f"it is a {type(model).__name__}, expected a torch.nn.Module, a scikit-learn classifier or a generative model"
+        f"it is a {name}, expected a torch.nn.Module, a scikit-learn classifier or regressor, or a generative model"
     )
+
+
+def _require_task(name: str, space: Space, label: str | None, *, classifies: bool) -> None:
+    """Refuses a classifier of a numeric target, and a regressor of anything else."""
+    is_numeric = has_numeric_target(space, label)
+    if classifies and is_numeric:
+        raise ValueError(
+            f"{name} is a classifier, but the target {label} is numeric; use a regressor, such as "
+            f"sklearn.linear_model:Ridge, or read the target as classes with data.options.kinds.{label}=categorical"
+        )
+    if not classifies and label in space.labels:
+        raise ValueError(
+            f"{name} is a regressor, but the label {label} has classes; use a classifier, such as "
+            f"sklearn.linear_model:LogisticRegression, or read the label as a number with "
+            f"data.options.kinds.{label}=real"
+        )
+    if not classifies and not is_numeric:
+        raise ValueError(
+            f"{name} is a regressor, but its target is {label}, expected a scalar numeric variable among "
+            f"{abridged(space.names, 12)}; name it with data.label or Personal(label=...)"
+        )
 
 
 def _seeding() -> Callable[[int], Any]:

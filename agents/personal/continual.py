@@ -7,7 +7,7 @@ import numpy as np
 
 from ..deferred_calls import flush
 from ..models.neural.classification.averaged_network import AveragedNetwork
-from ..models.neural.classification.classifier import TorchClassifier
+from ..models.neural.classification.predictor import TorchPredictor
 from ..models.protocol import Source, State, WaitingFor, limited_threads
 from ..models.sampling import own_sources
 from ..streams import PURPOSES, keyed_stream
@@ -53,7 +53,7 @@ class ContinualTraining:
         except Exception as error:
             self._failure = f"its training stopped in move {player.moves} ({type(error).__name__}: {error})"
 
-    def classifier(self) -> TorchClassifier:
+    def classifier(self) -> TorchPredictor:
         """Returns a copy of the current classifier.
 
         Raises:
@@ -65,7 +65,7 @@ class ContinualTraining:
             raise ValueError("it has no labelled rows to learn from")
         return self._classifier_of(self._network)
 
-    def trained_alone(self, player: ModelOwner) -> TorchClassifier:
+    def trained_alone(self, player: ModelOwner) -> TorchPredictor:
         """Returns the classifier that the player would have after as many moves without any message."""
         network = AveragedNetwork(self._untrained())
         sources = prepared(player, network.learner, own_sources(player.data, 1.0))
@@ -101,12 +101,12 @@ class ContinualTraining:
         if self._has_seen_two_classes and self._network.steps:
             self._network = AveragedNetwork(self._untrained())
 
-    def _untrained(self) -> TorchClassifier:
+    def _untrained(self) -> TorchPredictor:
         """Returns a network with the initial weights that a final training would start from."""
         seed = int(keyed_stream(*self._key).integers(2**31))
-        return cast("TorchClassifier", personal_model_of(self._spec, seed))
+        return cast("TorchPredictor", personal_model_of(self._spec, seed))
 
-    def _classifier_of(self, network: AveragedNetwork) -> TorchClassifier:
+    def _classifier_of(self, network: AveragedNetwork) -> TorchPredictor:
         classifier = self._untrained()
         network.copy_to(classifier)
         return classifier

@@ -25,7 +25,7 @@ def own_and_received(player: ModelOwner, model: PersonalModel, rng: np.random.Ge
     if own_rows == "auto" and _classifies_images(model) and _is_skewed(sources, str(label)):
         own_rows = "generated"
     if own_rows == "generated" and player.ready:
-        return _with_generated_rows(sources, player, label, rng)
+        return _with_generated_rows(sources, player, label if label in player.model.space.labels else None, rng)
     return sources
 
 
@@ -54,7 +54,7 @@ def rows_over(space: Space, batch: Batch) -> Batch | None:
 
 def _classifies_images(model: PersonalModel) -> bool:
     inputs = inputs_of(model)
-    return inputs is not None and len(inputs.shape) == 3
+    return inputs is not None and not inputs.is_numeric and len(inputs.shape) == 3
 
 
 def _is_skewed(sources: Sequence[Source], label: str) -> bool:

@@ -1,6 +1,6 @@
-"""Finds a scikit-learn classifier that cannot be fitted, before a new game is played.
+"""Finds a scikit-learn estimator that cannot be fitted, before a new game is played.
 
-A stored run is not checked, because its generators remain usable without the classifier.
+A stored run is not checked, because its generators remain usable without the predictor.
 """
 
 from collections.abc import Hashable, Mapping
@@ -9,20 +9,20 @@ from typing import Any
 from ...games import Game
 from ...games.model_traits import building_on_cpu
 from ...games.personal import Personal
-from ..models.scikit_learn.classifier import SklearnClassifier
+from ..models.scikit_learn.predictor import SklearnPredictor
 from ..models.scikit_learn.trial import try_fit
 from .building import personal_model_of, personal_variables, unusable
 
 
 def require_fit(game: Game) -> None:
-    """Fits each distinct scikit-learn classifier of a game to a small sample, and raises `GameError` if that fails."""
-    for by_player in _classifiers(game).values():
+    """Fits each distinct scikit-learn estimator of a game to a small sample, and raises `GameError` if that fails."""
+    for by_player in _predictors(game).values():
         _require_one_fit(game, by_player)
 
 
-def _classifiers(game: Game) -> dict[str, dict[Hashable, SklearnClassifier]]:
-    """Returns, for each distinct estimator, its classifier for one player of each set of variables."""
-    classifiers: dict[str, dict[Hashable, SklearnClassifier]] = {}
+def _predictors(game: Game) -> dict[str, dict[Hashable, SklearnPredictor[Any]]]:
+    """Returns, for each distinct estimator, its predictor for one player of each set of variables."""
+    predictors: dict[str, dict[Hashable, SklearnPredictor[Any]]] = {}
     built: set[tuple[Any, ...]] = set()
     for player, spec in game.specs.items():
         personal = spec.personal
@@ -37,9 +37,9 @@ def _classifiers(game: Game) -> dict[str, dict[Hashable, SklearnClassifier]]:
                 model = personal_model_of(spec, 0)
         except Exception as error:
             raise unusable(player, error) from error
-        if isinstance(model, SklearnClassifier):
-            classifiers.setdefault(repr(model), {})[player] = model
-    return classifiers
+        if isinstance(model, SklearnPredictor):
+            predictors.setdefault(repr(model), {})[player] = model
+    return predictors
 
 
 def _may_be_estimator(kind: Any) -> bool:
@@ -47,13 +47,13 @@ def _may_be_estimator(kind: Any) -> bool:
     return not isinstance(kind, str) and not hasattr(kind, "forward")
 
 
-def _require_one_fit(game: Game, classifiers: Mapping[Hashable, SklearnClassifier]) -> None:
+def _require_one_fit(game: Game, predictors: Mapping[Hashable, SklearnPredictor[Any]]) -> None:
     """Raises `GameError` unless an estimator can be fitted for one of these players, whose variables differ."""
     # Whether a game is played must not depend on rows under a privacy budget.
     rows = {player: spec.parts for player, spec in game.specs.items() if spec.private is None}
     everyone = [part for parts in rows.values() for part in parts]
     errors = {}
-    for player, model in classifiers.items():
+    for player, model in predictors.items():
         expected_rows = game.specs[player].rows + sum(game.specs[j].samples for j in game.graph.pred[player])
         try:
             try_fit(model, rows.get(player, ()), everyone, expected_rows)

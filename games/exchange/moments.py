@@ -7,7 +7,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from ..space import Batch, Variable
+from ..space import Batch, Variable, is_numeric_scalar
 
 
 class Moments(NamedTuple):
@@ -20,12 +20,13 @@ class Moments(NamedTuple):
 
 @dataclass(frozen=True, eq=False)
 class LabelledRows:
-    """A summary of the rows on which a classifier trains, which are those with the label and another variable.
+    """A summary of the rows on which a network trains, which are those with the label and another variable.
 
     Arguments:
-        label: the name of the class variable.
+        label: the name of the class variable or of the numeric target.
         rows: the number of these rows.
-        moments: the moments of the other variables, by name. A single array has them only if it is standardised.
+        moments: the moments of the other variables and of a numeric target, by name. A single array has them only if
+            it is standardised.
     """
 
     label: str
@@ -36,14 +37,15 @@ class LabelledRows:
     def of(
         parts: Sequence[Batch], variables: Sequence[Variable], label: str, *, standardise: bool = False
     ) -> "LabelledRows":
-        """Summarises a player's private rows for a classifier over `variables`."""
+        """Summarises a player's private rows for a network over `variables`."""
         inputs = [v for v in variables if v.name != label and v.gap_of is None]
         labelled = [part for part in parts if label in part.space and any(v.name in part.space for v in inputs)]
         rows = sum(map(len, labelled))
         if len(inputs) == 1 and inputs[0].shape and not standardise:
-            return LabelledRows(label, rows, {})
+            inputs = []
+        targets = [v for v in variables if v.name == label and is_numeric_scalar(v)]
         moments = {}
-        for variable in inputs:
+        for variable in (*inputs, *targets):
             if values := [part[variable.name] for part in labelled if part and variable.name in part.space]:
                 moments[variable.name] = _moments(variable, np.concatenate(values))
         return LabelledRows(label, rows, moments)

@@ -255,7 +255,7 @@ class Measurements:
             of the player. No regret is estimated if this number is 0, or before the first move.
         test: the test rows, or None. They are one batch for all players, or a mapping from each player to its test
             rows. Rows that lack some variables are given in separate batches.
-        label: the variable of `test` that holds the class. It is empty for unlabelled rows.
+        label: the variable of `test` that holds the class or the numeric target. It is empty for unlabelled rows.
         baseline: whether to train a baseline for each player at the end. The baseline is the player's model trained on
             the player's own data alone, and the player's gain is measured against it. With `auto`, a baseline is
             trained only where it is cheap: for exponential families, tables, trees, n-grams and low-rank mixtures.

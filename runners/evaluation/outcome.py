@@ -230,10 +230,12 @@ _MAIN = (
     "nash_gap.max",
     "total_variation.mean",
     "accuracy.mean",
+    "r2.mean",
+    "rmse.mean",
 )
 """The metrics of a run that `str` and notebooks show, before the gains."""
 
-_CLASSIFICATION: tuple[Metric, ...] = ("accuracy", "auc")
+_PREDICTION_FORMATS: Mapping[Metric, str] = {"accuracy": ".3f", "auc": ".3f", "r2": ".3f", "rmse": ".4g"}
 
 
 def metric_lines(figures: Mapping[str, Any]) -> list[str]:
@@ -284,18 +286,18 @@ def _main_figures(figures: Mapping[str, Any]) -> dict[str, str]:
     values |= _gain_figures(flat(figures))
     texts = {name: f"{value:.4g}" if isinstance(value, float) else f"{value:,}" for name, value in values.items()}
     timed = {name: Clock.stored_in(figures).duration(v) for name, v in values.items() if name.startswith("simulated")}
-    return _classification_texts(flat(figures)) | texts | timed
+    return _prediction_texts(flat(figures)) | texts | timed
 
 
-def _classification_texts(figures: Mapping[str, Any]) -> dict[str, str]:
-    """Compares accuracy and AUC with training alone, because the headline usually judges by log-likelihood."""
+def _prediction_texts(figures: Mapping[str, Any]) -> dict[str, str]:
+    """Compares the predictions with training alone, because the headline usually judges by log-likelihood."""
     texts = {}
     order = rows_by_importance(figures.get("gain.cares_about"))
-    for rows, metric in product(order, _CLASSIFICATION):
+    for rows, (metric, form) in product(order, _PREDICTION_FORMATS.items()):
         keys = ("played", "alone", "players", "gained", "lost")
         gain = {key: figures.get(f"gain.{rows}.{metric}.{key}") for key in keys}
         if None not in gain.values():
-            means = f"{gain['played']:.3f} with the exchange, {gain['alone']:.3f} alone"
+            means = f"{gain['played']:{form}} with the exchange, {gain['alone']:{form}} alone"
             texts[f"{METRICS[metric]} on {ROWS[rows]}"] = f"{means}; {verdict_phrase(gain, named=False)}"
     return texts
 

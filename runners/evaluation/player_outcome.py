@@ -90,7 +90,7 @@ class PlayerOutcome:
     own_labels: bool | None = None
 
     def __repr__(self) -> str:
-        figures = {"error": self.error, "regret": self.regret, "accuracy": self.accuracy}
+        figures = {"error": self.error, "regret": self.regret, "accuracy": self.accuracy, "r2": self.r2}
         listed = "".join(f", {name}={value:.3g}" for name, value in figures.items() if value is not None)
         return f"<PlayerOutcome {self.title}: {self.moves:,} moves{listed}>"
 
@@ -137,6 +137,16 @@ class PlayerOutcome:
     def auc(self) -> float | None:
         """The area under the ROC curve on the same rows as `accuracy`, for binary classification."""
         return self._on_pooled_rows("auc") if self.scores is None else self.scores.auc
+
+    @property
+    def r2(self) -> float | None:
+        """The coefficient of determination R² of a numeric target, on the same rows as `accuracy`."""
+        return self._on_pooled_rows("r2") if self.scores is None else self.scores.r2
+
+    @property
+    def rmse(self) -> float | None:
+        """The root mean squared error of a numeric target in the user's unit, on the same rows as `accuracy`."""
+        return self._on_pooled_rows("rmse") if self.scores is None else self.scores.rmse
 
     def _on_pooled_rows(self, metric: Metric) -> float | None:
         gain = None if self.gains is None else self.gains.get(metric, "pooled")

@@ -43,7 +43,7 @@ def _tests_and_label(
     """Returns the test rows of each player that has a test set, and the name of their common label."""
     distinct = {id(dataset): dataset for dataset in datasets if dataset is not None}
     rows = {key: _test_rows(experiment, dataset) for key, dataset in distinct.items()}
-    labels = {dataset.label or "" for dataset in distinct.values()}
+    labels = {dataset.predicted or "" for dataset in distinct.values()}
     if len(labels) > 1:
         raise ExperimentError(f"players are tested on labels {', '.join(sorted(labels))}, expected one name for all")
     tests = {player: rows[id(own)] for player, own in zip(players, datasets, strict=True) if own is not None}
@@ -76,7 +76,7 @@ def _test_rows(experiment: Experiment, dataset: Dataset) -> Batch | tuple[Batch,
     itself is removed from the rows.
     """
     if not len(dataset):
-        raise ExperimentError(f"no test row of {dataset.name!r} has a {dataset.label}; use a larger test set")
+        raise ExperimentError(f"no test row of {dataset.name!r} has a {dataset.predicted}; use a larger test set")
     chosen = np.sort(spawned_rng(experiment.seed, Purpose.REFERENCES).permutation(len(dataset))[:_MOST_TESTS])
     rows = unbounded(dataset.batch.space).batch(dataset.batch.select(chosen).arrays)
     name = experiment.data.test_groups

@@ -123,7 +123,7 @@ class ModelLearner(Learner):
 
 @final
 class NetworkLearner(Learner):
-    """Trains a `TorchClassifier` by SGD on shuffled minibatches of the labelled private rows."""
+    """Trains a `TorchPredictor` by SGD on shuffled minibatches of the labelled private rows."""
 
     def __init__(self, name: Hashable, model: Any, settings: Exchange, sources: Sequence[Source]) -> None:
         self._labelled = model.inputs.labelled(sources)

@@ -1,1 +1,1 @@
-"""The adapter that makes a scikit-learn classifier a personal model."""
+"""The adapter that makes a scikit-learn classifier or regressor a personal model."""

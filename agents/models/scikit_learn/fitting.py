@@ -1,5 +1,6 @@
-"""One fit of a scikit-learn classifier, and its predictions in terms of the class numbers."""
+"""One fit of a scikit-learn estimator, and its predictions as values of the label's variable."""
 
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
@@ -9,9 +10,13 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
+from ....games.space import Units
 from ..estimators import seeded_globals
 from ..protocol import Array, State
 from .frames import Layout
+
+_ROUNDING = 1e-7
+"""The relative error of a standardised value that was sent in single precision."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -20,7 +25,7 @@ class Training:
 
     Arguments:
         inputs: the values of `layout`, or else the encoded rows, `[n, features]`.
-        classes: the class number of each row, `[n]`.
+        targets: the class number or the numeric target of each row, `[n]`.
         weights: the `sample_weight` of each row, `[n]`, or None.
         seed: the value of each `random_state` that is None, and the seed of the global generators during the fit.
         layout: the columns of the frame that the estimator gets; None if it gets `inputs` as they are.
@@ -29,7 +34,7 @@ class Training:
     """
 
     inputs: NDArray[Any]
-    classes: NDArray[np.int64]
+    targets: NDArray[Any]
     weights: Array | None
     seed: int
     layout: Layout | None = None
@@ -38,7 +43,7 @@ class Training:
 
     def state(self) -> State:
         """Returns plain values and read-only arrays."""
-        state = {"inputs": self.inputs, "classes": self.classes, "weights": self.weights, "seed": self.seed}
+        state = {"inputs": self.inputs, "classes": self.targets, "weights": self.weights, "seed": self.seed}
         for array in state.values():
             if isinstance(array, np.ndarray):
                 array.flags.writeable = False
@@ -49,23 +54,103 @@ class Training:
     def from_state(cls, state: State) -> "Training":
         """Restores a result of `state()`."""
         layout = Layout.from_state(state["layout"]) if "layout" in state else None
-        return cls(**{**state, "layout": layout})
+        fields = {**state, "layout": layout}
+        targets = fields.pop("classes")  # Stored runs have this key.
+        return cls(targets=targets, **fields)
+
+
+class Fit(ABC):
+    """A fitted clone of an estimator.
+
+    Attributes:
+        training: what it was fitted to.
+        estimator: the fitted estimator. It is None if all rows have the same target, which many estimators refuse.
+    """
+
+    training: Training
+    estimator: Any
+
+    @abstractmethod
+    def try_on(self, inputs: NDArray[Any]) -> None:
+        """Raises the estimator's error if it cannot predict rows in the form of `Training.inputs`."""
+
+    def _fit_clone(self, template: Any, targets: NDArray[Any], settings: Mapping[str, Any]) -> Any:
+        from sklearn.base import clone
+
+        training = self.training
+        estimator = clone(template)
+        unset = [name for name, value in estimator.get_params().items() if value is None]
+        estimator.set_params(**settings, **{name: training.seed for name in unset if name.endswith("random_state")})
+        weights = {} if training.weights is None else {"sample_weight": training.weights.copy()}
+        with seeded_globals(training.seed):  # Some randomness, such as that of a shuffling splitter, has no parameter.
+            estimator.fit(self._argument(training.inputs), targets, **weights)
+        return estimator
+
+    def _argument(self, inputs: NDArray[Any]) -> Any:
+        """Returns the `X` of the estimator, which it may modify."""
+        layout = self.training.layout
+        if layout is None:
+            return inputs.copy()
+        return layout.frame(layout.filled(inputs, self.training.inputs) if self.training.fills else inputs)
+
+    def _call(self, method: Callable[[Any], Any], inputs: NDArray[Any]) -> NDArray[Any]:
+        """Applies a method of the estimator, and replaces cells that it refuses because it has never seen their like.
+
+        A player's few rows often lack a category, or have no missing value, unlike the rows on which it is scored.
+        """
+        layout = self.training.layout
+        if layout is not None:
+            with suppress(ValueError, TypeError):
+                return np.asarray(method(self._argument(inputs)))
+            inputs = layout.with_known_categories(inputs, self.training.inputs)
+            with suppress(ValueError, TypeError):
+                return np.asarray(method(self._argument(inputs)))
+            inputs = layout.filled(inputs, self.training.inputs)
+        return np.asarray(method(self._argument(inputs)))
 
 
 @final
-class Fit:
-    """Fits a clone of a classifier, and translates its predictions.
+class RegressorFit(Fit):
+    """Fits a regressor to the target in the user's unit, and converts its predictions to the variable's scale."""
 
-    Attributes:
-        estimator: the fitted classifier. It is None if the rows have only one class, which many classifiers refuse.
-    """
+    def __init__(self, template: Any, training: Training, units: Units) -> None:
+        self.training = training
+        self._units = units
+        self.estimator = self._fit_clone(template, self._amounts(), {}) if np.ptp(training.targets) else None
+
+    def try_on(self, inputs: NDArray[Any]) -> None:
+        """Raises the estimator's error if it cannot predict these rows."""
+        self.values(inputs)
+
+    def values(self, inputs: NDArray[Any]) -> Array:
+        """Returns the predictions, `[n]`, for rows in the form of `Training.inputs`."""
+        if self.estimator is None:
+            return np.full(len(inputs), self.training.targets[0])
+        amounts = self._call(self.estimator.predict, inputs).reshape(len(inputs)).astype(np.float64)
+        return (amounts - self._units.mean) / self._units.deviation
+
+    def _amounts(self) -> Array:
+        units = self._units
+        amounts = self.training.targets * units.deviation + units.mean
+        # A zero must not come back slightly negative, because a Poisson loss refuses that.
+        return np.where(np.abs(amounts) < _ROUNDING * abs(units.mean), 0.0, amounts)
+
+
+@final
+class ClassifierFit(Fit):
+    """Fits a classifier, and translates its predictions to class numbers."""
 
     def __init__(self, template: Any, training: Training, classes: int) -> None:
         self.training = training
         self._labels = training.labels or list(range(classes))
         self._class_of = {label: k for k, label in enumerate(self._labels) if label is not None}
-        self._seen = np.unique(training.classes)
-        self.estimator: Any = self._fitted(template) if len(self._seen) > 1 else None
+        self._seen = np.unique(training.targets)
+        self.estimator = self._fitted(template) if len(self._seen) > 1 else None
+
+    def try_on(self, inputs: NDArray[Any]) -> None:
+        """Raises the estimator's error if it cannot classify these rows."""
+        self.probabilities(inputs)
+        self.classes(inputs)
 
     def probabilities(self, inputs: NDArray[Any]) -> Array:
         """Returns the probability of each class, `[n, classes]`, for rows in the form of `Training.inputs`."""
@@ -89,51 +174,20 @@ class Fit:
         return classes
 
     def _fitted(self, template: Any) -> Any:
-        from sklearn.base import clone
-
-        training = self.training
-        estimator = clone(template)
-        estimator.set_params(**self._settings(estimator.get_params()))
-        labels = np.array([self._labels[k] for k in self._seen])[np.searchsorted(self._seen, training.classes)]
-        weights = {} if training.weights is None else {"sample_weight": training.weights.copy()}
-        with seeded_globals(training.seed):  # Some randomness, such as that of a shuffling splitter, has no parameter.
-            estimator.fit(self._argument(training.inputs), labels, **weights)
+        labels = np.array([self._labels[k] for k in self._seen])[np.searchsorted(self._seen, self.training.targets)]
+        estimator = self._fit_clone(template, labels, self._class_weights(template.get_params()))
         if not hasattr(estimator, "predict_proba"):
             _ask_for_margins_by_class(estimator)
         return estimator
 
-    def _settings(self, parameters: Mapping[str, Any]) -> dict[str, Any]:
-        """Returns the seeds, and class weights without the classes that have no rows, which scikit-learn refuses."""
+    def _class_weights(self, parameters: Mapping[str, Any]) -> dict[str, Any]:
+        """Returns the class weights without the classes that have no rows, which scikit-learn refuses."""
         absent = {label for label, k in self._class_of.items() if k not in self._seen}
         settings: dict[str, Any] = {}
         for name, value in parameters.items():
-            if name.endswith("random_state") and value is None:
-                settings[name] = self.training.seed
-            elif name.endswith("class_weight") and isinstance(value, Mapping) and absent.intersection(value):
+            if name.endswith("class_weight") and isinstance(value, Mapping) and absent.intersection(value):
                 settings[name] = {label: weight for label, weight in value.items() if label not in absent}
         return settings
-
-    def _argument(self, inputs: NDArray[Any]) -> Any:
-        """Returns the `X` of the estimator, which it may modify."""
-        layout = self.training.layout
-        if layout is None:
-            return inputs.copy()
-        return layout.frame(layout.filled(inputs, self.training.inputs) if self.training.fills else inputs)
-
-    def _call(self, method: Callable[[Any], Any], inputs: NDArray[Any]) -> NDArray[Any]:
-        """Applies a method of the estimator, and replaces cells that it refuses because it has never seen their like.
-
-        A player's few rows often lack a category, or have no missing value, unlike the rows on which it is scored.
-        """
-        layout = self.training.layout
-        if layout is not None:
-            with suppress(ValueError, TypeError):
-                return np.asarray(method(self._argument(inputs)))
-            inputs = layout.with_known_categories(inputs, self.training.inputs)
-            with suppress(ValueError, TypeError):
-                return np.asarray(method(self._argument(inputs)))
-            inputs = layout.filled(inputs, self.training.inputs)
-        return np.asarray(method(self._argument(inputs)))
 
     @cached_property
     def _output_classes(self) -> list[int]:

@@ -26,7 +26,13 @@ CaresAbout = Literal["own", "all"]
 
 _ROWS_OF: Final[Mapping[str | None, tuple[Rows, ...]]] = {"own": ("held_out",), "all": ("test", "pooled")}
 
-METRICS: Final[Mapping[Metric, str]] = {"log_likelihood": "log-likelihood", "auc": "AUC", "accuracy": "accuracy"}
+METRICS: Final[Mapping[Metric, str]] = {
+    "log_likelihood": "log-likelihood",
+    "auc": "AUC",
+    "accuracy": "accuracy",
+    "r2": "R²",
+    "rmse": "RMSE",
+}
 """The metrics in which gains are measured, with their display names.
 
 One metric decides which players gained or lost. It is the metric that is available for the most players or, in a tie,
@@ -65,7 +71,7 @@ def summarise_gains(players: Sequence["PlayerOutcome"], cares_about: CaresAbout 
         "players": deciding["players"],
         **{verdict: len(deciding[verdict]) for verdict in ("gained", "lost")},
         **{key: likelihood.get(key) for key in ("mean", "error", "worst", "worst_player")},
-        **{name: summary[main].get(name, {}).get("mean") for name in ("auc", "accuracy")},
+        **{name: summary[main].get(name, {}).get("mean") for name in ("auc", "accuracy", "r2", "rmse")},
     }
 
 
@@ -242,7 +248,7 @@ def verdict_phrase(values: Mapping[str, Any], *, named: bool) -> str:
 
 def _lines(metric: Metric, values: Mapping[str, Any]) -> Iterator[list[str]]:
     error = "" if values["error"] is None else f" ± {values['error']:.2g}"
-    form = ".4g" if metric == "log_likelihood" else ".3f"
+    form = ".4g" if metric in ("log_likelihood", "rmse") else ".3f"
     yield [
         METRICS[metric],
         *(_number(values[name], form) for name in ("alone", "played")),

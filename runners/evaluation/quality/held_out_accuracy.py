@@ -2,7 +2,7 @@
 
 from collections.abc import Hashable, Iterator
 
-from ....agents.metrics.gains import Rows, class_metrics
+from ....agents.metrics.gains import Rows, prediction_metrics
 from ....agents.models.protocol import GenerativeModel, HasClasses, State, lift_budget
 from ....agents.personal.building import has_personal
 from ....games import Batch, Game, PlayerSpec
@@ -14,7 +14,7 @@ from .pooled_gains import MOST_REBUILT, pooled_held_out, scored_label, scored_mo
 
 
 def held_out_accuracies(game: Game, outcome: Outcome, *, disjoint: bool) -> Iterator[PlayerScore]:
-    """Rebuilds the classifiers that have no accuracy yet, and yields their accuracy and AUC on held-out rows.
+    """Rebuilds the predictors that have no score yet, and yields their `prediction_metrics` on held-out rows.
 
     Arguments:
         disjoint: whether no two players have a row in common. Only then can they be scored on each other's rows.
@@ -27,7 +27,9 @@ def held_out_accuracies(game: Game, outcome: Outcome, *, disjoint: bool) -> Iter
         if disjoint:
             sets["pooled"] = pooled_held_out(game)
         for rows, parts in sets.items():
-            for metric, value in class_metrics(model, scored_rows(model, parts), scored_label(model, spec)).items():
+            for metric, value in prediction_metrics(
+                model, scored_rows(model, parts), scored_label(model, spec)
+            ).items():
                 yield PlayerScore(name, "played", rows, metric, value)
 
 

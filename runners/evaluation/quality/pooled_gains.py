@@ -69,7 +69,7 @@ def scored_model(spec: PlayerSpec) -> GenerativeModel:
 
 
 def scored_label(model: GenerativeModel, spec: PlayerSpec) -> str | None:
-    """Returns the class variable of a player's `scored_model`, or None."""
+    """Returns the variable that a player's `scored_model` predicts, or None."""
     if spec.personal is None:
         return class_variable(model, spec)
     return personal_variables(spec)[1]

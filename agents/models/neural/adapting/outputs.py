@@ -1,4 +1,4 @@
-"""Finds the logits in the output of a network."""
+"""Finds the logits or the predicted values in the output of a network."""
 
 from collections.abc import Mapping
 
@@ -33,6 +33,21 @@ def logits_in(output: object, shape: tuple[int, int]) -> Tensor:
             "expected one; return only the logits, or name them `logits`, in both training and evaluation mode"
         )
     return logits[0]
+
+
+def values_in(output: object, rows: int) -> Tensor:
+    """Returns the one value per row in a regression network's output, `[rows, 1]`.
+
+    Raises:
+        OutputError: not exactly one tensor has the shape `[rows]` or `[rows, 1]`.
+    """
+    candidates = [tensor for tensor in _tensors_in(output) if tensor.shape in ((rows,), (rows, 1))]
+    if len(candidates) != 1:
+        raise OutputError(
+            f"the network's output, a {type(output).__name__}, has {len(candidates)} tensors with one value per row, "
+            "expected one; return only the prediction, in both training and evaluation mode"
+        )
+    return candidates[0] if candidates[0].ndim == 2 else candidates[0][:, None]
 
 
 def _tensors_in(output: object) -> list[Tensor]:

@@ -1,13 +1,18 @@
 """Finds out how a network behaves in training mode, by forward passes of a copy on random inputs."""
 
+from collections.abc import Callable
 from dataclasses import dataclass
+from typing import TypeAlias
 
 import torch
 from torch import Tensor, nn
 
 from ..modes import global_seed
-from .outputs import OutputError, logits_in
+from .outputs import OutputError
 from .switching import ModeSwitch
+
+Reader: TypeAlias = Callable[[object, int], Tensor]
+"""A function that finds the logits or the predictions in a network's output, given the number of rows."""
 
 _PASSES = 3
 
@@ -30,7 +35,7 @@ class Behaviour:
     squashing: str | None = None
 
 
-def rehearse(switch: ModeSwitch, blank: Tensor, classes: int) -> Behaviour:
+def rehearse(switch: ModeSwitch, blank: Tensor, read: Reader) -> Behaviour:
     """Returns the behaviour of a network, which is not changed. `blank` is a batch of the right shape and layout.
 
     If the network cannot be copied or rejects random inputs, only its non-finite buffers count as constants.
@@ -40,7 +45,7 @@ def rehearse(switch: ModeSwitch, blank: Tensor, classes: int) -> Behaviour:
     """
     with global_seed(0, blank.device), torch.enable_grad():
         try:
-            return _observe(switch.of_copy(), blank, classes)
+            return _observe(switch.of_copy(), blank, read)
         except OutputError:
             raise
         except Exception:  # If real rows fail too, their training reports it.
@@ -71,16 +76,16 @@ def _dense(values: Tensor) -> Tensor:
     return values.detach().to_sparse(layout=torch.sparse_coo).coalesce().values()
 
 
-def _observe(switch: ModeSwitch, blank: Tensor, classes: int) -> Behaviour:
+def _observe(switch: ModeSwitch, blank: Tensor, read: Reader) -> Behaviour:
     network = switch.network
     before = copied_buffers(network)
     with switch.training():
         for _ in range(_PASSES):
-            logits = logits_in(network(torch.rand_like(blank)), (len(blank), classes))
+            outputs = read(network(torch.rand_like(blank)), len(blank))
         constants = before.keys() - changed_buffers(network, before) - _running_statistics(network)
-        needs_two_rows = _fails(network, blank[:1], classes)
-    needs_two_rows |= _fails(network, blank[:1], classes)
-    return Behaviour(frozenset(constants), needs_two_rows, _SQUASHING.get(type(logits.grad_fn).__name__))
+        needs_two_rows = _fails(network, blank[:1], read)
+    needs_two_rows |= _fails(network, blank[:1], read)
+    return Behaviour(frozenset(constants), needs_two_rows, _SQUASHING.get(type(outputs.grad_fn).__name__))
 
 
 def _running_statistics(network: nn.Module) -> set[str]:
@@ -92,9 +97,9 @@ def _running_statistics(network: nn.Module) -> set[str]:
     return names
 
 
-def _fails(network: nn.Module, inputs: Tensor, classes: int) -> bool:
+def _fails(network: nn.Module, inputs: Tensor, read: Reader) -> bool:
     try:
-        logits_in(network(inputs), (len(inputs), classes))
+        read(network(inputs), len(inputs))
     except Exception:
         return True
     return False

@@ -1,1 +1,1 @@
-"""The classifier networks of personal models, and their training."""
+"""The networks of personal models, and their training."""

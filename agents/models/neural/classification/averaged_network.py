@@ -1,4 +1,4 @@
-"""Trains a classifier network without knowing when its training ends."""
+"""Trains a network without knowing when its training ends."""
 
 from collections.abc import Sequence
 from typing import Any, final
@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 from torch import Tensor
 
 from ...protocol import Source, State
-from .classifier import TorchClassifier
+from .predictor import TorchPredictor
 
 _WARM_UP = 100
 """The number of first steps over which the learning rate rises."""
@@ -26,14 +26,14 @@ class AveragedNetwork:
     """Trains a network at a constant learning rate, and keeps a running average of its weights.
 
     The average removes the noise of minibatches and of single messages, as a falling learning rate would. Its window
-    is a fixed fraction of all steps so far (polynomial-decay averaging), so it is a good classifier at any time.
+    is a fixed fraction of all steps so far (polynomial-decay averaging), so it is a good predictor at any time.
 
     Attributes:
-        learner: the classifier that takes the gradient steps.
+        learner: the predictor that takes the gradient steps.
         steps: the number of steps so far.
     """
 
-    def __init__(self, learner: TorchClassifier) -> None:
+    def __init__(self, learner: TorchPredictor) -> None:
         self.learner = learner
         self.steps = 0
         self._optimizer = learner.new_optimizer()
@@ -41,14 +41,14 @@ class AveragedNetwork:
         self._averaged_steps = 0
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
-        """Continues the training on these rows; see `TorchClassifier.take_steps`."""
+        """Continues the training on these rows; see `TorchPredictor.take_steps`."""
         self.learner.take_steps(sources, rng, self._update)
 
-    def copy_to(self, classifier: TorchClassifier) -> None:
-        """Gives the averaged weights to a new classifier of the same kind."""
-        classifier.load(self.learner.state())
-        classifier.set_parameters(classifier.get_parameters() | _arrays(self._average))
-        classifier.inputs.load(self.learner.inputs.state())  # As a parameter, the scaling has only single precision.
+    def copy_to(self, predictor: TorchPredictor) -> None:
+        """Gives the averaged weights to a new predictor of the same kind."""
+        predictor.load(self.learner.state())
+        predictor.set_parameters(predictor.get_parameters() | _arrays(self._average))
+        predictor.inputs.load(self.learner.inputs.state())  # As a parameter, the scaling has only single precision.
 
     def state(self) -> State:
         """Returns the network, its average and the state of the optimiser."""

@@ -1,328 +1,38 @@
-"""A classifier that trains any torch network on weighted sources."""
+"""A torch network as a classifier."""
 
-import math
-from collections.abc import Callable, Mapping, Sequence
 from typing import Any, final
 
 import numpy as np
 import torch
 from numpy.typing import NDArray
-from torch import Tensor, nn
+from torch import Tensor
 from torch.nn import functional
 
-from .....games import Batch, Space
-from .....games.exchange.moments import Moments
-from .....games.space import require_count
+from .....games import Batch
 from .....topology._support.ignored import warn_caller
-from ...classifiers import Inputs
-from ...protocol import Array, Source, State, took_step
-from ...sampling import allocate
+from ...protocol import Array
 from ..adapting.outputs import logits_in
-from ..adapting.rehearsal import changed_buffers, copied_buffers, rehearse
-from ..adapting.switching import ModeSwitch
-from ..devices import choose_device
-from ..modes import global_seed, inference, running_statistics
-from .local_sgd import LocalSGD
-
-_CHUNK = 250
-"""The number of rows that are classified at once. Larger chunks leave the CPU's cache, and are slower."""
-
-_WARM_UP = 0.15
-"""The fraction of the steps over which the learning rate rises."""
+from .predictor import TorchPredictor
 
 
 @final
-class TorchClassifier:
-    """Trains a network that maps a batch of inputs to one logit per class, by cross-entropy with AdamW.
+class TorchClassifier(TorchPredictor):
+    """Trains a network that returns one logit per class, by cross-entropy; see `TorchPredictor` and `logits_in`."""
 
-    Each call of `learn` continues from the current weights, with a new optimiser and one cycle of the learning rate.
-    Minibatches are drawn in proportion to the weights of the rows. The network is in evaluation mode outside of
-    `learn`, and its random layers are seeded from the generator that `learn` gets.
-
-    Arguments:
-        network: the network, which is trained in place. `classifiers.Inputs` describes its input, `logits_in` its
-            output, and `ModeSwitch` its modes.
-        space: the variables, including the label.
-        label: the name of the class variable.
-        steps: the number of gradient steps in each call of `learn`.
-        batch: the batch size.
-        rate: the largest learning rate of the cycle.
-        weight_decay: the weight decay of AdamW.
-        label_smoothing: the probability mass that the targets spread over all classes.
-        standardise: whether an array is centred and scaled by its training rows, as the columns of a table always are.
-        device: `cpu`, `cuda`, or `auto` for a CUDA device if there is one.
-
-    Raises:
-        ValueError: an option is out of range, or the network does not map the inputs to one logit per class.
-
-    Source: Smith & Topin, *Super-Convergence: Very Fast Training of Neural Networks Using Large Learning Rates*, 2019.
-    """
-
-    def __init__(
-        self,
-        network: nn.Module,
-        space: Space,
-        label: str | None,
-        *,
-        steps: int = 2000,
-        batch: int = 64,
-        rate: float = 6e-3,
-        weight_decay: float = 0.05,
-        label_smoothing: float = 0.1,
-        standardise: bool = False,
-        device: str = "cpu",
-    ) -> None:
-        require_count("steps is", steps)
-        require_count("batch is", batch)
-        if not (0 < rate < math.inf and 0 <= weight_decay < math.inf and 0 <= label_smoothing < 1):
-            raise ValueError(
-                f"rate, weight_decay and label_smoothing are {rate}, {weight_decay} and {label_smoothing}, expected "
-                "a positive number, a number of at least 0, and a number in [0, 1)"
-            )
-        self.space = space
-        self.inputs = Inputs(space, label, standardise=standardise)
-        self._label = label
-        self._steps, self._batch, self._rate = steps, batch, rate
-        self._weight_decay, self._label_smoothing = weight_decay, label_smoothing
-        self._device = choose_device(device)
-        self.network = network.to(self._device)
-        self._mode = ModeSwitch(network)
-        self._fixed_scaling = False
-        self._layout = torch.contiguous_format
-        self._require_logits()
-        if len(self.inputs.shape) == 3:
-            self._prefer_channels_last()
-        self._behaviour = rehearse(self._mode, self._blank(), self.inputs.classes)
-        if self._behaviour.squashing:
-            warn_caller(
-                f"the network ends in a {self._behaviour.squashing}, whose bounded values are used as logits and can "
-                "slow its training; remove this activation",
-                UserWarning,
-            )
-
-    @property
-    def steps(self) -> int:
-        """The number of gradient steps in one call of `learn`."""
-        return self._steps
-
-    @property
-    def examples(self) -> int:
-        """The number of examples on which one call of `learn` trains, counting repetitions."""
-        return self._steps * self._batch
-
-    def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
-        """Takes `steps` gradient steps on the labelled rows of the sources.
-
-        Raises:
-            ValueError: no row has a label, or training diverged.
-        """
-        optimizer = self.new_optimizer()
-
-        def update(step: int) -> None:
-            height = _cycle((step + 0.5) / self._steps)
-            optimizer.param_groups[0].update(lr=self._rate * height, betas=(0.95 - 0.1 * height, 0.999))
-            optimizer.step()
-            optimizer.zero_grad()
-
-        self.take_steps(sources, rng, update)
-
-    def new_optimizer(self) -> torch.optim.AdamW:
-        """Returns an optimiser of the trainable parameters, at the full learning rate."""
-        fused = self._device.type in ("cpu", "cuda")
-        return torch.optim.AdamW(self._trainable(), self._rate, weight_decay=self._weight_decay, fused=fused)
-
-    def take_steps(self, sources: Sequence[Source], rng: np.random.Generator, update: Callable[[int], None]) -> None:
-        """Computes the gradients of `steps` minibatches. `update` gets the number of each step, and applies them.
-
-        Raises:
-            ValueError: no row has a label, or training diverged.
-        """
-        inputs, classes, weights = self.inputs.fit(sources)
-        counts = allocate(weights.tolist(), self._steps * self._batch, rng)
-        batches = rng.permutation(np.repeat(np.arange(len(classes)), counts)).reshape(self._steps, self._batch)
-        with self._mode.training(), global_seed(int(rng.integers(2**63)), self._device), torch.enable_grad():
-            for step, rows in enumerate(batches):
-                took_step(step, self._steps)
-                targets = torch.from_numpy(classes[rows]).to(self._device)
-                loss = functional.cross_entropy(
-                    self._logits(inputs[rows]), targets, label_smoothing=self._label_smoothing
-                )
-                loss.backward()  # type: ignore[no-untyped-call]
-                update(step)
-            is_finite = all(one.isfinite().all() for one in self.network.parameters() if one.requires_grad)
-        if not is_finite:
-            raise ValueError(f"training diverged at the learning rate {self._rate:g}; lower the option `rate`")
-
-    def descend(
-        self,
-        labelled: Sequence[Source],
-        batches: Sequence[NDArray[np.int64]],
-        rng: np.random.Generator,
-        *,
-        rate: float,
-        momentum: float,
-        weight_decay: float,
-        proximal: float,
-    ) -> None:
-        """Takes one step of SGD on the plain cross-entropy of each batch, as the local training of federated learning.
-
-        Arguments:
-            labelled: the rows; see `Inputs.labelled`.
-            batches: the positions of the rows of each step.
-            rng: the generator from which random layers are seeded.
-            rate, momentum, weight_decay, proximal: as for `games.Exchange`.
-        """
-        used, positions = np.unique(np.concatenate(batches), return_inverse=True)  # Only these rows are encoded.
-        ends = np.cumsum([len(source.batch) for source in labelled])
-        parts = [
-            source._replace(batch=source.batch.select(rows - end + len(source.batch)))
-            for source, rows, end in zip(labelled, np.split(used, np.searchsorted(used, ends)), ends, strict=False)
-            if len(rows)
-        ]
-        inputs, classes, _ = self.inputs.examples(parts)
-        optimizer = LocalSGD(
-            self._trainable(), rate=rate, momentum=momentum, weight_decay=weight_decay, proximal=proximal
-        )
-        constants = self.constants()
-        with self._mode.training(), global_seed(int(rng.integers(2**63)), self._device), torch.enable_grad():
-            for step, rows in enumerate(np.split(positions, np.cumsum([len(batch) for batch in batches])[:-1])):
-                took_step(step, len(batches))
-                targets = torch.from_numpy(classes[rows]).to(self._device)
-                functional.cross_entropy(self._logits(inputs[rows]), targets).backward()  # type: ignore[no-untyped-call]
-                optimizer.step()
-        if changed := changed_buffers(self.network, constants):
-            warn_caller(
-                f"training changed the buffer {min(changed)}, which is not exchanged because it stayed constant in "
-                "trial passes before play; each player keeps its own values",
-                UserWarning,
-            )
-
-    def fix_scaling(self, moments: Mapping[str, Moments]) -> None:
-        """Standardises a table by these moments. The scaling is then no parameter, and `load` does not change it."""
-        self.inputs.use_moments(moments)
-        self._fixed_scaling = True
-
-    def constants(self) -> dict[str, Tensor]:
-        """Returns copies of the floating-point buffers that training does not change, such as masks."""
-        return {
-            name: values for name, values in copied_buffers(self.network).items() if name in self._behaviour.constants
-        }
-
-    def start_like(self, other: "TorchClassifier") -> None:
-        """Copies the parameters of another classifier, and the constants that have the same name and shape in both."""
-        self.set_parameters(other.get_parameters())
-        buffers = dict(self.network.named_buffers())
-        for name, values in other.constants().items():
-            if name in buffers and buffers[name].shape == values.shape:
-                buffers[name].copy_(values)
-
-    def get_parameters(self) -> dict[str, NDArray[Any]]:
-        """Returns the trainable parameters, the buffers that training changes, and the scaling unless it is fixed."""
-        with self._mode.training():
-            arrays = {
-                name: np.array(values.cpu().numpy(), order="C") for name, values in self.trained_tensors().items()
-            }
-        if self._fixed_scaling:
-            return arrays
-        return arrays | {f"<inputs>.{name}": x.astype(np.float32) for name, x in self.inputs.state().items()}
-
-    def buffer_names(self) -> set[str]:
-        """Returns the names of the arrays of `get_parameters` that no gradient trains."""
-        return self.get_parameters().keys() - dict(self.network.named_parameters())
-
-    def set_parameters(self, parameters: Mapping[str, NDArray[Any]]) -> None:
-        """Sets the parameters, given in the form that `get_parameters` returns."""
-        if not self._fixed_scaling:
-            self.inputs.load({name: parameters[f"<inputs>.{name}"] for name in self.inputs.state()})
-        with self._mode.training():  # In evaluation mode, a layer may have merged its adapters into frozen weights.
-            for name, values in self.trained_tensors().items():
-                values.copy_(torch.as_tensor(parameters[name]))
+    _BOUNDED_OUTPUTS = "are used as logits and can slow its training"
 
     def class_probabilities(self, batch: Batch) -> Array:
         """Returns the probability of each class, `[n, classes]`, computed in evaluation mode."""
-        shares = np.empty((len(batch), self.inputs.classes))
-        with inference(self.network):
-            for start in range(0, len(batch), _CHUNK):
-                logits = self._logits(self.inputs.encode(batch.select(slice(start, start + _CHUNK))))
-                shares[start : start + _CHUNK] = logits.cpu().double().softmax(1).numpy()
+        shares = torch.from_numpy(self._evaluate(batch)).softmax(1).numpy()
         undefined = np.isnan(shares).any(axis=1)
         if undefined.any():  # An attack can ruin a network, which must then get a poor score instead of none.
             warn_caller("the network's output is not finite for some rows, which get equal probabilities", UserWarning)
             shares[undefined] = 1 / self.inputs.classes
         return shares
 
-    def state(self) -> State:
-        """Returns a copy of the network's parameters and buffers, and of the scaling of its inputs."""
-        arrays = {name: np.array(values.cpu().numpy(), order="C") for name, values in self.network.state_dict().items()}
-        return {"inputs": self.inputs.state(), "network": arrays}
+    def _read(self, output: object, rows: int) -> Tensor:
+        return logits_in(output, (rows, self.inputs.classes))
 
-    def load(self, state: State) -> None:
-        """Restores a result of `state()`."""
-        if not self._fixed_scaling:
-            self.inputs.load(state["inputs"])
-        self.network.load_state_dict({name: torch.tensor(values) for name, values in state["network"].items()})
-
-    def trained_tensors(self) -> dict[str, Tensor]:
-        """Returns each floating-point tensor that training changes once. They share their memory with the network."""
-        tensors: dict[str, Tensor] = {name: one for name, one in self.network.named_parameters() if one.requires_grad}
-        varying = self.network.state_dict().keys() - self._behaviour.constants
-        tensors |= {name: one for name, one in self.network.named_buffers() if name in varying}
-        return {name: one.detach() for name, one in tensors.items() if one.is_floating_point()}
-
-    def _trainable(self) -> list[nn.Parameter]:
-        with self._mode.training():
-            return [parameter for parameter in self.network.parameters() if parameter.requires_grad]
-
-    def _logits(self, inputs: NDArray[np.float32]) -> Tensor:
-        if len(inputs) == 1 and self._behaviour.needs_two_rows:
-            with running_statistics(self.network):  # Two equal rows have no variance to normalise by.
-                return self._logits(np.repeat(inputs, 2, axis=0))[:1]
-        return logits_in(self.network(self._tensor(inputs)), (len(inputs), self.inputs.classes))
-
-    def _tensor(self, inputs: NDArray[np.float32]) -> Tensor:
-        return torch.from_numpy(inputs).to(self._device).clone(memory_format=self._layout)
-
-    def _blank(self) -> Tensor:
-        return self._tensor(np.zeros((3, *self.inputs.shape), np.float32))
-
-    def _probe(self) -> object:
-        """Returns the network's output for three blank rows. It also creates the weights of lazy layers."""
-        with inference(self.network):
-            return self.network(self._blank())
-
-    def _require_logits(self) -> None:
-        shape, classes = [3, *self.inputs.shape], self.inputs.classes
-        try:
-            output = self._probe()
-        except Exception as error:
-            cause = str(error).strip().partition("\n")[0]
-            raise ValueError(
-                f"the network fails on a float32 batch of the shape {shape} ({type(error).__name__}: {cause}); make "
-                "its layers fit this shape"
-            ) from error
-        if isinstance(output, Tensor) and output.shape != (3, classes):
-            raise ValueError(
-                f"the network returns the shape {list(output.shape)} for a batch of the shape {shape}, expected "
-                f"[3, {classes}]; give its last layer one output for each of the {classes} classes"
-            )
-        logits_in(output, (3, classes))
-        if not self._trainable():
-            raise ValueError("the network has no trainable parameter; unfreeze a layer")
-
-    def _prefer_channels_last(self) -> None:
-        """Switches to the memory layout in which convolutions are fastest, unless the network cannot use it."""
-        for self._layout in (torch.channels_last, torch.contiguous_format):
-            for layer in self.network.modules():
-                if isinstance(layer, nn.Conv2d):
-                    layer.weight.data = layer.weight.data.clone(memory_format=self._layout)
-            try:
-                self._probe()
-            except RuntimeError:  # `Tensor.view` needs the contiguous layout
-                continue
-            return
-
-
-def _cycle(progress: float) -> float:
-    """Returns the learning rate as a fraction of its peak. It rises and then falls along half a cosine wave each."""
-    distance = 1 - progress / _WARM_UP if progress < _WARM_UP else (progress - _WARM_UP) / (1 - _WARM_UP)
-    return (1 + math.cos(math.pi * distance)) / 2
+    def _loss(self, outputs: Tensor, targets: NDArray[Any], label_smoothing: float) -> Tensor:
+        classes = torch.from_numpy(targets).to(self._device)
+        return functional.cross_entropy(outputs, classes, label_smoothing=label_smoothing)

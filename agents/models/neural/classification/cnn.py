@@ -15,7 +15,7 @@ def cnn(shape: Sequence[int], classes: int) -> nn.Sequential:
 
     Arguments:
         shape: the shape of an image, `(channels, height, width)`.
-        classes: the number of classes.
+        classes: the number of classes, or 1 for a numeric target.
 
     Raises:
         ValueError: the shape is not that of an image of at least 4 × 4 pixels.

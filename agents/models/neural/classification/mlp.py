@@ -1,4 +1,4 @@
-"""A multilayer perceptron that classifies rows of any shape."""
+"""A multilayer perceptron for rows of any shape."""
 
 import math
 from collections.abc import Sequence
@@ -13,7 +13,7 @@ def mlp(shape: Sequence[int], classes: int, width: int = 64) -> nn.Sequential:
 
     Arguments:
         shape: the shape of one input.
-        classes: the number of classes.
+        classes: the number of classes, or 1 for a numeric target.
         width: the number of hidden units.
 
     >>> sum(weights.numel() for weights in mlp((1, 14, 14), 10).parameters())

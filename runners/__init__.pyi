@@ -55,6 +55,7 @@ from .runs.run import Run as Run
 from .runs.run import read_run as read_run
 from .runs.session import run_experiment as run_experiment
 from .runs.trained.classify import classify as classify
+from .runs.trained.classify import predict as predict
 from .runs.trained.generate import generate as generate
 from .runs.trained.personal import load_personal as load_personal
 from .storage.paths import RunPath as RunPath

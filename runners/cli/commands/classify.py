@@ -1,4 +1,4 @@
-"""The command `nashgossip classify`."""
+"""The command `nashgossip classify`, which is also called `predict`."""
 
 from pathlib import Path
 from typing import Annotated
@@ -17,15 +17,19 @@ def classify(
     files: Annotated[list[Path], typer.Argument(help="Recordings, images, texts, folders, tables or .npz files.")],
     player: Annotated[str, typer.Option(help="Player whose model labels the files.")],
     variable: Annotated[str | None, typer.Option(help="Variable that the files become, if several fit.")] = None,
-    out: Annotated[Path | None, typer.Option(help="CSV file to write, with the probabilities of all classes.")] = None,
+    out: Annotated[
+        Path | None, typer.Option(help="CSV file to write, with predictions and class probabilities.")
+    ] = None,
     modules: Trusted = None,
 ) -> None:
     """Label new files with the trained model of a player.
 
-    Prints the three most probable classes of each file or row. A personal model is used if the player has one.
+    Prints the three most probable classes of each file or row, or its numeric target.
+
+    A personal model is used if the player has one.
     """
     from ...experiments.files.overwriting import check_outputs
-    from ...runs.trained.classify import classify as probabilities_of
+    from ...runs.trained.classify import classify as predictions_of
     from ...storage.export import write_table
     from ...storage.paths import run_path
 
@@ -36,13 +40,19 @@ def classify(
                     raise ValueError(f"--out is {out}, expected a .csv file that is not among the inputs")
                 # Tables in a folder are not classified.
                 check_outputs([out], run_path(directory), [file for file in files if not file.is_dir()])
-            frame = probabilities_of(directory, files, player=player, variable=variable, with_class=True)
+            frame = predictions_of(directory, files, player=player, variable=variable, with_class=True)
             if out is not None:
                 frame.insert(0, "row", frame.index, allow_duplicates=True)
                 write_table(out, [frame])
-        term.say(f"classified by the {frame.attrs['model']} of player {player}")
+        target = frame.attrs["target"]
+        action = "classified" if target is None else f"{target} predicted"
+        term.say(f"{action} by the {frame.attrs['model']} of player {player}")
         if out is not None:
             term.say(f"{len(frame):,} rows: {out}")
+            return
+        if target is not None:
+            for name, value in frame[target].items():
+                term.answer({}, [f"{name}: {value:.8g}"])
             return
         for (name, row), label in zip(frame.iloc[:, 1:].iterrows(), frame.iloc[:, 0], strict=True):
             likely = ", ".join(f"{word} ({share:.3f})" for word, share in row.nlargest(_SHOWN).items())

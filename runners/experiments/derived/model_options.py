@@ -8,6 +8,8 @@ from ....games.exchange.settings import merges_parameters
 from ....games.model_traits import ModelFactory, members_below
 from ....games.personal import NETWORKS
 from ..experiment import Experiment, left_out
+from ..left_out import DEFAULT_MIXTURE
+from ..sections.data.summaries import target_of
 from .capacity import capacity, has_too_many_clusters
 from .table_options import table_options
 
@@ -17,7 +19,7 @@ Options: TypeAlias = dict[str, Any]
 def model_options(experiment: Experiment, specs: Mapping[Hashable, PlayerSpec]) -> tuple[Options, dict[str, Options]]:
     """Returns the derived options of all players' models, and those of single players by name."""
     players = list(specs.values())
-    if _have_one_array(players):
+    if _have_one_array(players) or _mix_a_target(experiment, players):
         if _leaves_covariance_open(experiment):
             return {"covariance": "shared", **capacity(experiment, players)}, {}
         if has_too_many_clusters(experiment, players):
@@ -57,6 +59,11 @@ def _have_one_array(players: Iterable[PlayerSpec]) -> bool:
     """Returns whether all players model the same array, and nothing else but the label."""
     variables = {(v.name, v.shape) for spec in players for v in spec.variables if v.name not in spec.variables.labels}
     return len(variables) == 1 and all(shape for _, shape in variables)
+
+
+def _mix_a_target(experiment: Experiment, players: Iterable[PlayerSpec]) -> bool:
+    """Returns whether mixtures model a numeric target. Their few factors alone would lose most of its correlations."""
+    return experiment.model.kind == DEFAULT_MIXTURE and any(target_of(experiment, spec) for spec in players)
 
 
 def _fine_tuning_rate(spec: PlayerSpec) -> float | None:

@@ -1,7 +1,7 @@
-"""Labels new files with the trained model of a player."""
+"""Predicts the classes or the numeric target of new files with the trained model of a player."""
 
 import logging
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from os import PathLike
@@ -11,8 +11,8 @@ from typing import Any
 import numpy as np
 
 from ....agents import HasClasses
-from ....agents.models.protocol import predicted_classes
-from ....games import Dataset, Space, Variable
+from ....agents.models.protocol import HasValues, predicted_classes
+from ....games import Batch, Dataset, Space, Variable
 from ....games.data.coding import Scale
 from ....games.data.errors import warn_misread
 from ....games.data.new_rows import NewRows, Rows
@@ -30,6 +30,7 @@ from ....games.data.preprocessing.preprocessor import Preprocessor
 from ....games.data.readers.options import encoders_of
 from ....games.data.spec import Preprocessing
 from ....games.data.values import batch_with_gaps
+from ....games.space import Units
 from ....topology import require_name
 from ....topology.graph import first_names
 from ...experiments.files.encoder_record import without_recorded_options
@@ -61,6 +62,7 @@ def classify(
     """Labels new files with a player's personal model, or with its generative model if it has no personal one.
 
     The files are decoded, encoded and scaled like the private rows, which are not needed. Labels in them are ignored.
+    `predict` is another name of this function.
 
     Arguments:
         run: a `Run`, its directory or its URL.
@@ -70,16 +72,19 @@ def classify(
         variable: the variable that a recording, an image or a text file becomes, if several of them fit.
         with_class: whether the result has a first column `class` with the predicted labels. They are the most probable
             classes, unless a scikit-learn classifier has another decision rule, such as a threshold.
+            It has no effect on a numeric target.
 
     Returns:
         A pandas frame with the probability of each class, which has one column per class name. Its index names each
         file, or each row as `table.csv:1`. `frame.attrs["model"]` is `personal model` or `generator`.
+        For a numeric target, the frame has one column with the predictions in the user's unit. Its name is
+        `frame.attrs["target"]`, which is None for classes.
 
     Raises:
         UnknownNameError: the player or the variable is unknown.
         DatasetError: a file is missing or damaged, or does not fit the model.
         ExperimentError: an encoder has changed since the run was played.
-        ValueError: the run holds no model of this player that classifies.
+        ValueError: the run holds no model of this player that predicts the label.
     """
     paths = _paths_of(files)
     needs = ("model.", "data.encoders.", "data.players.*.encoders.")
@@ -91,11 +96,12 @@ def classify(
     if not personal and chosen.state is None:
         raise ValueError(f"player {player} has learned nothing; choose another one, or play more moves")
     model = load_personal(run, chosen.name) if personal else chosen.model()
-    label = _predicted_variable(model, chosen.label, player)
-
-    inputs = _input_space(chosen, model.space)
     preprocessors = read_preprocessors(directory.folder, plan, names) or unfitted_preprocessors(plan, names)
     own = next(one for one in preprocessors if chosen.position in one.source.players)
+    target = own.template.target
+    label = _predicted_variable(model, target or chosen.label, player)
+
+    inputs = _input_space(chosen, model.space, label)
     identities = _encoder_identities(players, inputs)
     encoders = _encoders([own, *preprocessors], identities)
     # The model may also take variables that only other players have.
@@ -105,11 +111,18 @@ def classify(
     groups = reader.read(paths)
     _warn_of_scales(chosen, groups, encoders)
 
-    frame, labels = _probabilities_and_labels(model, groups, label, columns)
-    if with_class:
-        frame.insert(0, "class", labels, allow_duplicates=True)
+    if target is None:
+        frame, labels = _probabilities_and_labels(model, groups, label, columns)
+        if with_class:
+            frame.insert(0, "class", labels, allow_duplicates=True)
+    else:
+        frame = _predicted_values(model, groups, label)
+    frame.attrs["target"] = target
     frame.attrs["model"] = "personal model" if personal else "generator"
     return frame
+
+
+predict = classify
 
 
 def _paths_of(files: str | PathLike[str] | Sequence[str | PathLike[str]]) -> list[Path]:
@@ -128,9 +141,12 @@ def _find_player(players: Sequence[StoredPlayer], name: str) -> StoredPlayer:
 
 
 def _predicted_variable(model: Any, label: str | None, player: Hashable) -> Variable:
-    """Returns the variable of the class label, or raises ValueError if the model does not predict it."""
+    """Returns the variable of the label, or raises ValueError if the model does not predict it."""
     space: Space = model.space
-    if label is None or label not in space or not isinstance(model, HasClasses):
+    if label is not None and label in space and label not in space.labels:
+        if not isinstance(model, HasValues):
+            raise ValueError(f"the model of player {player} does not predict {label}; play with a model.personal")
+    elif label is None or label not in space or not isinstance(model, HasClasses):
         raise ValueError(
             f"the model of player {player} does not classify; play with labels and the default model, or set "
             "model.personal"
@@ -138,9 +154,9 @@ def _predicted_variable(model: Any, label: str | None, player: Hashable) -> Vari
     return space[label]
 
 
-def _input_space(player: StoredPlayer, modelled: Space) -> Space:
+def _input_space(player: StoredPlayer, modelled: Space, label: Variable) -> Space:
     """Returns the variables that are read from files: those of the model, without the label and indicators of gaps."""
-    features = (v for v in player.space if v.name != player.label and v.gap_of is None)
+    features = (v for v in player.space if v.name != label.name and v.gap_of is None)
     return Space(tuple(v for v in features if v.name in modelled))
 
 
@@ -215,17 +231,37 @@ def _probabilities_and_labels(
 
 def _classified(model: HasClasses, rows: Rows, classes: int) -> tuple[Any, Any]:
     """Returns the probabilities, `[n, classes]`, and the predictions, `[n]`, from the variables that each row has."""
+    probabilities = np.empty((len(rows[0]), classes))
+    predicted = np.empty(len(rows[0]), np.int64)
+    for alike, inputs in _by_variables(rows):
+        probabilities[alike] = model.class_probabilities(inputs)
+        predicted[alike] = predicted_classes(model, inputs, probabilities[alike])
+    return probabilities, predicted
+
+
+def _predicted_values(model: Any, groups: Sequence[Rows], target: Variable) -> Any:
+    """Returns the predictions in the user's unit, as a pandas frame with named rows."""
+    import pandas as pd
+
+    parts = []
+    for rows in groups:
+        values = np.empty(len(rows[0]))
+        for alike, inputs in _by_variables(rows):
+            values[alike] = model.predict_values(inputs)
+        parts.append(values)
+    units = target.units or Units()
+    index = [name for names, _ in groups for name in names]
+    return pd.DataFrame({target.name: np.concatenate(parts) * units.deviation + units.mean}, index)
+
+
+def _by_variables(rows: Rows) -> Iterator[tuple[Any, Batch]]:
+    """Yields the positions and the values of the rows that have the same variables."""
     names, parts = rows
     batch, gaps = batch_with_gaps(parts)
     present = np.ones((len(batch), len(parts)), bool) if gaps is None else ~gaps
     if empty := [names[k] for k in np.flatnonzero(~present.any(axis=1))]:
         raise ValueError(f"{first_names(empty, 6)} has no value of {', '.join(batch.space.names)}; remove empty rows")
-    probabilities = np.empty((len(batch), classes))
-    predicted = np.empty(len(batch), np.int64)
     for pattern in np.unique(present, axis=0):
         alike = np.flatnonzero((present == pattern).all(axis=1))
         space = Space(tuple(v for v, held in zip(batch.space, pattern, strict=True) if held))
-        inputs = batch.select(alike).restrict(space)
-        probabilities[alike] = model.class_probabilities(inputs)
-        predicted[alike] = predicted_classes(model, inputs, probabilities[alike])
-    return probabilities, predicted
+        yield alike, batch.select(alike).restrict(space)

@@ -90,7 +90,7 @@ def load_npz(
             )
         return dataset_of_arrays(path, arrays, label, player=player, **options)
     part = require_name(f"part of {path},", _PARTS.get(part or "train", str(part)), parts)
-    label, player = (None if name is None else _split_name(name)[0] for name in (label, player))
+    label, player = (None if name is None else split_name(name)[0] for name in (label, player))
     owners = {}
     if player is not None and require_name(f"array in {path},", player, parts["train"]) != label:
         owners = {name: own.pop(player) for name, own in parts.items() if player in own}  # test rows need none
@@ -107,24 +107,24 @@ def _selected(
     path: Path, arrays: _Arrays, columns: Sequence[str] | None, drop: Sequence[str], roles: Sequence[str]
 ) -> _Arrays:
     """Applies the options `columns` and `drop`. `roles` holds the names of the label and of the owners."""
-    stems = {name: _split_name(name)[0] for name in arrays}
+    stems = {name: split_name(name)[0] for name in arrays}
     for name in (*(columns or ()), *drop):
         require_name(f"array in {path},", name, dict.fromkeys([*stems.values(), *arrays]))
     if needed := sorted(set(drop).intersection(roles)):
         raise DatasetOptionError(f"drop names {', '.join(map(repr, needed))}, which is the label or the player array")
     kept = [name for name in arrays if name not in drop and stems[name] not in drop]
     if columns is not None:
-        wanted = {_split_name(name)[0] for name in (*columns, *roles)}
+        wanted = {split_name(name)[0] for name in (*columns, *roles)}
         kept = [name for name in kept if stems[name] in wanted]
     if not kept:
         raise DatasetOptionError(f"columns and drop leave no array of {path}; keep one of {', '.join(arrays)}")
     return {name: arrays[name] for name in kept}
 
 
-def _split_name(name: str) -> tuple[str, str | None]:
+def split_name(name: str) -> tuple[str, str | None]:
     """Returns the name of an array without the word that marks its part, and that part.
 
-    >>> _split_name("x_train"), _split_name("val_images"), _split_name("testosterone")
+    >>> split_name("x_train"), split_name("val_images"), split_name("testosterone")
     (('x', 'train'), ('images', 'validation'), ('testosterone', None))
     """
     words = "|".join(_PARTS)
@@ -142,7 +142,7 @@ def parts_in(arrays: Mapping[str, NDArray[Any]]) -> dict[str, _Arrays]:
     parts: dict[str, _Arrays] = {"train": {}}
     marked = set()
     for name, array in arrays.items():
-        stem, part = _split_name(name)
+        stem, part = split_name(name)
         parts.setdefault(part or "train", {})[stem] = array
         marked.add((stem, part))
     return parts if any((stem, "train") in marked for stem, part in marked if part not in (None, "train")) else {}
@@ -185,7 +185,7 @@ def array_named(arrays: Mapping[str, NDArray[Any]], name: str) -> NDArray[Any] |
     """Returns the array with a name, or its training part, or None if there is neither."""
     if name in arrays:
         return arrays[name]
-    return parts_in(arrays).get("train", {}).get(_split_name(name)[0])
+    return parts_in(arrays).get("train", {}).get(split_name(name)[0])
 
 
 def _parsed_archive(path: Path) -> dict[str, NDArray[Any]]:

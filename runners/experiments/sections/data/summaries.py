@@ -8,6 +8,7 @@ from .....games.data.errors import DataSpecError
 from .....games.data.preprocessing.agreement.meanings import Holding, require_agreement
 from .....games.data.preprocessing.classes import class_names, common_classes
 from .....games.data.preprocessing.columns.columns import key_of
+from .....games.data.readers.arrays.npz import split_name
 from .....games.data.spec import Task
 from .....games.player_spec import row_spaces
 from .....topology import require_name
@@ -32,7 +33,8 @@ def target_of(experiment: Experiment, spec: PlayerSpec) -> str | None:
     if spec.label is not None or not (is_named or section.separate or section.source == "images"):
         return None
     numeric = {key_of(v.name): v.name for v in spec.variables if v.units is not None and not v.shape}
-    return numeric.get(key_of(label_name(experiment)))
+    label = key_of(label_name(experiment))
+    return numeric.get(label) or numeric.get(split_name(label)[0])  # The array `y_train` becomes the variable `y`.
 
 
 def agreed_classes(experiment: Experiment, specs: Mapping[Hashable, PlayerSpec]) -> tuple[Any, bool]:

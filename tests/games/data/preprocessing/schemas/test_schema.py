@@ -139,7 +139,7 @@ def test_an_invalid_declaration_is_refused(entry, message):
         ({"schema": COLUMNS}, "expected a mapping such as"),
         ({"schema": {"columns": {"cots": REAL}}}, "did you mean 'cost'"),
         ({"schema": {"columns": {"cost": REAL, "Cost": REAL}}}, "declares column 'cost' twice"),
-        ({"label": "cost"}, "the label 'cost' is not categorical in the schema"),
+        ({"label": "cost"}, "the label 'cost' has the kind log"),
         ({"player": "ward"}, "in the schema and in the option player"),
         ({"kinds": {"cost": "real"}}, "in the schema and in the option kinds"),
     ],

@@ -219,12 +219,13 @@ class Playthrough:
         for record in history:
             self._monitor.remember(record)
         self._monitor.measurements.extend(earlier_measurements)
+        self._measurements = measurements or Measurements()
         self._observe = partial(
             engine._observe,
             game,
             seed=seed,
             moves=moves,
-            measurements=measurements or Measurements(),
+            measurements=self._measurements,
             keep_states=keep_states,
         )
         self._before: Mapping[Hashable, Batch | None] = {}  # the rows generated before the first move
@@ -282,7 +283,16 @@ class Playthrough:
                 record.time, record.seconds, record.messages, record.bytes, record.players, record.undelivered
             )
         first = Observation(0.0, 0.0, 0, 0, (), samples=self._before)
-        outcome = conclude(self._runner, self._seed, self._game, self._monitor, first, last, self._examiner)
+        outcome = conclude(
+            self._runner,
+            self._seed,
+            self._game,
+            self._monitor,
+            first,
+            last,
+            self._examiner,
+            measurements=self._measurements,
+        )
         return replace(outcome, clock=self._clock, last=_with_list(outcome.last), cares_about=self._cares_about)
 
     def _closed_form(self) -> ClosedForm | None:

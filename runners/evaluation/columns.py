@@ -26,6 +26,7 @@ from ...agents.metrics.scores import Scores
 from ...games import FleetGame, Game
 from ..engines.observation import LazySequence, total_moves
 from .player_outcome import PlayerOutcome
+from .quality.constant_answer import constant_means
 from .quality.examiner import Variety
 from .quality.gain_summary import ROWS, gains_as_json
 from .quality.honest_scores import honest
@@ -73,7 +74,7 @@ def outcome_rows(players: Sequence[PlayerOutcome]) -> list[dict[str, Any]]:
     columns = [column for column in player_columns(players) if column.written]
     rows = [{column.name: column.read(player) for column in columns} for player in players]
     names = ("owner", "personal_model", "own_class_names", "shares_by_class", "predicted_by_class")
-    for name in (*names, "own_variables", "own_labels"):
+    for name in (*names, "own_variables", "own_labels", "constant_answer"):
         if all(row[name] is None for row in rows):
             for row in rows:
                 del row[name]
@@ -237,6 +238,7 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
     *_gain("gain_test", "gain on test rows", "log_likelihood", "test", unit=_ROW_NATS),
     *_gain("gain_pooled", "gain on the held-out rows of all players", "log_likelihood", "pooled", unit=_ROW_NATS),
     Column("gains", "gains by kind of rows and metric", lambda p: gains_as_json(p.gains), kind=dict[str, Any] | None),
+    _attribute("constant_answer", "scores of a constant answer", kind=dict[str, Any] | None),
     _attribute("own_variables", "variables in private data", kind=list[str] | None),
     _attribute("own_labels", "labels in private data", kind=bool | None),
     _attribute("own_classes", "classes in private data", kind=list[int]),
@@ -451,6 +453,12 @@ RUN_COLUMNS: tuple[Column[RunResults], ...] = (
     _key("gain.cares_about", "whose distribution the players care about", kind=str | None),
     _key("gain.note", "what was not measured", kind=str | None),
     *(_key(f"gain.{rows}", f"gains on {text}", kind=dict[str, Any] | None) for rows, text in ROWS.items()),
+    Column(
+        "constant_answer",
+        "mean scores of a constant answer",
+        lambda o: constant_means(examined_players(o)),
+        kind=dict[str, Any] | None,
+    ),
     Column("nash_gap_estimate.max", "largest estimated regret", lambda o: _gap_estimate(o)[0], unit="nats"),
     Column(
         "nash_gap_estimate.error",
@@ -501,6 +509,7 @@ RUN_COLUMNS: tuple[Column[RunResults], ...] = (
 OPTIONAL_COLUMNS = (
     "metrics",
     "personal_models",
+    "constant_answer",
     "class_names",
     "copied_rows",
     "accuracy.min",

@@ -11,7 +11,7 @@ from ...agents.metrics.gains import Gains
 from ...games import FleetGame, Game, Prediction
 from ...games.game import privacy_caveats
 from ...games.phases import Change, Phases
-from ..engines.observation import LazySequence, Observation
+from ..engines.observation import LazySequence, Measurements, Observation
 from .diagnosis.comparison import Array, is_certain
 from .diagnosis.outcomes import Diagnosis
 from .diagnosis.small_players import small_player_signatures
@@ -21,6 +21,7 @@ from .label_flow import own_variables
 from .monitor import WINDOW, Monitor
 from .outcome import Outcome, class_names_of
 from .player_outcome import PlayerOutcome
+from .quality.constant_answer import with_constant_answers
 from .quality.copying import copying_of
 from .quality.examiner import Examiner
 from .reference.base import examine_present
@@ -40,11 +41,13 @@ def conclude(
     first: Observation,
     last: Observation,
     examiner: Examiner | None = None,
+    *,
+    measurements: Measurements | None = None,
 ) -> Outcome:
     """Computes the `Outcome` of a finished run.
 
     `monitor` holds the records of the run, and `first` and `last` are the run's first and last observations. `examiner`
-    evaluates the rows that the players generated.
+    evaluates the rows that the players generated, and `measurements` holds their test rows.
     """
     phases = monitor.reference.phases
     if monitor.last is None:
@@ -68,6 +71,8 @@ def conclude(
         examiner = examiner or Examiner(game)
         players = _players(monitor, last, regrets, errors, prediction.floors)
         players = list(_with_measurements(players, game, monitor, last, examiner, seed))
+        if measurements is not None:
+            players = list(with_constant_answers(players, game, measurements))
     else:
         players = _players(monitor, last, regrets, errors, None)
     return Outcome(

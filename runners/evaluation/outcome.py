@@ -5,7 +5,6 @@ from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from html import escape
-from itertools import product
 from typing import TYPE_CHECKING, Any, get_args
 
 from ...agents import State
@@ -18,8 +17,10 @@ from ..plain_values import finite, flat
 from .columns import OPTIONAL_COLUMNS, RUN_COLUMNS, examined_players, outcome_rows
 from .diagnosis.outcomes import Diagnosis
 from .ending import ending_sentence
+from .model_names import generator_names, has_predictor, model_names
 from .player_outcome import PlayerOutcome as PlayerOutcome
 from .quality.accuracy_summary import accuracy_sentence
+from .quality.constant_answer import constant_headline, has_rare_class, is_close
 from .quality.copying import Copying
 from .quality.examiner import Examiner, Measurement, References
 from .quality.gain_summary import (
@@ -147,7 +148,8 @@ class Outcome:
         missing = missing_scores(examined_players(self))
         titles = {str(player.player): player.title for player in examined_players(self)}
         gains = gain_headline(with_titles(self.gain, titles))
-        return " ".join(filter(None, (ending_sentence(self), personal, missing, unlabelled, gains)))
+        constant = constant_headline(examined_players(self), self.cares_about)
+        return " ".join(filter(None, (ending_sentence(self), personal, missing, unlabelled, gains, constant)))
 
     def figures(self) -> dict[str, Any]:
         """Returns the metrics of the run by name, as listed in `RUN_COLUMNS`.
@@ -209,13 +211,21 @@ class Outcome:
 
     def __str__(self) -> str:
         """Returns the headline and the main metrics, one per line, followed by privacy caveats and warnings."""
-        lines = metric_lines(self.figures())
+        lines = metric_lines(self.figures(), self._model_names())
         copies = () if self.copying is None else self.copying.warnings
         return "\n".join([self.headline, *lines, *self.privacy_caveats, *(f"Warning: {copy}." for copy in copies)])
 
     def _repr_html_(self) -> str:
         """Returns the headline, the main metrics and, if there is a closed form, the convergence plot."""
-        return short_html(self.headline, self.figures(), self.draw_convergence())
+        return short_html(self.headline, self.figures(), self.draw_convergence(), models=self._model_names())
+
+    def _model_names(self) -> dict[str, str]:
+        """Returns the `model_names`. An outcome does not keep the model of a `FleetGame`."""
+        if self.examiner is None:
+            return {}
+        game = self.examiner.game
+        personal = [player.personal for player in self.players]
+        return model_names(generator_names(game), personal, game.exchange, predicts=has_predictor(game))
 
 
 _MAIN = (
@@ -233,27 +243,35 @@ _MAIN = (
 )
 """The metrics of a run that `str` and notebooks show, before the gains."""
 
-_CLASSIFICATION: tuple[Metric, ...] = ("accuracy", "auc")
+_PREDICTION: tuple[Metric, ...] = ("accuracy", "auc", "r2", "rmse")
+_FOR_RARE_CLASS: tuple[Metric, ...] = ("auc", "accuracy")
 
 
-def metric_lines(figures: Mapping[str, Any]) -> list[str]:
-    """Returns an aligned line for each main metric. `figures` holds the metrics of `RUN_COLUMNS`, by name."""
-    texts = _main_figures(figures)
+def metric_lines(figures: Mapping[str, Any], models: Mapping[str, str]) -> list[str]:
+    """Returns an aligned line for each main metric and model. For the arguments see `short_html`."""
+    texts = _main_figures(figures, models)
     width = max(map(len, texts), default=0)
     return [f"{meaning:{width}}  {text}" for meaning, text in texts.items()]
 
 
-def short_html(headline: str, figures: Mapping[str, Any], picture: "Picture | None" = None) -> str:
+def short_html(
+    headline: str,
+    figures: Mapping[str, Any],
+    picture: "Picture | None" = None,
+    *,
+    models: Mapping[str, str] | None = None,
+) -> str:
     """Returns the HTML that a notebook shows for a run: a headline, a table of the main metrics, and a plot.
 
     Arguments:
         headline: the short summary.
         figures: the metrics of `RUN_COLUMNS`, by name.
         picture: a plot, which is embedded as PNG.
+        models: the `model_names`.
     """
     import pandas as pd  # slow to import, and only a notebook needs it
 
-    texts = _main_figures(figures)
+    texts = _main_figures(figures, models or {})
     html = f"<p><b>{escape(headline)}</b></p>{pd.DataFrame({'': texts.values()}, index=list(texts)).to_html()}"
     if picture is not None:
         url = base64.b64encode(picture._repr_png_()).decode()
@@ -278,24 +296,31 @@ def class_names_of(examiner: Examiner | None) -> tuple[str, ...]:
     return words if len(words) != 1 else (*words, f"not {words[0]}")  # a single category implies a binary label
 
 
-def _main_figures(figures: Mapping[str, Any]) -> dict[str, str]:
+def _main_figures(figures: Mapping[str, Any], models: Mapping[str, str]) -> dict[str, str]:
     """Returns the main metrics that have a value, formatted and keyed by their descriptions."""
     values = {c.heading: figures[c.name] for c in RUN_COLUMNS if c.name in _MAIN and figures.get(c.name) is not None}
     values |= _gain_figures(flat(figures))
     texts = {name: f"{value:.4g}" if isinstance(value, float) else f"{value:,}" for name, value in values.items()}
     timed = {name: Clock.stored_in(figures).duration(v) for name, v in values.items() if name.startswith("simulated")}
-    return _classification_texts(flat(figures)) | texts | timed
+    return _prediction_texts(flat(figures)) | dict(models) | texts | timed
 
 
-def _classification_texts(figures: Mapping[str, Any]) -> dict[str, str]:
-    """Compares accuracy and AUC with training alone, because the headline usually judges by log-likelihood."""
+def _prediction_texts(figures: Mapping[str, Any]) -> dict[str, str]:
+    """Compares the predictions with their baselines, because the headline usually judges by log-likelihood."""
     texts = {}
-    order = rows_by_importance(figures.get("gain.cares_about"))
-    for rows, metric in product(order, _CLASSIFICATION):
-        keys = ("played", "alone", "players", "gained", "lost")
-        gain = {key: figures.get(f"gain.{rows}.{metric}.{key}") for key in keys}
-        if None not in gain.values():
-            means = f"{gain['played']:.3f} with the exchange, {gain['alone']:.3f} alone"
+    for rows in rows_by_importance(figures.get("gain.cares_about")):
+        stored = {metric: figures.get(f"constant_answer.{rows}.{metric}") for metric in _PREDICTION}
+        constant: dict[str, float] = {metric: value for metric, value in stored.items() if value is not None}
+        is_rare = has_rare_class(constant)
+        for metric in _FOR_RARE_CLASS if is_rare else _PREDICTION:
+            keys = ("played", "alone", "players", "gained", "lost")
+            gain: dict[str, Any] = {key: figures.get(f"gain.{rows}.{metric}.{key}") for key in keys}
+            if None in gain.values():
+                continue
+            spec = ",.6g" if metric == "rmse" else "z.3f"
+            means = f"{gain['played']:{spec}} with the exchange, {gain['alone']:{spec}} alone"
+            if metric in constant and (is_rare or is_close(metric, gain["played"], constant[metric])):
+                means += f", {constant[metric]:{spec}} for a constant answer"
             texts[f"{METRICS[metric]} on {ROWS[rows]}"] = f"{means}; {verdict_phrase(gain, named=False)}"
     return texts
 

@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ...agents.metrics.gains import Gain, Gains, Metric
+from ...agents.metrics.gains import Gain, Gains, Metric, Rows
 from ...agents.metrics.regret import RegretEstimate
 from ...agents.metrics.scores import Scores
 from ...games.privacy import PrivacySpent
@@ -58,6 +58,7 @@ class PlayerOutcome:
         own_variables: the variables of its private rows, without the label. It classifies test rows from these. It is
             None unless the players' private rows have different variables.
         own_labels: whether any of its private rows has a label. It is None whenever `own_variables` is.
+        constant_answer: the scores of always answering the commonest class or the mean, by kind of rows and metric.
     """
 
     player: Hashable
@@ -88,6 +89,7 @@ class PlayerOutcome:
     personal: str | None = None
     own_variables: list[str] | None = None
     own_labels: bool | None = None
+    constant_answer: dict[Rows, dict[str, float]] | None = None
 
     def __repr__(self) -> str:
         figures = {"error": self.error, "regret": self.regret, "accuracy": self.accuracy}

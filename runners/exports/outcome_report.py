@@ -6,13 +6,14 @@ from itertools import chain
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from ...games import Game, PlayerSpec
+from ...games import Game
 from ...games.learned_weights import LearnedWeights
 from ...games.personal import Personal
 from ...topology import write_graph
 from ...topology._support.plugins import plugin_name
 from ..engines.clocks import Axis
 from ..evaluation.columns import metric_names
+from ..evaluation.model_names import generator_names
 from ..evaluation.outcome import Outcome
 from ..experiments.files.plain_yaml import dump_yaml
 from ..reports.layout import drawing_of
@@ -36,7 +37,7 @@ def render_outcome(outcome: Outcome, axis: Axis | None) -> str:
         for error in RunWriter(run).write_results(outcome).values():
             raise error
         view = Run.existing(folder, MOST_POINTS)
-        return page_of(view, drawing_of(view), axis=axis, played=_played(outcome))
+        return page_of(view, drawing_of(view), axis=axis, played=_played(outcome), models=outcome._model_names())
 
 
 def _game_of(outcome: Outcome) -> Game | None:
@@ -54,7 +55,7 @@ def _played(outcome: Outcome) -> list[str]:
     if game is None:
         return sentences
     specs = game.specs.values()
-    sentences.append(f"The players' models: {', '.join(sorted(set(map(_model_name, specs))))}.")
+    sentences.append(f"The players' models: {', '.join(sorted(set(generator_names(game))))}.")
     if game.exchange is not None and game.exchange.forwards:
         sentences.append(f"The players fit their generators once, and forward {game.exchange.forwards}.")
     elif game.exchange is not None:
@@ -62,12 +63,6 @@ def _played(outcome: Outcome) -> list[str]:
     if personal := {spec.personal.name for spec in specs if isinstance(spec.personal, Personal)}:
         sentences.append(f"Test metrics and gains describe the personal models: {', '.join(sorted(personal))}.")
     return sentences
-
-
-def _model_name(spec: PlayerSpec) -> str:
-    model = spec.traits or spec.family
-    assert model is not None  # A player has a family or a model.
-    return model.name
 
 
 def _write_description(run: Run, outcome: Outcome) -> None:

@@ -33,6 +33,7 @@ from ..runs.records import evenly_spaced
 from ..runs.run import Run
 from ..runs.samples import Sheet, read_sheets, read_story
 from .answer.building import answer_of_run
+from .answer.chart import score_chart
 from .frame import MOST_FAILURES, MOST_ROWS, PageTable, png_url, render_page
 from .layout import Drawing, drawing_of
 from .numbers import number_text
@@ -43,7 +44,7 @@ from .plots.mixtures import draw_mixtures
 from .plots.weights import draw_learned_graph, draw_weights
 
 _PERSONAL = (
-    "Test metrics, accuracies and gains on this page describe personal models, which send nothing. Samples and all "
+    "Test metrics and gains on this page describe personal models, which send nothing. Samples and all "
     "other metrics describe the generators."
 )
 
@@ -61,7 +62,13 @@ def render_report(view: Run, *, axis: Axis | None = None) -> str:
 
 
 def page_of(
-    view: Run, drawing: Drawing | None, *, live: str | None = None, axis: Axis | None = None, played: Sequence[str] = ()
+    view: Run,
+    drawing: Drawing | None,
+    *,
+    live: str | None = None,
+    axis: Axis | None = None,
+    played: Sequence[str] = (),
+    models: Mapping[str, str] | None = None,
 ) -> str:
     """Renders the HTML page of a run, either as a standalone report or as the live dashboard.
 
@@ -71,6 +78,7 @@ def page_of(
             updates. With None, the page is a standalone report.
         axis: the horizontal axis of the curves.
         played: sentences on a game that has no experiment. They replace the experiment's description and settings.
+        models: the `model_names` of such a game.
     """
     at, written, words_file = chosen_records(view, drawing), _written_texts(view), view.folder / "words.txt"
     if not len(at):
@@ -79,6 +87,9 @@ def page_of(
         shown = f"The page shows {len(at)} of {len(view.run)} records, evenly spaced."
     else:
         shown = f"All {len(at)} records are shown."
+    answer = answer_of_run(view)
+    if models is None:
+        models = view._model_names()
     return render_page(
         "report_page.html",
         scripts=["report_page.js", "report_table.js", *(["live_page.js"] if live else [])],
@@ -90,7 +101,9 @@ def page_of(
         ended=view.ended,
         about=view.about and {key: value for key, value in view.about.items() if key != "consent"},
         notes=view.notes,
-        answer=answer_of_run(view),
+        answer=answer,
+        chart=score_chart(answer),
+        facts={**models, **answer.lines},
         headline=view.headline,
         played=played or _played(view),
         predicted=_predicted(view),

@@ -16,13 +16,14 @@ from ..experiments.sections.topology.overlays import designed_graph
 from ..storage.cache_references import with_cache_references
 from ..storage.paths import RunPath
 from .leak_notice import leak_notes
+from .models import planned_models
 from .progress import Progress
 
 _MOST_NAMED = 6
 
 
 def introduce(ready: Prepared, path: RunPath, progress: Progress) -> None:
-    """Prints the name and description of an experiment, and notes on its graph, its data and its settings."""
+    """Prints the name and description of an experiment, and notes on its graph, data, models and settings."""
     plan = ready.plan
     description = plan.description or f"players: {len(ready.game.players):,}"
     progress.say(f"{plan.name}: {description}")
@@ -32,6 +33,7 @@ def introduce(ready: Prepared, path: RunPath, progress: Progress) -> None:
         progress.say(warning, warning=True)
     for line in data_lines(ready.game, ready.notes, f"nashgossip data {path}"):
         progress.say(line)
+    progress.say("; ".join(f"{title}: {name}" for title, name in planned_models(plan, ready.game).items()))
     for note in ready.derived.notes():
         progress.say(note)
     if isinstance(ready.game, Game):

@@ -35,6 +35,7 @@ from ..storage.stored import Stored, directory_of
 from .directory import INCOMPLETE, QUALITY, RESEMBLANCE, UNFULFILLED, WRITTEN, RunDirectory
 from .directory import RunDirectoryError as RunDirectoryError
 from .length import position_of
+from .models import stored_models
 from .private_copy import PrivateCopy
 from .provenance import FINDINGS, IGNORED
 from .records import (
@@ -102,10 +103,13 @@ class Run:
 
     def __str__(self) -> str:
         """Returns the directory and the headline, followed by the main metrics of a finished run."""
-        return "\n".join([repr(self), *metric_lines(flat(self.summary or {}))])
+        return "\n".join([repr(self), *metric_lines(flat(self.summary or {}), self._model_names())])
 
     def _repr_html_(self) -> str:
-        return short_html(self.headline, flat(self.summary or {}))
+        return short_html(self.headline, flat(self.summary or {}), models=self._model_names())
+
+    def _model_names(self) -> dict[str, str]:
+        return {} if self.players is None else stored_models(self.experiment, self.players)
 
     @property
     def path(self) -> RunPath:

@@ -7,8 +7,11 @@ from typing import Any, Literal
 from ....agents.metrics.gains import Rows
 from .examiner import Measurement
 
-Training = Literal["played", "alone", "before exchange", "pooled"]
-"""How a scored model was trained. `before exchange` is the player's own model at the first measurement."""
+Training = Literal["played", "alone", "before exchange", "pooled", "constant"]
+"""How a scored model was trained.
+
+`before exchange` is the player's own model at the first measurement, and `constant` is a constant answer.
+"""
 
 _TEST_METRICS = {
     "accuracy": "accuracy",
@@ -45,6 +48,9 @@ def final_scores(player: Mapping[str, Any], *, personal: bool) -> Iterator[Playe
         for metric, gain in by_metric.items():
             yield PlayerScore(name, "played", rows, metric, gain["played"], gain["verdict"])
             yield PlayerScore(name, "alone", rows, metric, gain["alone"])
+    for rows, by_metric in (player.get("constant_answer") or {}).items():
+        for metric, value in by_metric.items():
+            yield PlayerScore(name, "constant", rows, metric, value)
     if "pooled" not in gains:  # Otherwise there are no test rows, and `accuracy` repeats one of the gains.
         for key, metric in _TEST_METRICS.items():
             if player[key] is not None and metric not in gains.get("test", {}):

@@ -4,9 +4,12 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from ....agents.metrics.personal import FAILED_ALONE
+from ....games.game import titles_of
+from ....topology.graph import names_of
 from ...evaluation.columns import examined_players, outcome_rows
 from ...evaluation.outcome import Outcome
 from ...evaluation.player_outcome import titles_in
+from ...evaluation.quality.constant_answer import OPENING
 from ...evaluation.quality.examiner import Measurement
 from ...evaluation.quality.gain_summary import gain_headline, with_titles
 from ...evaluation.quality.missing_scores import missing_sentence
@@ -36,6 +39,7 @@ def answer_of_run(run: Run) -> Answer:
             totals, (run.diagnosis or {}).get("theory"), run.clock, _counted(run.players or ()), grouped=grouped
         ),
         _missing(comparisons, scores, run.players or (), run.summary["gain"]),
+        titles_in(run.players or ()),
     )
 
 
@@ -52,6 +56,7 @@ def answer_of_outcome(outcome: Outcome, driver_scores: Iterable[PlayerScore] = (
         _status(outcome.headline, outcome.gain, scores, titles),
         final_facts(totals, agreement_with_theory(outcome), outcome.clock, _counted(players), grouped=grouped),
         _missing(comparisons, scores, players, outcome.gain),
+        titles,
     )
 
 
@@ -70,7 +75,7 @@ def _interim_answer(run: Run) -> Answer:
     comparisons = main_comparisons(scores, run.experiment.cares_about)
     if comparisons:
         facts = {"measured": f"after {run.clock.count(newest.time)}, over all players", **facts}
-    return Answer(comparisons, run.headline, facts)
+    return Answer(comparisons, run.headline, facts, titles=titles_of(run.graph))
 
 
 def _counted_scores(
@@ -100,7 +105,7 @@ def _missing(
     if not comparisons:
         return ""
     first = comparisons[0]
-    scored = {score.player for score in scores}
+    scored = {score.player for score in scores if score.training != "constant"}
     expected = [one["player"] for one in _counted(players) if one.get("personal_model") or one["player"] in scored]
     relevant = [score for score in scores if (score.rows, score.metric) == (first.rows, first.metric)]
     played = {score.player for score in relevant if score.training == "played"}
@@ -108,8 +113,21 @@ def _missing(
     was_trained_alone = bool(alone) or FAILED_ALONE in (gain["note"] or "")
     without_alone = [name for name in expected if was_trained_alone and name in played and name not in alone]
     titles = titles_in(players)
-    without_score = [titles[name] for name in expected if name not in played]
-    return missing_sentence(without_score, [titles[name] for name in without_alone])
+    uniform = _with_uniform_rows(first, scores) - played
+    without_score = [titles[name] for name in expected if name not in played and name not in uniform]
+    sentences = missing_sentence(without_score, [titles[name] for name in without_alone])
+    if uniform:
+        names = names_of([titles[name] for name in expected if name in uniform])
+        sentences += f" The {first.name} leaves out {names}, whose rows all have the same label."
+    return sentences.strip()
+
+
+def _with_uniform_rows(comparison: MetricComparison, scores: Sequence[PlayerScore]) -> set[str]:
+    """Returns the scored players on whose rows a constant answer is perfect, so that AUC and R² are undefined."""
+    on_rows = [score for score in scores if score.rows == comparison.rows]
+    perfect = {"auc": ("constant", "accuracy", 1.0), "r2": ("constant", "rmse", 0.0)}.get(comparison.metric)
+    uniform = {score.player for score in on_rows if (score.training, score.metric, score.value) == perfect}
+    return uniform & {score.player for score in on_rows if score.training == "played"}
 
 
 def _first_scores(measurements: Sequence[Measurement]) -> Iterable[PlayerScore]:
@@ -119,8 +137,9 @@ def _first_scores(measurements: Sequence[Measurement]) -> Iterable[PlayerScore]:
 
 
 def _status(headline: str, gain: Mapping[str, Any], scores: Sequence[PlayerScore], titles: Mapping[str, str]) -> str:
-    """Returns a headline without its sentences on gains, which the comparisons replace."""
+    """Returns a headline without its sentences on gains and on a constant answer, which the comparisons replace."""
     if any(score.training == "played" for score in scores):  # The driver may have scored the models after play.
         headline = headline.replace(NONE_SCORED, "The scores describe the personal models.")
+    headline = headline.partition(f" {OPENING}")[0]
     headline = headline.removesuffix(gain_headline(with_titles(gain, titles)))
     return headline.removesuffix(gain_headline(gain)).strip()  # Earlier versions stored it without the titles.

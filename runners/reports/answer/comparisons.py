@@ -2,27 +2,43 @@
 
 import math
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Final, NamedTuple
+from functools import cached_property
+from typing import Final, Literal, NamedTuple
 
 from ....agents.metrics.gains import Rows
+from ...evaluation.quality.constant_answer import has_rare_class, is_close
 from ...evaluation.quality.gain_summary import rows_by_importance
 from ...evaluation.quality.player_scores import PlayerScore, Training
 
 
-class _Display(NamedTuple):
+class Display(NamedTuple):
+    """How a metric is shown. `better` refers to the shown value, which is the score times `factor`."""
+
     name: str
     unit: str
     factor: float
     spec: str
+    better: Literal["higher", "lower"] = "higher"
+
+    def text(self, score: float) -> str:
+        """Formats a score without its unit."""
+        value = self.factor * score
+        if not math.isfinite(value):
+            return "not finite"
+        if 1e3 <= abs(value) < 1e9:  # Amounts such as prices are easier to read without an exponent.
+            return f"{value:,.0f}"
+        return format(value, self.spec)
 
 
 _METRICS: Final = {
-    "accuracy": _Display("accuracy", "%", 100, ".1f"),
-    "auc": _Display("AUC", "", 1, ".3f"),
-    "bits_per_byte": _Display("loss", "bits per byte", 1, ".3f"),
-    "log_likelihood": _Display("loss", "nats per row", -1, ".4g"),
+    "accuracy": Display("accuracy", "%", 100, ".1f"),
+    "auc": Display("AUC", "", 1, ".3f"),
+    "r2": Display("R²", "", 1, "z.3f"),
+    "rmse": Display("RMSE", "", 1, ".4g", "lower"),
+    "bits_per_byte": Display("loss", "bits per byte", 1, ".3f", "lower"),
+    "log_likelihood": Display("loss", "nats per row", -1, ".4g", "lower"),
 }
 """How each metric is shown, the most important first."""
 
@@ -34,35 +50,65 @@ class MetricComparison:
     """One metric on one kind of rows.
 
     Arguments:
-        means: the mean score of each kind of training. It always has `played`.
-        players: the number of players over which every mean is taken.
+        scores: the scores by player and kind of training. All players have the same kinds, including `played`. A score
+            that was not finite may be NaN.
         gained, lost: the players whose difference from training alone is significant.
     """
 
     rows: Rows
     metric: str
-    means: Mapping[Training, float]
-    players: int
+    scores: Mapping[str, Mapping[Training, float]]
     gained: tuple[str, ...]
     lost: tuple[str, ...]
 
     @property
+    def players(self) -> int:
+        """The number of players over which every mean is taken."""
+        return len(self.scores)
+
+    @property
+    def means(self) -> dict[Training, float]:
+        """The mean score of each kind of trained model."""
+        return {training: mean for training, mean in self._means.items() if training != "constant"}
+
+    @property
+    def constant(self) -> float | None:
+        """The mean score of a constant answer, or None if it is unknown."""
+        return self._means.get("constant")
+
+    @property
+    def is_constant_close(self) -> bool:
+        """Whether a constant answer is nearly as good as the game, or better."""
+        return self.constant is not None and is_close(self.metric, self.means["played"], self.constant)
+
+    @property
+    def baseline(self) -> Training:
+        """The kind of training with which the game is compared, if `means` has it."""
+        return "alone" if "alone" in self._means else "before exchange"
+
+    @property
+    def display(self) -> Display:
+        """How the metric is shown."""
+        return _METRICS[self.metric]
+
+    @property
     def name(self) -> str:
         """The name of the metric for readers."""
-        return _METRICS[self.metric].name
+        return self.display.name
 
     @property
     def unit(self) -> str:
         """The unit of `text`, which may be empty."""
-        return _METRICS[self.metric].unit
+        return self.display.unit
 
     def text(self, training: Training) -> str:
         """Formats a mean without its unit."""
-        if training not in self.means:
-            return "–"
-        display = _METRICS[self.metric]
-        value = display.factor * self.means[training]
-        return format(value, display.spec) if math.isfinite(value) else "not finite"
+        return self.display.text(self._means[training]) if training in self._means else "–"
+
+    @cached_property
+    def _means(self) -> dict[Training, float]:
+        each = list(self.scores.values())
+        return {training: sum(scores[training] for scores in each) / len(each) for training in each[0]}
 
 
 def main_comparisons(scores: Iterable[PlayerScore], cares_about: str | None) -> list[MetricComparison]:
@@ -78,9 +124,18 @@ def main_comparisons(scores: Iterable[PlayerScore], cares_about: str | None) -> 
     for rows in rows_by_importance(cares_about):
         metrics = [metric for metric in _METRICS if "played" in grouped[rows, metric]]
         found = [_compare(rows, metric, grouped[rows, metric]) for metric in metrics]
+        if _auc_leads(found):
+            found.sort(key=lambda comparison: comparison.metric != "auc")
         found.sort(key=lambda comparison: "alone" not in comparison.means)
         chosen += found[:1] if chosen else found
     return chosen
+
+
+def _auc_leads(comparisons: Sequence[MetricComparison]) -> bool:
+    """Returns whether a class is rare, and most players have an AUC, which needs rows of both classes."""
+    constant = {one.metric: one.constant for one in comparisons if one.constant is not None}
+    players = {one.metric: one.players for one in comparisons}
+    return has_rare_class(constant) and 2 * players["auc"] > players["accuracy"]
 
 
 def _compare(rows: Rows, metric: str, scores: _ByTraining) -> MetricComparison:
@@ -88,17 +143,16 @@ def _compare(rows: Rows, metric: str, scores: _ByTraining) -> MetricComparison:
     game = scores["played"]
     baseline: Training = "alone" if "alone" in scores else "before exchange"
     players = [player for player in game if player in scores.get(baseline, ())] or list(game)
-    shown: tuple[Training, ...] = ("played", baseline, "pooled")
+    shown: tuple[Training, ...] = ("played", baseline, "pooled", "constant")
     complete = [training for training in shown if scores.get(training, {}).keys() >= set(players)]
     return MetricComparison(
         rows,
         metric,
-        means={training: _mean([scores[training][player] for player in players]) for training in complete},
-        players=len(players),
+        scores={player: {training: _value(scores[training][player]) for training in complete} for player in players},
         gained=tuple(player for player in players if game[player].verdict == "gained"),
         lost=tuple(player for player in players if game[player].verdict == "lost"),
     )
 
 
-def _mean(scores: list[PlayerScore]) -> float:
-    return sum(math.nan if score.value is None else score.value for score in scores) / len(scores)
+def _value(score: PlayerScore) -> float:
+    return math.nan if score.value is None else score.value

@@ -1,10 +1,11 @@
 """The answer of a run, and its wording."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Final
 
 from ....agents.metrics.gains import Rows
+from ...evaluation.quality.constant_answer import constant_sentence
 from ...evaluation.quality.gain_summary import ROWS, verdict_phrase
 from ...evaluation.quality.player_scores import Training
 from ...plain_values import finite
@@ -12,14 +13,15 @@ from .comparisons import MetricComparison
 
 _SHORT_ROWS: Final[Mapping[Rows, str]] = {"test": "test", "pooled": "all held-out", "held_out": "own held-out"}
 
-_PHRASES: Final[Mapping[Training, str]] = {
+PHRASES: Final[Mapping[Training, str]] = {
     "played": "with the exchange",
     "alone": "alone",
     "before exchange": "before it",
     "pooled": "with pooled data",
+    "constant": "for a constant answer",
 }
 
-_HEADS: Final = ("metric", "rows", *_PHRASES, "gained", "lost", "players")
+_HEADS: Final = ("metric", "rows", *PHRASES, "gained", "lost", "players")
 
 
 @dataclass(frozen=True)
@@ -31,28 +33,42 @@ class Answer:
         status: sentences on how the run ended, or on its progress.
         facts: short texts by title, such as `cost` and `theory`.
         missing: sentences on the players that the first comparison leaves out, or that it cannot compare.
+        titles: the name of each player with that of its site, by player.
     """
 
     comparisons: Sequence[MetricComparison]
     status: str
     facts: Mapping[str, str]
     missing: str = ""
+    titles: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def lead(self) -> str:
         """The opening sentence, which states the first comparison, or else the status.
 
-        A sentence on the AUC follows if it shows gains or losses that accuracy misses, as is common with a rare class.
+        The RMSE follows R². The AUC follows accuracy if it shows gains or losses that accuracy misses. The last
+        sentence gives the score of a constant answer, if that is close or better, or if a class is rare.
         """
         if not self.comparisons:
             return self.status
         first = self.comparisons[0]
-        rows = ROWS[first.rows].replace("their", "the players'")
-        sentence = f"Mean {first.name} on {rows}: {_result_phrase(first)}. {self.missing}".strip()
+        sentences = [f"Mean {first.name} on {rows_phrase(first.rows)}: {_result_phrase(first)}.", self.missing]
         for other in self.comparisons[1:]:
             if other.metric == "auc" and _adds_verdict(other, first):
-                return f"{sentence} By AUC, however: {_result_phrase(other)}."
-        return sentence
+                sentences.append(f"By AUC, however: {_result_phrase(other)}.")
+            elif other.metric == "rmse" and other.rows == first.rows:
+                sentences.append(f"RMSE: {_values_phrase(other)}.")
+        return " ".join(filter(None, [*sentences, self.constant_note]))
+
+    @property
+    def constant_note(self) -> str:
+        """The sentence on a constant answer, which is empty if the first comparison cannot mislead without it."""
+        for one in self.comparisons:
+            first = self.comparisons[0]
+            is_rare = (first.metric, one.metric) == ("auc", "accuracy")
+            if one.rows == first.rows and one.constant is not None and (is_rare or one.is_constant_close):
+                return constant_sentence(one.metric, one.means["played"], one.constant)
+        return ""
 
     @property
     def lines(self) -> dict[str, str]:
@@ -68,6 +84,9 @@ class Answer:
         heads = [head for head in _HEADS if any(head in line for line in lines)]
         if "alone" in heads and "before exchange" in heads:
             heads.remove("before exchange")
+        needs_constant = self.constant_note or any(one.is_constant_close for one in self.comparisons)
+        if "constant" in heads and not needs_constant:
+            heads.remove("constant")
         return {head: [line.get(head, "–") for line in lines] for head in heads}
 
     @property
@@ -80,6 +99,11 @@ class Answer:
         return means
 
 
+def rows_phrase(rows: Rows) -> str:
+    """Describes a kind of rows in a sentence whose subject is not the players."""
+    return ROWS[rows].replace("their", "the players'")
+
+
 def _adds_verdict(other: MetricComparison, first: MetricComparison) -> bool:
     """Returns whether more players gained, or more lost, by another metric on the same rows."""
     more_gained = len(other.gained) > len(first.gained)
@@ -88,11 +112,15 @@ def _adds_verdict(other: MetricComparison, first: MetricComparison) -> bool:
 
 
 def _result_phrase(comparison: MetricComparison) -> str:
-    values = ", ".join(_value_phrase(comparison, training) for training in comparison.means)
+    values = _values_phrase(comparison)
     if "alone" not in comparison.means:
         return values
     counts = {"players": comparison.players, "gained": comparison.gained, "lost": comparison.lost}
     return f"{values}; {verdict_phrase(counts, named=False)}"
+
+
+def _values_phrase(comparison: MetricComparison) -> str:
+    return ", ".join(_value_phrase(comparison, training) for training in comparison.means)
 
 
 def _value_phrase(comparison: MetricComparison, training: Training) -> str:
@@ -100,7 +128,7 @@ def _value_phrase(comparison: MetricComparison, training: Training) -> str:
     repeats_unit = comparison.unit == "%"
     if comparison.unit and (training == "played" or repeats_unit):
         text += f" {comparison.unit}"
-    return f"{text} {_PHRASES[training]}"
+    return f"{text} {PHRASES[training]}"
 
 
 def _cells(comparison: MetricComparison) -> dict[str, str]:
@@ -109,6 +137,8 @@ def _cells(comparison: MetricComparison) -> dict[str, str]:
         cells["metric"] += f" ({comparison.unit.replace(' per ', '/')})"
     for training in comparison.means:
         cells[training] = comparison.text(training)
+    if comparison.constant is not None:
+        cells["constant"] = comparison.text("constant")
     if "alone" in comparison.means:
         cells["gained"] = f"{len(comparison.gained):,}"
         cells["lost"] = f"{len(comparison.lost):,}"

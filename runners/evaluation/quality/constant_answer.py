@@ -1,0 +1,141 @@
+"""The scores of a constant answer, which ignores all inputs.
+
+The answer is the commonest class of the scored rows, or their mean for a numeric target. No other constant scores
+better on these rows. Its accuracy is also known as the no-information rate.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from statistics import fmean
+from typing import Final
+
+import numpy as np
+
+from ....agents.metrics.gains import Metric, Rows
+from ....agents.personal.building import has_personal
+from ....games import Batch, Game
+from ....games.player_spec import personal_label
+from ...engines.observation import Measurements
+from ..player_outcome import PlayerOutcome
+from .gain_summary import ROWS, rows_by_importance
+from .honest_scores import honest
+from .pooled_gains import pooled_held_out
+
+OPENING: Final = "Always answering the"
+"""The beginning of each `constant_sentence`."""
+
+_CLOSE = 0.05
+"""The largest advantage in accuracy or R² at which a model is close to a constant answer."""
+
+_DOMINANT = 0.8
+"""The share of one of two classes from which the other class is rare."""
+
+
+def constant_metrics(parts: Sequence[Batch], label: str | None) -> dict[str, float]:
+    """Returns the metrics of a constant answer on the rows that models are scored on: those with label and inputs."""
+    labelled = [part for part in parts if part and label in part.space.names and len(part.space.names) > 1]
+    if label is None or not labelled:
+        return {}
+    variable = labelled[0].space[label]
+    values = np.concatenate([part[label] for part in labelled])
+    if variable.shape:
+        return {}
+    if variable.kind in ("real", "count"):
+        scale = 1.0 if variable.units is None else variable.units.deviation
+        # Subtracting one value makes the deviation of equal values exactly 0.
+        return {"r2": 0.0, "rmse": float(scale * (values - float(values[0])).std())}
+    _, counts = np.unique(values, return_counts=True)
+    metrics = {"accuracy": float(counts.max() / len(values))}
+    if variable.categories == 2:
+        metrics["auc"] = 0.5
+    return metrics
+
+
+def with_constant_answers(
+    players: Sequence[PlayerOutcome], game: Game, measurements: Measurements
+) -> Iterator[PlayerOutcome]:
+    """Yields the players with the scores of a constant answer on those of their rows that the driver has."""
+    only_personal = has_personal(game)
+    pool = pooled_held_out(game)
+    on_test: dict[int, dict[str, float]] = {}  # Thousands of players may share one test set.
+    for player in players:
+        spec = game.specs[player.player]
+        if spec.commons or (only_personal and spec.personal is None):
+            yield player
+            continue
+        label = personal_label(spec)
+        by_rows: dict[Rows, dict[str, float]] = {"held_out": constant_metrics(spec.holdout_parts, label)}
+        test = measurements.test_of(player.player)
+        if test is None:
+            by_rows["pooled"] = constant_metrics(pool, label)
+        else:
+            if id(test) not in on_test:
+                on_test[id(test)] = constant_metrics([test] if isinstance(test, Batch) else test, measurements.label)
+            by_rows["test"] = on_test[id(test)]
+        known = {rows: metrics for rows, metrics in by_rows.items() if metrics}
+        yield replace(player, constant_answer=known) if known else player
+
+
+def constant_means(players: Sequence[PlayerOutcome]) -> dict[Rows, dict[str, float]] | None:
+    """Returns the section `constant_answer` of a summary: means over the honest players present at the end."""
+    values: dict[Rows, dict[str, list[float]]] = {}
+    for player in _counted(players):
+        for rows, metrics in (player.constant_answer or {}).items():
+            for metric, value in metrics.items():
+                values.setdefault(rows, {}).setdefault(metric, []).append(value)
+    return {rows: {metric: fmean(each) for metric, each in values[rows].items()} for rows in values} or None
+
+
+def has_rare_class(constant: Mapping[str, float]) -> bool:
+    """Returns whether one of two classes is so rare that accuracy says little, given the `constant_metrics`."""
+    return "auc" in constant and constant.get("accuracy", 0.0) >= _DOMINANT
+
+
+def is_close(metric: str, played: float, constant: float) -> bool:
+    """Returns whether a constant answer has nearly the accuracy or the R² of a model, or a better one."""
+    return metric in ("accuracy", "r2") and played - constant <= _CLOSE
+
+
+def constant_sentence(metric: str, played: float, constant: float, where: str = "") -> str:
+    """Returns a sentence that compares the accuracy or the R² of a constant answer with that of the game.
+
+    >>> constant_sentence("accuracy", 0.771, 0.85)
+    'Always answering the commonest class is better: its accuracy is 85.0 %, against 77.1 % with the exchange.'
+    """
+    if metric == "accuracy":
+        answer, name = "commonest class", "accuracy"
+        own, other = (f"{100 * value:.1f} %" for value in (constant, played))
+    else:
+        answer, name = "mean", "R²"
+        own, other = (f"{value:z.3f}" for value in (constant, played))
+    if constant > played and own != other:
+        return f"{OPENING} {answer} is better{where}: its {name} is {own}, against {other} with the exchange."
+    return f"{OPENING} {answer} has an {name} of {own}{where}, against {other} with the exchange."
+
+
+def constant_headline(players: Sequence[PlayerOutcome], cares_about: str | None) -> str:
+    """Returns the `constant_sentence` on the most important rows, or "" if the models are clearly better there."""
+    for rows in rows_by_importance(cares_about):
+        for metric in ("accuracy", "r2"):
+            pairs = [pair for player in _counted(players) if (pair := _played_and_constant(player, rows, metric))]
+            if not pairs:
+                continue
+            played, constant = map(fmean, zip(*pairs, strict=True))
+            where = f" on {ROWS[rows]}".replace("their", "the players'")
+            return constant_sentence(metric, played, constant, where) if is_close(metric, played, constant) else ""
+    return ""
+
+
+def _counted(players: Sequence[PlayerOutcome]) -> list[PlayerOutcome]:
+    return [player for player in honest(players) if player.present]
+
+
+def _played_and_constant(player: PlayerOutcome, rows: Rows, metric: Metric) -> tuple[float, float] | None:
+    constant = (player.constant_answer or {}).get(rows, {}).get(metric)
+    if constant is None:
+        return None
+    if player.gains is not None and (gain := player.gains.get(metric, rows)) is not None:
+        return gain.played, constant
+    if rows == "test" and player.scores is not None and (played := getattr(player.scores, metric)) is not None:
+        return played, constant
+    return None

@@ -1,0 +1,38 @@
+"""The names of a run's models, as its experiment spells them."""
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from ...games import Exchange, FleetGame, Game
+from ..evaluation.model_names import has_predictor, model_names
+from ..experiments.experiment import Experiment
+
+
+def planned_models(plan: Experiment, game: Game | FleetGame) -> dict[str, str]:
+    """Returns the `model_names` of a run that is about to start."""
+    generators = _generators(plan, len(game.players))
+    if not isinstance(game, Game):
+        return model_names(generators, (), None, predicts=False)
+    personal = [spec.personal.name for spec in game.specs.values() if spec.personal is not None]
+    return model_names(generators, personal, game.exchange, predicts=has_predictor(game))
+
+
+def stored_models(plan: Experiment, players: Sequence[Mapping[str, Any]]) -> dict[str, str]:
+    """Returns the `model_names` of a finished run, given the rows of `players.json`."""
+    personal = [player.get("personal_model") for player in players]
+    predicts = any(map(_has_predicted, players))
+    return model_names(_generators(plan, len(players)), personal, Exchange.of(plan.play.exchange), predicts=predicts)
+
+
+def _generators(plan: Experiment, players: int) -> list[str]:
+    own = [str(entry["kind"]) for entry in plan.model.players.values() if "kind" in entry]
+    if own and len(own) >= players:
+        return own
+    return [plan.model.family or plan.model.kind, *own]
+
+
+def _has_predicted(player: Mapping[str, Any]) -> bool:
+    if player.get("personal_model") and player.get("constant_answer"):
+        return True
+    by_metric = [player, *(player["gains"] or {}).values()]
+    return any(scores.get(metric) is not None for scores in by_metric for metric in ("accuracy", "rmse"))

@@ -16,8 +16,8 @@ from ..experiments.sections.topology.overlays import designed_graph
 from ..storage.cache_references import with_cache_references
 from ..storage.paths import RunPath
 from .leak_notice import leak_notes
-from .models import planned_models
 from .progress import Progress
+from .trained.names import planned_models
 
 _MOST_NAMED = 6
 

@@ -35,7 +35,6 @@ from ..storage.stored import Stored, directory_of
 from .directory import INCOMPLETE, QUALITY, RESEMBLANCE, UNFULFILLED, WRITTEN, RunDirectory
 from .directory import RunDirectoryError as RunDirectoryError
 from .length import position_of
-from .models import stored_models
 from .private_copy import PrivateCopy
 from .provenance import FINDINGS, IGNORED
 from .records import (
@@ -47,6 +46,7 @@ from .records import (
     read_measurements,
     read_whole_rows,
 )
+from .trained.names import stored_models
 
 _OF_EVERY_END = ("summary.json", "diagnosis.json", "players.json")
 """The files that every finished run has."""

@@ -79,7 +79,7 @@ def score_chart(answer: Answer) -> ScoreChart | None:
     notes = _order_notes(comparison)
     if not answer.constant_note and _is_constant_far(values):
         values = _without_constant(values)
-        notes.append(f"A constant answer scores {comparison.text('constant')}, outside the axis.")
+        notes.append(f"A constant answer scores {comparison.text('constant')} on average, and is not drawn.")
     if comparison.metric == "r2" and _range(values)[0] < _LOWEST_R2:
         values = {player: {k: max(v, _LOWEST_R2) for k, v in scores.items()} for player, scores in values.items()}
         notes.append(f"Scores below {_LOWEST_R2:g} are drawn at {_LOWEST_R2:g}.")

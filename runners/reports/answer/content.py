@@ -46,19 +46,20 @@ class Answer:
     def lead(self) -> str:
         """The opening sentence, which states the first comparison, or else the status.
 
-        The RMSE follows R². The AUC follows accuracy if it shows gains or losses that accuracy misses. The last
-        sentence gives the score of a constant answer, if that is close or better, or if a class is rare.
+        The `constant_note` comes next, because the terminal may cut the end. The RMSE follows R², and the AUC follows
+        accuracy if it shows gains or losses that accuracy misses.
         """
         if not self.comparisons:
             return self.status
         first = self.comparisons[0]
-        sentences = [f"Mean {first.name} on {rows_phrase(first.rows)}: {_result_phrase(first)}.", self.missing]
+        sentences = [f"Mean {first.name} on {rows_phrase(first.rows)}: {_result_phrase(first)}."]
+        sentences += [self.constant_note, self.missing]
         for other in self.comparisons[1:]:
             if other.metric == "auc" and _adds_verdict(other, first):
                 sentences.append(f"By AUC, however: {_result_phrase(other)}.")
             elif other.metric == "rmse" and other.rows == first.rows:
-                sentences.append(f"RMSE: {_values_phrase(other)}.")
-        return " ".join(filter(None, [*sentences, self.constant_note]))
+                sentences.append(f"Mean RMSE: {_values_phrase(other)}.")
+        return " ".join(filter(None, sentences))
 
     @property
     def constant_note(self) -> str:

@@ -1,6 +1,7 @@
 """Small experiments on images, on a table, on texts and in asynchronous play."""
 
 import numpy as np
+import pandas as pd
 
 THREE = {"generator": "complete", "arguments": {"n": 3}}
 SHORT = {"runner": "rounds", "moves": 1, "samples": 200, "measure": 50}
@@ -34,3 +35,23 @@ def language(folder):
     options = {"by": "line", "length": 20}
     data = {"source": "text", "file": str(folder / "texts"), "player": "folder", "options": options}
     return {"name": "language", "topology": THREE, "data": data, "model": {"kind": "ngram"}, "play": SHORT}
+
+
+def sites(folder, labels, test_labels, players=2):
+    """Writes a table of sites and a test table, whose inputs say nothing about `y`, and returns their experiment."""
+    rng = np.random.default_rng(0)
+
+    def table(y):
+        return pd.DataFrame({"u": rng.normal(size=len(y)), "v": rng.normal(size=len(y)), "y": y})
+
+    names = [f"<b>Hospital {k % players} of the university of a distant town" for k in range(len(labels))]
+    table(labels).assign(site=names).to_csv(folder / "sites.csv", index=False)
+    table(test_labels).to_csv(folder / "test.csv", index=False)
+    files = {"file": str(folder / "sites.csv"), "test": str(folder / "test.csv")}
+    return {
+        "name": "sites",
+        "topology": {"generator": "star", "arguments": {"n": players}},
+        "data": {"source": "table", "label": "y", "player": "site", **files},
+        "model": {"kind": "naive-bayes"},
+        "play": SHORT | {"measure": 0},
+    }

@@ -8,7 +8,7 @@ from nashgossip.runners import run_experiment, write_report
 
 from ....browsers import open_page
 from ...cli.pictures import no_layout as no_layout
-from .experiments import ASYNCHRONOUS, IMAGES, TABLE, language
+from .experiments import ASYNCHRONOUS, IMAGES, TABLE, language, sites
 
 SCREEN = {"width": 1280, "height": 800}
 
@@ -37,8 +37,25 @@ def test_first_screen_gives_the_answer(browser, tmp_path, experiment, opening, t
     text = " ".join(page.inner_text("#answer").split())
     assert re.match(rf"{opening}: [\d.]+ [%a-z ]+ with the exchange, [\d.]+ (% )?alone", text)
     assert re.search(r"cost \d+ moves and \d+ messages \([\d.]+ [kM]B\) in [\d.]+ s", text)
+    assert page.locator("#scores .site circle.played").count() == 3
     assert f"theory {theory}" in text
     assert all(panel.locator("path").count() for panel in page.locator(".panels svg:visible").all())
     if plan["play"]["moves"] == 1:
         assert page.text_content("#when") == "1 round"
     assert seen.complaints == []
+
+
+@pytest.mark.slow
+@pytest.mark.exhaustive_after(1)
+@pytest.mark.parametrize("players", [2, 100])
+def test_chart_fits_the_first_screen_and_a_narrow_window(browser, tmp_path, players):
+    plan = sites(tmp_path, ["yes", "no", "no"] * 12 * players, ["yes", "no"] * 20, players)
+    report = write_report(run_experiment(plan, out=tmp_path / "run"))
+    page, _ = open_page(browser, report.as_uri(), viewport=SCREEN)
+    box = page.locator("#scores").bounding_box()
+    assert box["y"] + box["height"] <= SCREEN["height"]
+    assert page.locator("#scores .name", has_text="<b>Hospital").count() == players
+
+    page, _ = open_page(browser, report.as_uri(), viewport={"width": 360, "height": 700})
+    assert page.evaluate("document.documentElement.scrollWidth") == 360
+    assert page.locator("#scores .site svg").first.bounding_box()["width"] >= 120

@@ -3,9 +3,9 @@
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ...games import Exchange, FleetGame, Game
-from ..evaluation.model_names import has_predictor, model_names
-from ..experiments.experiment import Experiment
+from ....games import Exchange, FleetGame, Game
+from ...evaluation.model_names import has_predictor, model_names
+from ...experiments.experiment import Experiment
 
 
 def planned_models(plan: Experiment, game: Game | FleetGame) -> dict[str, str]:

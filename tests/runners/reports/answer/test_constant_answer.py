@@ -1,0 +1,93 @@
+"""The score of a constant answer, the metric that leads, and the names of the models."""
+
+import json
+import shutil
+
+import pytest
+
+from nashgossip.runners import build_game, load_experiment, play, read_run, run_experiment
+from nashgossip.runners.evaluation.quality.player_scores import PlayerScore
+from nashgossip.runners.reports.answer.building import answer_of_run
+from nashgossip.runners.reports.answer.chart import score_chart
+from nashgossip.runners.reports.answer.comparisons import main_comparisons
+from nashgossip.runners.reports.answer.content import Answer
+
+from .experiments import TABLE, sites
+
+RARE = (["yes"] + ["no"] * 8) * 30
+
+
+@pytest.fixture(scope="module")
+def rare(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("rare")
+    return run_experiment(sites(folder, RARE, ["yes"] * 7 + ["no"] * 93), out=folder / "run")
+
+
+def answer(**metrics):
+    """Returns the answer for one player, given the score of the game and that of a constant for each metric."""
+    scores = [
+        PlayerScore("a", training, "test", metric, value)
+        for metric, values in metrics.items()
+        for training, value in zip(("played", "constant"), values, strict=True)
+    ]
+    return Answer(main_comparisons(scores, None), "", {})
+
+
+def test_rare_class_leads_with_the_auc_and_gives_the_share_of_the_commonest_class(rare):
+    assert rare.summary["constant_answer"]["test"] == {"accuracy": 0.93, "auc": 0.5}
+    found = answer_of_run(rare)
+    assert found.lead.startswith("Mean AUC on the test rows")
+    assert found.columns["constant"][:2] == ["0.500", "93.0"]
+    assert "93.0 %" in found.lead
+    assert "commonest" in rare.headline
+    assert "commonest" not in found.status
+    for shown in (str(rare), rare._repr_html_()):
+        assert shown.index("AUC on the test rows") < shown.index("0.930 for a constant answer")
+
+
+def test_outcome_in_python_has_the_constant_answer_of_the_held_out_rows(tmp_path):
+    game = build_game(load_experiment(sites(tmp_path, RARE, RARE)))
+    outcome = play(game, runner="rounds", moves=1)
+    for player in outcome.players:
+        positive = game.specs[player.player].holdout["y"].mean()
+        assert player.constant_answer["held_out"]["accuracy"] == pytest.approx(1 - positive)
+    assert "commonest class" in outcome.headline
+    assert "predictor the generator" in " ".join(str(outcome).split())
+
+
+def test_player_with_one_class_is_named_as_lacking_an_auc(tmp_path):
+    labels = ["yes" if k % 3 and k % 7 == 0 else "no" for k in range(450)]
+    run = run_experiment(sites(tmp_path, labels, RARE, 3), ["cares_about=own"], out=tmp_path / "run")
+    lead = answer_of_run(run).lead
+    assert "The AUC leaves out player 0" in lead
+    assert "no score" not in lead
+
+
+@pytest.mark.parametrize(("metric", "constant"), [("accuracy", 0.6), ("r2", 0.0)])
+@pytest.mark.parametrize(("advantage", "shown"), [(-0.2, True), (0.04, True), (0.06, False)])
+def test_constant_is_shown_if_it_is_close_or_better(metric, constant, advantage, shown):
+    found = answer(**{metric: (constant + advantage, constant)})
+    assert ("Always answering" in found.lead) == ("constant" in found.columns) == shown
+    assert ("is better" in found.lead) == (advantage < 0)
+
+
+@pytest.mark.parametrize(("share", "first"), [(0.79, "accuracy"), (0.8, "auc")])
+def test_auc_leads_only_for_a_rare_class(share, first):
+    assert answer(accuracy=(0.99, share), auc=(0.99, 0.5)).comparisons[0].metric == first
+
+
+def test_run_of_an_earlier_release_has_an_answer_without_the_constant(rare, tmp_path):
+    shutil.copytree(rare.folder, tmp_path / "old")
+    players = [{key: value for key, value in row.items() if key != "constant_answer"} for row in rare.players]
+    (tmp_path / "old" / "players.json").write_text(json.dumps(players))
+    found = answer_of_run(read_run(tmp_path / "old"))
+    assert found.lead.startswith("Mean accuracy")
+    assert list(score_chart(found).legend) == ["played", "alone"]
+
+
+def test_run_names_its_generators_and_its_predictor(tmp_path, capsys):
+    predictor = "sklearn.naive_bayes:GaussianNB"
+    settings = ["model.players={'0': {kind: naive-bayes}}", f"model.personal.kind={predictor}"]
+    run = run_experiment(TABLE, settings, out=tmp_path / "run", progress=True)
+    assert "generator: conditional-gaussian, naive-bayes; predictor: GaussianNB" in capsys.readouterr().err
+    assert "generator conditional-gaussian, naive-bayes predictor GaussianNB" in " ".join(str(run).split())

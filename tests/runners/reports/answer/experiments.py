@@ -47,7 +47,7 @@ def sites(folder, labels, test_labels, players=2):
     names = [f"<b>Hospital {k % players} of the university of a distant town" for k in range(len(labels))]
     table(labels).assign(site=names).to_csv(folder / "sites.csv", index=False)
     table(test_labels).to_csv(folder / "test.csv", index=False)
-    files = {"file": str(folder / "sites.csv"), "test": str(folder / "test.csv")}
+    files = {"file": str(folder / "sites.csv"), "test": {"file": str(folder / "test.csv")}}
     return {
         "name": "sites",
         "topology": {"generator": "star", "arguments": {"n": players}},

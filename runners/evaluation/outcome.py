@@ -240,6 +240,8 @@ _MAIN = (
     "nash_gap.max",
     "total_variation.mean",
     "accuracy.mean",
+    "r2.mean",
+    "rmse.mean",
 )
 """The metrics of a run that `str` and notebooks show, before the gains."""
 

@@ -22,7 +22,7 @@ from ...topology.graph import names_of
 from ..engines.clocks import Axis
 from ..evaluation.columns import PLAYER_COLUMNS
 from ..evaluation.quality.accuracy_summary import ACCURACY_HEADS, ACCURACY_TITLE, accuracy_cells
-from ..evaluation.quality.gain_summary import GAIN_HEADS, gain_cells, with_titles
+from ..evaluation.quality.gain_summary import GAIN_HEADS, gain_cells, measured_rows, with_titles
 from ..evaluation.reference.costs import honesty_sentence, privacy_sentence, unpaid_sentence
 from ..evaluation.reference.long_run import LONG_RUN_NOTES, reference_name
 from ..experiments.sections.changes.keys import RECURRING_KINDS
@@ -330,7 +330,7 @@ def _accuracy_table(view: Run) -> PageTable | None:
 def _gain_section(view: Run) -> dict[str, Any] | None:
     """Returns the content of the report's section on gains over training alone, or None if there is nothing to show.
 
-    The result is a dictionary with the keys `table`, `picture` and `note`.
+    The result is a dictionary with the keys `table`, `picture`, `note` and `metrics`.
     """
     summary = with_titles((view.summary or {}).get("gain", {}), titles_of(view.graph))
     cells = [[rows, *line] for rows, lines in gain_cells(summary) for line in lines]
@@ -338,7 +338,12 @@ def _gain_section(view: Run) -> dict[str, Any] | None:
         return None
     table = PageTable("Means over the honest players, and how many gained and lost", ["rows", *GAIN_HEADS], cells)
     figure = draw_gains(view)
-    return {"table": table, "picture": figure and png_url(figure.encoded(dpi=120)), "note": summary.get("note")}
+    return {
+        "table": table,
+        "picture": figure and png_url(figure.encoded(dpi=120)),
+        "note": summary.get("note"),
+        "metrics": {metric for rows in measured_rows(summary) for metric in summary[rows]},
+    }
 
 
 def _troubles_table(view: Run) -> PageTable:

@@ -28,6 +28,8 @@ _FIRST = (
     "epsilon",
     "accuracy",
     "auc",
+    "r2",
+    "rmse",
     "regret",
     "total_variation",
     "held_out",

@@ -16,6 +16,8 @@ Training = Literal["played", "alone", "before exchange", "pooled", "constant"]
 _TEST_METRICS = {
     "accuracy": "accuracy",
     "auc": "auc",
+    "r2": "r2",
+    "rmse": "rmse",
     "bits_per_byte": "bits_per_byte",
     "log_density": "log_likelihood",
 }
@@ -27,7 +29,7 @@ class PlayerScore:
     """One metric of one model, on the rows on which a player is evaluated.
 
     Arguments:
-        metric: `accuracy`, `auc`, `bits_per_byte` or `log_likelihood`.
+        metric: `accuracy`, `auc`, `r2`, `rmse`, `bits_per_byte` or `log_likelihood`.
         value: the score. A stored score that was not finite is None.
         verdict: for the game, the `Gain.verdict` of its comparison with training alone, if there was one.
     """

@@ -77,6 +77,8 @@ _MEASURED: tuple[tuple[str, str, Callable[[Measurement], Sequence[Any]]], ...] =
     ("copied from private texts", "fraction of six-word passages", lambda m: [v and v.copied for v in m.varieties]),
     ("texts of no known class", "fraction of texts", lambda m: [v and v.unknown for v in m.varieties]),
     ("accuracy on test rows", "accuracy", lambda m: m.accuracies),
+    ("R² on test rows", "R²", lambda m: [s and s.r2 for s in m.scores]),
+    ("RMSE on test rows", "RMSE (unit of the target)", lambda m: [s and s.rmse for s in m.scores]),
     ("true class of test rows", "log-probability (nats per row)", lambda m: [s and s.log_class for s in m.scores]),
 )
 """The panels of `draw_measurements`: title, axis label, and the function that reads the value of each player."""

@@ -7,10 +7,13 @@ from matplotlib.axes import Axes
 
 from ....agents.metrics.gains import CLEAR
 from ...evaluation.pictures import COLOURS, Picture, plain_texts
+from ...evaluation.player_outcome import titles_in
 from ...evaluation.quality.gain_summary import METRICS, ROWS
 from ...runs.run import Run
 
 _MOST_NAMED = 40
+
+_AXIS_LABELS = {"log_likelihood": "gain in log-likelihood (nats per row)", "rmse": "reduction in RMSE"}
 
 _STYLES = {
     "gained": ("gained", COLOURS[0], "^"),
@@ -32,15 +35,16 @@ def draw_gains(run: Run) -> Picture | None:
     metrics = [m for m in METRICS if any(m in gains for p in players for gains in p["gains"].values())]
     if not players:
         return None
+    titles = titles_in(players)
     named = len(players) <= _MOST_NAMED
     height = max(2.2, 1.2 + 0.16 * len(players)) if named else 3.5
     figure = Picture(figsize=(max(5.0, 3.6 * len(metrics)), height * len(kinds)), layout="constrained")
     for rows, part in zip(kinds, figure.subfigures(len(kinds), squeeze=False)[:, 0], strict=True):
         part.suptitle(f"on {ROWS[rows]}", fontsize=10)
         for metric, panel in zip(metrics, part.subplots(1, len(metrics), squeeze=False)[0], strict=True):
-            gains = {p["player"]: p["gains"].get(rows, {}).get(metric) for p in players}
+            gains = {titles[p["player"]]: p["gains"].get(rows, {}).get(metric) for p in players}
             _draw_panel(panel, gains, named=named)
-            panel.set_xlabel(f"gain in {METRICS[metric]}{' (nats per row)' if metric == 'log_likelihood' else ''}")
+            panel.set_xlabel(_AXIS_LABELS.get(metric, f"gain in {METRICS[metric]}"))
     handles = {label: h for panel in figure.axes for h, label in zip(*panel.get_legend_handles_labels(), strict=True)}
     figure.legend(handles.values(), handles, loc="outside lower center", ncols=3, fontsize=8, frameon=False)
     return figure

@@ -88,5 +88,5 @@ def test_run_of_an_earlier_release_has_an_answer_without_the_constant(rare, tmp_
 def test_run_names_its_generators_and_its_predictor(tmp_path, capsys):
     settings = ["model.players={'0': {kind: naive-bayes}}", "model.personal.kind=naive-bayes"]
     run = run_experiment(TABLE, settings, out=tmp_path / "run", progress=True)
-    assert "generator: conditional-gaussian, naive-bayes; predictor: naive-bayes" in capsys.readouterr().err
-    assert "generator conditional-gaussian, naive-bayes predictor naive-bayes" in " ".join(str(run).split())
+    assert "generator: conditional-gaussian, naive-bayes; predictor: NaiveBayes" in capsys.readouterr().err
+    assert "generator conditional-gaussian, naive-bayes predictor NaiveBayes" in " ".join(str(run).split())

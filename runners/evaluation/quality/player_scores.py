@@ -7,12 +7,17 @@ from typing import Any, Literal
 from ....agents.metrics.gains import Rows
 from .examiner import Measurement
 
-Training = Literal["played", "alone", "before exchange", "pooled"]
-"""How a scored model was trained. `before exchange` is the player's own model at the first measurement."""
+Training = Literal["played", "alone", "before exchange", "pooled", "constant"]
+"""How a scored model was trained.
+
+`before exchange` is the player's own model at the first measurement, and `constant` is a constant answer.
+"""
 
 _TEST_METRICS = {
     "accuracy": "accuracy",
     "auc": "auc",
+    "r2": "r2",
+    "rmse": "rmse",
     "bits_per_byte": "bits_per_byte",
     "log_density": "log_likelihood",
 }
@@ -24,7 +29,7 @@ class PlayerScore:
     """One metric of one model, on the rows on which a player is evaluated.
 
     Arguments:
-        metric: `accuracy`, `auc`, `bits_per_byte` or `log_likelihood`.
+        metric: `accuracy`, `auc`, `r2`, `rmse`, `bits_per_byte` or `log_likelihood`.
         value: the score. A stored score that was not finite is None.
         verdict: for the game, the `Gain.verdict` of its comparison with training alone, if there was one.
     """
@@ -45,6 +50,9 @@ def final_scores(player: Mapping[str, Any], *, personal: bool) -> Iterator[Playe
         for metric, gain in by_metric.items():
             yield PlayerScore(name, "played", rows, metric, gain["played"], gain["verdict"])
             yield PlayerScore(name, "alone", rows, metric, gain["alone"])
+    for rows, by_metric in (player.get("constant_answer") or {}).items():
+        for metric, value in by_metric.items():
+            yield PlayerScore(name, "constant", rows, metric, value)
     if "pooled" not in gains:  # Otherwise there are no test rows, and `accuracy` repeats one of the gains.
         for key, metric in _TEST_METRICS.items():
             if player[key] is not None and metric not in gains.get("test", {}):

@@ -194,3 +194,9 @@ def test_the_cost_states_the_messages_that_did_not_arrive(tmp_path):
     settings = ["topology.arguments.n=4", "play.runner=virtual", "play.moves=3", "network.loss=1"]
     run = run_experiment("ring", settings, out=tmp_path / "run", progress=False)
     assert f"0 messages (0 bytes; {4 * 2 * (1 + 3)} more did not arrive)" in answer_of_run(run).facts["cost"]
+
+
+def test_run_names_its_generators_and_its_predictor():
+    done = command(TABLE, "--set=model.players={'0': {kind: naive-bayes}}", "--set=model.personal.kind=naive-bayes")
+    assert "generator: conditional-gaussian, naive-bayes; predictor: NaiveBayes" in done.stderr
+    assert "generator conditional-gaussian, naive-bayes predictor NaiveBayes" in " ".join(str(read_run("run")).split())

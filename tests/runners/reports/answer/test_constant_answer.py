@@ -1,18 +1,21 @@
-"""The score of a constant answer, the metric that leads, and the names of the models."""
+"""The score of a constant answer, and the metric that leads."""
 
 import json
+import re
 import shutil
 
+import numpy as np
+import pandas as pd
 import pytest
 
-from nashgossip.runners import build_game, load_experiment, play, read_run, run_experiment
+from nashgossip.runners import build_game, load_experiment, play, read_run, run_experiment, write_report
 from nashgossip.runners.evaluation.quality.player_scores import PlayerScore
 from nashgossip.runners.reports.answer.building import answer_of_run
 from nashgossip.runners.reports.answer.chart import score_chart
 from nashgossip.runners.reports.answer.comparisons import main_comparisons
 from nashgossip.runners.reports.answer.content import Answer
 
-from .experiments import TABLE, sites
+from .experiments import sites
 
 RARE = (["yes"] + ["no"] * 8) * 30
 
@@ -85,8 +88,20 @@ def test_run_of_an_earlier_release_has_an_answer_without_the_constant(rare, tmp_
     assert list(score_chart(found).legend) == ["played", "alone"]
 
 
-def test_run_names_its_generators_and_its_predictor(tmp_path, capsys):
-    settings = ["model.players={'0': {kind: naive-bayes}}", "model.personal.kind=naive-bayes"]
-    run = run_experiment(TABLE, settings, out=tmp_path / "run", progress=True)
-    assert "generator: conditional-gaussian, naive-bayes; predictor: NaiveBayes" in capsys.readouterr().err
-    assert "generator conditional-gaussian, naive-bayes predictor NaiveBayes" in " ".join(str(run).split())
+def test_numeric_target_is_reported_in_its_unit_and_without_classes(tmp_path):
+    prices = np.random.default_rng(1).normal(200_000, 40_000, 300).round(2)
+    plan = sites(tmp_path, prices[:200], prices[200:])
+    for name in ("sites.csv", "test.csv"):  # The only categorical column must not be taken for a label.
+        table = pd.read_csv(tmp_path / name)
+        table.assign(sign=np.where(table["u"] > 0, "plus", "minus")).to_csv(tmp_path / name, index=False)
+    plan["model"] = {"kind": "trees", "personal": {"kind": "ensemble"}}
+    run = run_experiment(plan, ["play.measure=50"], out=tmp_path / "run")
+
+    assert run.summary["constant_answer"]["test"] == pytest.approx({"r2": 0, "rmse": prices[200:].std()})
+    lead = answer_of_run(run).lead
+    assert lead.startswith(f"Mean R² on the test rows: {run.summary['r2']['mean']:.3f} with the exchange")
+    assert f"Mean RMSE: {run.summary['rmse']['mean']:,.0f} with the exchange" in lead
+    assert "Always answering the mean" in lead
+    page = write_report(run).read_text("utf-8")
+    text = re.sub(r"<[^>]*>", " ", page[page.index("<main") : page.index("Settings and versions")])
+    assert re.findall(r"\bclass(?:es)?\b|accuracy|e\+0", text + str(run), re.IGNORECASE) == []

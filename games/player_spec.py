@@ -23,7 +23,7 @@ from .model_traits import ModelFactory, ModelTraits, Tabulated, require_adapted
 from .personal import Personal, is_continual, standardises_arrays
 from .privacy import Privacy, PrivacyError, released_mean
 from .releases.kept import Query, Release
-from .space import Batch, Space, require_count
+from .space import Batch, Space, is_numeric_scalar, require_count
 from .step_size import StepSize
 
 MAX_ROWS = 100_000
@@ -559,6 +559,14 @@ def personal_label(spec: PlayerSpec) -> str | None:
     if spec.personal is not None and spec.personal.label:
         return str(spec.personal.label)
     return spec.label or getattr(spec.family, "label", None) or label_of(spec.variables)
+
+
+def numeric_target(spec: PlayerSpec) -> str | None:
+    """Returns the numeric variable that the player's personal model predicts, or None."""
+    label = None if spec.personal is None else spec.personal.label
+    if label is None or label not in spec.variables:
+        return None
+    return str(label) if is_numeric_scalar(spec.variables[label]) else None
 
 
 def label_of(space: Space) -> str | None:

@@ -24,6 +24,7 @@ from ...agents.metrics.measures import MEASURES, own_metrics
 from ...agents.metrics.recorded import COUNTERS, PRIVACY, STALENESS
 from ...agents.metrics.scores import Scores
 from ...games import FleetGame, Game
+from ...games.player_spec import numeric_target
 from ..engines.observation import LazySequence, total_moves
 from .player_outcome import PlayerOutcome
 from .quality.constant_answer import constant_means
@@ -35,6 +36,9 @@ from .results import RunResults
 from .trace import RECORD_METRICS
 
 Subject = TypeVar("Subject")
+
+REGRESSION_COLUMNS = ("r2", "rmse", "gain_r2", "gain_r2_se", "gain_rmse", "gain_rmse_se")
+"""The metrics of a player with a numeric target. In other games, the user's metrics may have these names."""
 
 
 @final
@@ -105,6 +109,8 @@ def metric_names(game: Game | FleetGame) -> list[str]:
     taken = {"time", "seconds", "trial", "shares", "regret_error", "error_rms", "nash_gap", "messages", "bytes"}
     taken |= {"amplitude", "bits_together"}
     taken |= {column.name for column in PLAYER_COLUMNS} | {one.name for one in (*fields(Scores), *fields(Variety))}
+    if names and not any(map(numeric_target, specs)):
+        taken -= set(REGRESSION_COLUMNS)
     for name in names:
         if name in taken:
             raise ValueError(

@@ -22,14 +22,9 @@ from ...games import Prediction
 from ...games.phases import Change
 from ...topology._support.characters import NOT_PRINTED, escaped
 from ..engines.clocks import Timeline
+from .colours import COLOURS as COLOURS
 from .reference.long_run import reference_name
 from .trace import Record, aggregates_of
-
-COLOURS = ("#0072B2", "#D55E00", "#009E73", "#CC79A7", "#E69F00", "#56B4E9", "#8C6D31", "#7F7F7F", "#332288", "#882255")
-"""The colours of successive series in a plot.
-
-The first six colours are from Okabe and Ito (2008), and can be distinguished with red-green colour blindness.
-"""
 
 MARKS = ("o", "s", "^", "D", "v", "P", "X", "*", "<", ">", "p", "d")
 """The markers of successive series."""

@@ -39,8 +39,11 @@ _BAND = ("rms", "low", "high")
 RECEIVED = tuple(counter.name for counter in COUNTERS)
 """The columns of the table `players` that hold the counters of a player."""
 
-SCORES = tuple(field.name for field in fields(Scores) if field.compare)
-"""The columns for the test scores in the table `measurements`. They are the fields of `Scores`."""
+_SCORE_COLUMNS = {one.name: one.name for one in fields(Scores) if one.compare} | {"r2": "test.r2", "rmse": "test.rmse"}
+"""The column of each field of `Scores`. Stored runs may have a user's metric `rmse`, but no such name has a dot."""
+
+SCORES = tuple(_SCORE_COLUMNS.values())
+"""The columns for the test scores in the table `measurements`."""
 
 VARIETY = tuple(field.name for field in fields(Variety))
 """The columns for the diversity metrics in the table `measurements`. They are the fields of `Variety`."""
@@ -310,7 +313,7 @@ def _measurement_columns(measurement: Measurement) -> dict[str, list[Any]]:
         "total_variation": list(measurement.total_variations),
         "regret_estimate": _nullable(attrgetter("gain"), measurement.regrets),
         "regret_error": _nullable(attrgetter("error"), measurement.regrets),
-        **{name: _nullable(attrgetter(name), measurement.scores) for name in SCORES},
+        **{column: _nullable(attrgetter(name), measurement.scores) for name, column in _SCORE_COLUMNS.items()},
         **{name: _nullable(attrgetter(name), varieties) for name in VARIETY},
         "gains": _nullable(_pack_gains, gains),
         "gain_note": _nullable(attrgetter("note"), gains),
@@ -593,7 +596,7 @@ def _stored_regret(row: dict[str, Any]) -> RegretEstimate | None:
 def _stored_scores(row: dict[str, Any]) -> Scores | None:
     if all(row[name] is None for name in SCORES):
         return None
-    return Scores(**{name: row[name] for name in SCORES})
+    return Scores(**{name: row[column] for name, column in _SCORE_COLUMNS.items()})
 
 
 def _stored_variety(row: dict[str, Any]) -> Variety | None:

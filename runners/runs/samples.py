@@ -22,6 +22,7 @@ from ...games.data.readers.texts import decode_texts
 from ...games.space import is_text
 from ...topology._support.json_text import parse_json
 from ..engines.observation import Observation
+from ..evaluation.colours import COLOURS
 from ..evaluation.outcome import Outcome
 from ..evaluation.player_outcome import CAN_GENERATE
 from ..evaluation.quality.examiner import Examiner
@@ -413,9 +414,7 @@ def _class_grid(
 
 def _ring(shares: NDArray[np.float64]) -> Pixels:
     """Returns a ring chart of the class proportions."""
-    from PIL import Image, ImageDraw  # Few runs need PIL, or matplotlib, which the next line imports.
-
-    from ..evaluation.pictures import COLOURS
+    from PIL import Image, ImageDraw  # Few runs need PIL.
 
     image = Image.new("RGB", (_RING, _RING), "white")
     draw, turn = ImageDraw.Draw(image), -90.0

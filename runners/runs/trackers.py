@@ -185,6 +185,7 @@ def step_figures(step: Step, players: Sequence[Hashable], most: int) -> dict[str
             "measurement/total_variation": measurement.total_variations,
             "measurement/regret_estimate_nats": [None if r is None else r.gain for r in measurement.regrets],
             **{f"measurement/{_with_unit(m)}": measurement.figure(m.name) for m in MEASURES},
+            **{f"measurement/{name}": measurement._score(name) for name in ("r2", "rmse")},
             **{f"measurement/{name}": measurement.figure(name) for name in own_metrics(measurement.figures)},
             "measurement/accuracy": measurement.accuracies,
         }

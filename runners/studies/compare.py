@@ -37,7 +37,16 @@ from .results import Result, Study
 _APART = ("name", *DESCRIPTIVE_KEYS, "seed", "variants", "observe", "cluster", "audit")
 """The top-level experiment keys that are ignored when runs with the same settings are grouped together."""
 
-_CURVES = ("error_rms", "nash_gap", "total_variation", "bits_per_byte", "accuracy", *(m.name for m in MEASURES))
+_CURVES = (
+    "error_rms",
+    "nash_gap",
+    "total_variation",
+    "bits_per_byte",
+    "accuracy",
+    "r2",
+    "rmse",
+    *(m.name for m in MEASURES),
+)
 """The built-in curve columns that a comparison plots."""
 
 _LOGARITHMIC = ("error_rms", "nash_gap")
@@ -45,7 +54,7 @@ _LOGARITHMIC = ("error_rms", "nash_gap")
 _OF_THE_GAME = ("error_rms", "nash_gap", "total_variation")
 """The curves that measure a distance from the game's equilibrium, which other methods do not aim at."""
 
-_QUALITIES = {"accuracy_mean": "accuracy", "mean_held_out": "held_out"}
+_QUALITIES = {"accuracy_mean": "accuracy", "r2_mean": "r2", "mean_held_out": "held_out"}
 """The columns by which runs can be ranked, each with its curve."""
 
 
@@ -54,8 +63,8 @@ def compare(runs: Sequence[Stored], *, out: RunPath | str | None = None, axis: A
 
     If runs differ only in their seed, they are treated as replicates of the same setting (point).
 
-    Runs are ranked by accuracy, and the first figure shows it. If a run exchanges parameters, no figure shows a
-    distance from the game's equilibrium, and runs without an accuracy are ranked by their held-out log-density.
+    Runs are ranked by accuracy or R², and the first figure shows it. If a run exchanges parameters, no figure shows a
+    distance from the game's equilibrium, and runs without either are ranked by their held-out log-density.
 
     Arguments:
         runs: at least two runs, as directories, URLs or `Run` objects.

@@ -39,6 +39,8 @@ _MOST_NAMED = 3
 MAIN_COLUMNS = (
     "accuracy_mean",
     "auc_mean",
+    "r2_mean",
+    "rmse_mean",
     "personal_models",
     "equilibrium_error_rms",
     "predicted_noise_floor_rms",
@@ -58,8 +60,8 @@ MAIN_COLUMNS = (
 )
 """The built-in columns that tables show after the `leading_columns`."""
 
-_DEFAULT_OBJECTIVE = Objective("accuracy_mean", maximise=True)
-"""The default objective of a study, which is the highest mean accuracy.
+_DEFAULT_OBJECTIVES = (Objective("accuracy_mean", maximise=True), Objective("r2_mean", maximise=True))
+"""The default objectives of a study, of which the first that was measured applies.
 
 The distance to the equilibrium would be a poor default, because isolated players minimise it.
 """
@@ -78,6 +80,7 @@ _MOST_SHOWN = 200
 
 _MAIN_FIGURES: dict[str, tuple[str, ...]] = {
     "accuracy": ("accuracy_mean",),
+    "r2": ("r2_mean",),
     "error": ("equilibrium_error_rms", "predicted_noise_floor_rms"),
     "total-variation": ("total_variation_mean",),
 }
@@ -141,7 +144,7 @@ class Study:
     def answer(self) -> str | None:
         """A text that names the best setting according to the objective, and states whether its lead is significant.
 
-        If the study has no objective, the settings are ranked by accuracy. If accuracy was not measured either, they
+        If the study has no objective, the settings are ranked by accuracy or R². If neither was measured, they
         are not ranked. The value is None if there are fewer than two settings, or if the study only checks a claim.
 
         A setting with a failed trial is not ranked. The text begins by stating any failed or unplayed trials.
@@ -431,14 +434,14 @@ def rows_by(rows: Rows, *columns: str) -> dict[tuple[Any, ...], Rows]:
 def objective_of(study: Study) -> Objective | None:
     """Returns the objective by which a study ranks its settings.
 
-    The default is the highest accuracy. The result is None if the study names no objective and measured no accuracy.
+    The default is the highest accuracy or R². The result is None if the study names no objective and measured neither.
     If the study has budgets, the objective is taken within the first, unless it names another.
     """
     budgets = budgets_of(study.file.budget)
     if study.file.objective is not None:
         objective = budgeted(Objective.parse(study.file.objective), budgets)
-    elif any(map(_DEFAULT_OBJECTIVE.is_known, study.points.to_pylist())):
-        objective = budgeted(_DEFAULT_OBJECTIVE, budgets)
+    elif known := [one for one in _DEFAULT_OBJECTIVES if any(map(one.is_known, study.points.to_pylist()))]:
+        objective = budgeted(known[0], budgets)
     else:
         return None
     rows = study.table.to_pylist() if study.failed else []

@@ -8,6 +8,7 @@ file may have rows of different lengths, and its first row of names is more like
 import csv
 import re
 from collections.abc import Callable, Iterable, Sequence
+from functools import cache
 from itertools import pairwise
 from statistics import mode, multimode
 from typing import Any, Literal, TypeAlias
@@ -164,8 +165,11 @@ def column_kinds(
     `gap`. With `unanimous`, a column of mixed kinds has the kind `word`.
     """
     kinds: list[CellKind] = []
+    kind_of_text = cache(kind)  # Most texts occur many times.
     for k in range(width):
-        column: list[CellKind] = [one for row in rows if k < len(row) and (one := kind(row[k])) != "gap"]
+        cells = (row[k] for row in rows if k < len(row))
+        found = (kind_of_text(cell) if isinstance(cell, str) else kind(cell) for cell in cells)
+        column: list[CellKind] = [one for one in found if one != "gap"]
         kinds.append("gap" if not column else "word" if unanimous and len(set(column)) > 1 else mode(column))
     return kinds
 

@@ -102,6 +102,10 @@ class Measurement:
         """
         return tuple(figures.get(name) for figures in self.figures)
 
+    def _score(self, name: str) -> tuple[float | None, ...]:
+        """Returns each player's value of a field of `Scores`."""
+        return tuple(None if scores is None else getattr(scores, name) for scores in self.scores)
+
     @property
     def held_out(self) -> tuple[float | None, ...]:
         """The mean log-density of each player's private holdout set, in nats per row."""
@@ -124,7 +128,7 @@ class Measurement:
     @property
     def accuracies(self) -> tuple[float | None, ...]:
         """The classification accuracy of each player on the test set."""
-        return tuple(None if s is None else s.accuracy for s in self.scores)
+        return self._score("accuracy")
 
 
 @dataclass(frozen=True)

@@ -1,7 +1,7 @@
 """Metrics of a synthetic table: detector AUC, TSTR (train on synthetic, test on real) and nearest real rows."""
 
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -76,6 +76,16 @@ def pooled_tstr_auc(
     return Metric(aucs[0], aucs[1])
 
 
+def pooled_tstr_r2(fields: Sequence[Field], target: int, training: Cells, generated: Cells, test: Cells) -> Metric:
+    """Returns the R² of TSTR for the numeric column `target`, which must vary in `test`; see `pooled_tstr_auc`."""
+    others = [k for k in range(len(fields)) if k != target]
+    samples = [generated, training, test]
+    X, categorical = _features([fields[k] for k in others], [cells.select(np.s_[:, others]) for cells in samples])
+    y = [cells.values[:, target] for cells in samples]
+    errors = [_predict(X[k], y[k], X[2], categorical, None) - y[2] for k in range(2)]
+    return Metric(*(float(1 - np.mean(error**2) / y[2].var()) for error in errors))
+
+
 def nearest_is_training(fields: Sequence[Field], training: Sample, held_out: Sample, generated: Cells) -> Metric:
     """Tests whether generated rows lie closer to the training rows than to the held-out rows.
 
@@ -131,16 +141,21 @@ def _features(fields: Sequence[Field], samples: Sequence[Cells]) -> tuple[list[N
 
 
 def _predict(
-    X: NDArray[np.float64], y: NDArray[np.int64], test: NDArray[np.float64], categorical: NDArray[np.bool_], k: int
+    X: NDArray[np.float64], y: NDArray[Any], test: NDArray[np.float64], categorical: NDArray[np.bool_], k: int | None
 ) -> NDArray[np.float64]:
-    """Trains gradient boosting, and returns the probabilities of k classes for the test rows, `[n, k]`."""
-    from sklearn.ensemble import HistGradientBoostingClassifier  # slow to import, and small tables do not need it
+    """Trains gradient boosting, and returns its predictions for the test rows.
+
+    These are the probabilities of k classes, `[n, k]`, or numbers, `[n]`, if k is None.
+    """
+    from sklearn import ensemble  # slow to import, and small tables do not need it
     from threadpoolctl import threadpool_limits
 
-    probabilities, varies = np.zeros((len(test), k)), (X[:1] != X).any(axis=0) & ~np.isnan(X).all(axis=0)
+    predictions = np.full(len(test), y.mean()) if k is None else np.zeros((len(test), k))
+    varies = (X[:1] != X).any(axis=0) & ~np.isnan(X).all(axis=0)
     if len(np.unique(y)) < 2 or not varies.any():  # nothing can be learned, so all rows get the same prediction
-        return probabilities
-    model = HistGradientBoostingClassifier(
+        return predictions
+    boosting = ensemble.HistGradientBoostingRegressor if k is None else ensemble.HistGradientBoostingClassifier
+    model = boosting(
         max_iter=40,
         learning_rate=0.15,
         max_leaf_nodes=12,
@@ -151,8 +166,11 @@ def _predict(
         random_state=0,
     )
     with threadpool_limits(1, "openmp"):  # on so few rows threads only compete with other processes
-        probabilities[:, np.unique(y)] = model.fit(X[:, varies], y).predict_proba(test[:, varies])
-    return probabilities
+        model.fit(X[:, varies], y)
+        if k is None:
+            return np.asarray(model.predict(test[:, varies]))
+        predictions[:, np.unique(y)] = model.predict_proba(test[:, varies])
+    return predictions
 
 
 def _auc(positive: NDArray[np.bool_], scores: NDArray[np.float64]) -> float:

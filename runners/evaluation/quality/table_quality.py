@@ -12,11 +12,18 @@ from ....games.data.errors import abridged
 from ....games.data.preprocessing.schemas.grid import PRESENT, UNKNOWN
 from ....games.data.preprocessing.schemas.rules import breaks, find_rules
 from ....games.game import title_of, weights_change
+from ....games.player_spec import numeric_target
 from ....topology import UnanchoredError, influence
-from .table_metrics import Metric, detector_auc, nearest_is_training, pooled_tstr_auc
+from .table_metrics import Metric, detector_auc, nearest_is_training, pooled_tstr_auc, pooled_tstr_r2
 from .table_rows import Sample, TableRows, table_columns, table_rows
 
-_TITLES = {"detector": "detector AUC", "tstr": "pooled TSTR AUC", "rules": "broken rules", "closeness": "closeness"}
+_TITLES = {
+    "detector": "detector AUC",
+    "tstr": "pooled TSTR AUC",
+    "tstr_r2": "pooled TSTR R²",
+    "rules": "broken rules",
+    "closeness": "closeness",
+}
 
 _FEWEST, _FEWEST_NEIGHBOURS, _FEWEST_OF_CLASS = 100, 20, 10
 """The minimum numbers of rows that the table quality metrics need.
@@ -59,7 +66,8 @@ class TableQuality:
 
     Arguments:
         metrics: the metrics that could be measured, out of `detector`, `tstr`, `rules` and `closeness`. Each metric has
-            a `value`, a `reference` value for real rows, and a standard `error`.
+            a `value`, a `reference` value for real rows, and a standard `error`. For a numeric target, `tstr_r2` takes
+            the place of `tstr`.
         details: for each of these four metrics, a description of the rows that it was measured on, or the reason why it
             was not measured.
         rules: the rules that hold in the training rows, the most often broken first.
@@ -108,7 +116,8 @@ def table_quality(game: Game, generated: Mapping[Hashable, Batch | None]) -> Tab
     if not table_columns(game) or any(v.shape for player in game.players for v in game.space(player)):
         return None
     labels = (getattr(spec.family, "label", spec.label) for spec in game.specs.values())
-    label = next(filter(None, labels), None)
+    target = next(filter(None, map(numeric_target, game.specs.values())), None)
+    label = target or next(filter(None, labels), None)
     rows = table_rows(game, generated, label)
     if rows is None:
         why = "it needs real rows in this process (data.where=driver) and generated rows (play.measure above 0)"
@@ -117,7 +126,7 @@ def table_quality(game: Game, generated: Mapping[Hashable, Batch | None]) -> Tab
     rules, broken = _rules(rows)
     results = {
         "detector": _detector(comparable),
-        "tstr": _tstr(comparable, label),
+        "tstr_r2" if target else "tstr": _tstr(comparable, label),
         "rules": broken,
         "closeness": _closeness(comparable),
     }
@@ -133,7 +142,7 @@ def _result(name: str, metric: Metric) -> str:
     value, reference, error = metric
     if name == "detector":
         return f"{value:.3f} ± {error:.3f}, where 0.5 is best and 1 is worst"
-    if name == "tstr":
+    if name in ("tstr", "tstr_r2"):
         return f"{value:.3f} trained on generated rows, {reference:.3f} on real rows"
     if name == "rules":
         return f"{value:.1%} of generated rows" + ("" if reference is None else f", {reference:.1%} of held-out rows")
@@ -168,21 +177,24 @@ def _tstr(rows: TableRows, label: str | None) -> _Result:
     if k is None or len(rows.columns) < 2:
         return None, "it needs the label and another column in the rows of all players"
     training, test, generated = (s.select(s.cells.states[:, k] == PRESENT) for s in _samples(rows))
-    counts = np.bincount(test.cells.values[:, k].astype(np.int64))
-    frequent = np.argsort(-counts, kind="stable")[:_MOST_CLASSES]
-    classes = [int(c) for c in frequent if counts[c] >= _FEWEST_OF_CLASS]
     n = min(training.size, generated.size, _MOST_CLASSIFIED)
-    if len(classes) < 2:
-        return None, f"it needs two classes with at least {_FEWEST_OF_CLASS} held-out rows each"
     if n < _FEWEST:
         return None, f"it needs {_FEWEST} training and {_FEWEST} generated rows with a label, and has {n}"
     detail = f"{rows.columns[k].name} predicted for {test.size:,} held-out rows, from {n:,} rows of each kind"
+    samples = training.cells.select(slice(n)), generated.cells.select(slice(n)), test.cells
+    targets = test.cells.values[:, k]
+    if not rows.fields[k].categories:
+        if len(np.unique(targets)) < 2:
+            return None, "it needs held-out rows with different targets"
+        return pooled_tstr_r2(rows.fields, k, *samples), detail
+    counts = np.bincount(targets.astype(np.int64))
+    frequent = np.argsort(-counts, kind="stable")[:_MOST_CLASSES]
+    classes = [int(c) for c in frequent if counts[c] >= _FEWEST_OF_CLASS]
+    if len(classes) < 2:
+        return None, f"it needs two classes with at least {_FEWEST_OF_CLASS} held-out rows each"
     if len(classes) < np.count_nonzero(counts):
         detail += f", in its {len(classes)} most frequent classes"
-    first = slice(n)
-    return pooled_tstr_auc(
-        rows.fields, k, classes, training.cells.select(first), generated.cells.select(first), test.cells
-    ), detail
+    return pooled_tstr_auc(rows.fields, k, classes, *samples), detail
 
 
 def _rules(rows: TableRows) -> tuple[tuple[BrokenRule, ...], _Result]:

@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+from ....agents.metrics.measures import own_metrics
 from ....agents.metrics.personal import FAILED_ALONE
 from ....games.game import titles_of
 from ....topology.graph import names_of
@@ -84,8 +85,10 @@ def _counted_scores(
     """Returns all scores of the honest players that are present at the end."""
     personal = any(player.get("personal_model") for player in players)
     scores = [*_first_scores(measurements), *driver_scores]
+    # A metric of the user may be called `rmse`, but is no test score.
+    hidden = dict.fromkeys(own_metrics(measurements[-1].figures)) if measurements else {}
     for player in players:
-        scores += final_scores(player, personal=personal)
+        scores += final_scores({**player, **hidden}, personal=personal)
     counted = {one["player"] for one in _counted(players)}
     return [score for score in scores if score.player in counted]
 

@@ -64,7 +64,8 @@ def unforeseen_warning(study: StudyFile, result: Result, obstacles: Obstacles) -
     """Names the requested columns that a successful trial has left empty although no obstacle was known."""
     row, curve, empty = result["row"], result["curve"] or {}, {}
     skipped = set(measure_columns(study.measure)) - set(measure_columns(measures_at(study.measure, row)))
-    for request in _requests(study):
+    default = "max:accuracy_mean" if row.get("r2_mean") is None else "max:r2_mean"
+    for request in _requests(study, default):
         if request.column in skipped:
             continue
         values = curve.get(request.column, ()) if request.of_curves else [row.get(request.column)]
@@ -74,10 +75,10 @@ def unforeseen_warning(study: StudyFile, result: Result, obstacles: Obstacles) -
     return f"the first trial has no value of {', '.join(empty.values())}; the study continues" if empty else None
 
 
-def _requests(study: StudyFile) -> Iterator[_Request]:
+def _requests(study: StudyFile, default_objective: str = "max:accuracy_mean") -> Iterator[_Request]:
     budgets, asked = budgets_of(study.budget), list[_Request]()
     if study.objective is not None or budgets or study.tune is not None:
-        objective = budgeted(Objective.parse(study.objective or "max:accuracy_mean"), budgets)
+        objective = budgeted(Objective.parse(study.objective or default_objective), budgets)
         who = "the objective" if study.objective is not None else "the default objective"
         asked.append(_Request(who + " within the budget" * bool(budgets), objective.column, False, {}))
     for name, figure in study.figures.items():

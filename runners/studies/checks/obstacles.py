@@ -51,6 +51,8 @@ def _of_table(plan: Experiment) -> dict[str, str]:
         ),
         ("gain_mean gain_worst mean_gain", _no_density(plan) or _no_gain(plan)),
         ("gain_accuracy gain_auc", _no_classifier(plan) or _no_gain(plan)),
+        ("r2_mean r2_max r2_min rmse_mean rmse_max rmse_min", _no_final_score(plan)),
+        ("gain_r2 gain_rmse", _no_gain(plan)),
         ("held_out mean_held_out", _no_holdout(plan)),
         ("bits_per_byte bits_together mean_bits_per_byte mean_log_density", _no_test_rows(plan)),
         ("equilibrium_error_rms equilibrium_error_max nash_gap_max nash_gap_mean", _no_theory(plan)),
@@ -61,6 +63,7 @@ def _of_table(plan: Experiment) -> dict[str, str]:
 def _of_curves(plan: Experiment) -> dict[str, str]:
     return _by_column(
         ("accuracy", _both(_no_classifier(plan), _no_test_rows(plan))),
+        (_regression_curves(plan), _no_test_rows(plan)),
         ("bits_per_byte bits_together", _no_test_rows(plan)),
         ("held_out", _no_holdout(plan)),
         ("error_rms nash_gap", _no_theory(plan)),
@@ -73,6 +76,7 @@ def _until_end(plan: Experiment) -> dict[str, str]:
         return {}
     return _by_column(
         ("accuracy", _no_midway_accuracy(plan)),
+        (_regression_curves(plan), _no_midway_personal_score(plan)),
         (" ".join(["held_out", *plan.play.metrics]), _no_midway_measurement(plan)),
     )
 
@@ -83,6 +87,17 @@ def _no_final_accuracy(plan: Experiment) -> str:
     if _no_holdout(plan) or _no_baseline(plan) or scores_expensive_generators:
         return _both(_no_classifier(plan), _no_test_rows(plan))
     return _no_classifier(plan)
+
+
+def _no_final_score(plan: Experiment) -> str:
+    if _no_holdout(plan) or _no_baseline(plan):
+        return _no_test_rows(plan)
+    return ""
+
+
+def _regression_curves(plan: Experiment) -> str:
+    """Returns the curves of a numeric target, except for those whose names the user's metrics have."""
+    return " ".join(name for name in ("r2", "rmse") if name not in plan.play.metrics)
 
 
 def _no_gain(plan: Experiment) -> str:
@@ -127,7 +142,7 @@ def _no_classifier(plan: Experiment) -> str:
 
 def _no_density(plan: Experiment) -> str:
     if _scored_kinds(plan) <= set(NETWORKS):
-        return "a classifier has no log-likelihood; use accuracy_mean"
+        return "a classifier has no log-likelihood; use accuracy_mean, or r2_mean for a regressor"
     return ""
 
 
@@ -154,9 +169,13 @@ def _no_midway_measurement(plan: Experiment) -> str:
 
 
 def _no_midway_accuracy(plan: Experiment) -> str:
-    personal = personal_models_of(plan)
-    if not personal:
+    if not personal_models_of(plan):
         return ""
+    return _no_midway_personal_score(plan)
+
+
+def _no_midway_personal_score(plan: Experiment) -> str:
+    personal = personal_models_of(plan) or [dict(plan.model.personal)]  # The kind may be derived later.
     has_curve = any(one["curve"] or one["training"] == "continual" for one in personal)
     trained_last = not merges_parameters(plan.play.exchange) and not has_curve
     if not trained_last:

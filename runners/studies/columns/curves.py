@@ -6,11 +6,13 @@ from typing import Any
 import numpy as np
 
 from ....agents.metrics.declaration import (
+    AT_MOST_ONE,
     FRACTION,
     NON_NEGATIVE,
     Declaration,
 )
 from ....agents.metrics.measures import MEASURES, own_metrics
+from ...evaluation.columns import REGRESSION_COLUMNS
 from ...evaluation.quality.examiner import Measurement
 from ...evaluation.trace import RECORD_METRICS
 from ...runs.records import evenly_spaced
@@ -50,12 +52,16 @@ BITS_TOGETHER = Declaration(
 )
 _TOTAL_VARIATION = Declaration("total_variation", "total variation", unit="mean over players", limits=FRACTION)
 _ACCURACY = Declaration("accuracy", "accuracy", unit="mean over players", limits=FRACTION)
+_R2 = Declaration("r2", "R²", unit="mean over players", limits=AT_MOST_ONE)
+_RMSE = Declaration("rmse", "RMSE", unit="mean over players", limits=NON_NEGATIVE)
 
 _MEASURED_CURVES: dict[Declaration, Callable[[Measurement], float | None]] = {
     BITS_PER_BYTE: lambda measurement: measurement.bits_per_byte,
     BITS_TOGETHER: lambda measurement: measurement.bits_together,
     _TOTAL_VARIATION: lambda measurement: mean_or_none(measurement.total_variations),
     _ACCURACY: lambda measurement: mean_or_none(measurement.accuracies),
+    _R2: lambda measurement: mean_or_none(measurement._score("r2")),
+    _RMSE: lambda measurement: mean_or_none(measurement._score("rmse")),
 }
 """The curve columns that are computed from measurements, each with the function that computes it.
 
@@ -70,7 +76,7 @@ TRAINING_TIME = "personal_training_time"
 
 _TRAINING = Declaration(TRAINING_TIME, "training time of personal networks", limits=NON_NEGATIVE, clock="duration")
 
-SCORE_CURVES = (_ACCURACY.name, BITS_PER_BYTE.name, BITS_TOGETHER.name)
+SCORE_CURVES = (_ACCURACY.name, _R2.name, _RMSE.name, BITS_PER_BYTE.name, BITS_TOGETHER.name)
 """The curve columns that describe personal models if there are any. All other columns describe the generators."""
 
 CURVE_METRICS = (*RECORD_METRICS.values(), *_PREDICTED, *_MEASURED_CURVES, *MEASURES, _TRAINING)
@@ -100,8 +106,9 @@ def curve_of(
     rows = {times[k]: {name: values[k] for name, values in records.items()} for k in kept}
     axes = {name: np.array(records[name], float) for name in _AXES if name in records and len(times)}
     own: dict[str, None] = {}
+    reserved = set(CURVE_COLUMNS).difference(REGRESSION_COLUMNS)
     for measurement in measurements:
-        own |= dict.fromkeys(name for name in own_metrics(measurement.figures) if name not in CURVE_COLUMNS)
+        own |= dict.fromkeys(name for name in own_metrics(measurement.figures) if name not in reserved)
         if measurement.time not in rows:
             places = {name: float(np.interp(measurement.time, times, values)) for name, values in axes.items()}
             axes_there = {name: round(x) if name == "bytes" else x for name, x in places.items() if np.isfinite(x)}

@@ -18,6 +18,8 @@ _GAINS = {
     "mean_gain",
     "mean_gain_auc",
     "mean_gain_accuracy",
+    "mean_gain_r2",
+    "mean_gain_rmse",
     "gain_over_smoothed",
     "gain_of_smoothing",
 }

@@ -19,7 +19,7 @@ from ....agents.personal.trial_fit import require_fit
 from ....games import FleetGame, Game
 from ....topology._support.ignored import IgnoredSettingWarning
 from ...engines.published import PublishedBatches
-from ...evaluation.columns import examined_players
+from ...evaluation.columns import REGRESSION_COLUMNS, examined_players
 from ...evaluation.quality.honest_scores import honest_measurements
 from ...evaluation.trace import aggregates_of
 from ...experiments.conditions import Review, review_for_game
@@ -60,7 +60,10 @@ STOP = "stop"
 The exception is returned instead of raised, because Ray would log a raised exception.
 """
 
-_REPLACEABLE = {"spectral_gap"}
+_REPLACEABLE = {
+    "spectral_gap",
+    *(form.format(name) for name in REGRESSION_COLUMNS for form in ("{}", "mean_{}", "{}_mean", "{}_min", "{}_max")),
+}
 """The columns that a user's metric may replace, because released versions of their built-in measures lacked them."""
 
 _LATE = 0.75

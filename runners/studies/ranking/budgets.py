@@ -15,7 +15,13 @@ from .objective import Objective, trials_text
 WITHIN = "_within_"
 """The text between the name of a metric and the name of a budget in a column, as in `accuracy_within_small`."""
 
-BEST_OF = {"best_accuracy": "accuracy", "best_held_out": "held_out", "best_bits_per_byte": "bits_per_byte"}
+BEST_OF = {
+    "best_accuracy": "accuracy",
+    "best_r2": "r2",
+    "best_rmse": "rmse",
+    "best_held_out": "held_out",
+    "best_bits_per_byte": "bits_per_byte",
+}
 """The names of the best values within a budget, each with its curve."""
 
 LEAST_USE = "least_use"
@@ -24,8 +30,11 @@ LEAST_USE = "least_use"
 It holds the `bytes` and `seconds` that one move needs with the smallest messages that could be derived.
 """
 
-_LOSSES = ("bits_per_byte",)
+_LOSSES = ("bits_per_byte", "rmse")
 """The curves whose best value is the lowest."""
+
+_SCORES = {"accuracy": "accuracy", "r2": "R²"}
+"""The curves by which a study ranks by default, with their titles."""
 
 _LIMITS: dict[str, Dimension] = {"bytes": "size", "seconds": "time"}
 
@@ -36,7 +45,7 @@ _ENOUGH = 0.8
 """A study warns if a trial's result was measured before this fraction of a budget was used."""
 
 _CLEAR_DROP = 0.02
-"""A study warns if the accuracy at a budget is lower than an earlier one by more than this, on average over seeds."""
+"""A study warns if accuracy or R² at a budget is lower than an earlier one by more than this, on average over seeds."""
 
 _Curve = Mapping[str, Sequence[Any]]
 
@@ -157,22 +166,24 @@ def budget_notes(budgets: Sequence[Budget], results: Sequence[Mapping[str, Any]]
         for trial in trials:
             for problem in _problems(budget, trial):
                 affected.setdefault(problem, []).append(trial["row"])
-        if rows := _at_low_points(budget, trials):
+        for metric, title in _SCORES.items():
+            if not (rows := _at_low_points(budget, trials, metric)):
+                continue
             problem = (
-                f"end more than {100 * _CLEAR_DROP:g} points below their best earlier accuracy, so they may oscillate "
-                f"or degrade; see {budget.column('best_accuracy')}, or let the learning rate decay"
+                f"end more than {100 * _CLEAR_DROP:g} points below their best earlier {title}, so they may oscillate "
+                f"or degrade; see {budget.column(f'best_{metric}')}, or let the learning rate decay"
             )
             affected[problem] = rows
         notes += [f"budget of {budget}: {trials_text(varied, rows)} {problem}" for problem, rows in affected.items()]
     return notes
 
 
-def _at_low_points(budget: Budget, trials: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
-    """Returns the rows of the settings whose mean accuracy at the budget is clearly below the mean of their best."""
+def _at_low_points(budget: Budget, trials: Sequence[Mapping[str, Any]], metric: str) -> list[Mapping[str, Any]]:
+    """Returns the rows of the settings whose mean score at the budget is clearly below the mean of their best."""
     drops: dict[int, list[float]] = {}
     for trial in trials:
-        if accuracies := budget.values_within(trial["curve"], "accuracy"):
-            drops.setdefault(trial["row"]["point"], []).append(max(accuracies) - accuracies[-1])
+        if scores := budget.values_within(trial["curve"], metric):
+            drops.setdefault(trial["row"]["point"], []).append(max(scores) - scores[-1])
     low = {point for point, of_seeds in drops.items() if fmean(of_seeds) > _CLEAR_DROP}
     return [trial["row"] for trial in trials if trial["row"]["point"] in low]
 
@@ -185,12 +196,12 @@ def _problems(budget: Budget, trial: Mapping[str, Any]) -> list[str]:
     remedy = "raise play.measurements" + (
         " (a final training also needs model.personal.curve=true)" if row.get("personal_models") else ""
     )
-    accuracies = curve.get("accuracy") or [None] * len(curve["time"])
-    if row.get("personal_models") == 0 and (k is None or accuracies[k] is None):
+    scores = curve.get("accuracy" if row.get("r2_mean") is None else "r2") or [None] * len(curve["time"])
+    if row.get("personal_models") == 0 and (k is None or scores[k] is None):
         problems.append("have no score within it, because no personal model was scored; training may have diverged")
-    elif (k is None or curve["time"][k] == 0 or accuracies[k] is None) and (cause := _why_no_move_fits(budget, trial)):
+    elif (k is None or curve["time"][k] == 0 or scores[k] is None) and (cause := _why_no_move_fits(budget, trial)):
         problems.append(f"have no score within it after an exchange, because {cause}")
-    elif k is None or (accuracies[k] is None and accuracies[measurements[-1]] is not None):
+    elif k is None or (scores[k] is None and scores[measurements[-1]] is not None):
         problems.append(f"have no score within it; raise the budget, or {remedy}")
     elif budget.share(curve, k) < _ENOUGH and k == measurements[-1]:
         if not _is_cut_to_budget(budget, trial, k):

@@ -75,7 +75,7 @@ def choose(study: StudyFile, results: Sequence[Result], earlier: Tuning | None =
         earlier: a tuning whose choices are kept, because trials have been played with them.
 
     Raises:
-        StudyError: the study has no objective, and the trials measured no accuracy.
+        StudyError: the study has no objective, and the trials measured neither accuracy nor R².
     """
     assert study.tune is not None
     file, budgets = tuning_file(study), budgets_of(study.budget)

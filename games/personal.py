@@ -21,6 +21,9 @@ NETWORKS = ("cnn", "mlp")
 SAME = "same"
 """The kind of a personal model that is a new model like the player's generator, without its privacy budget."""
 
+ENSEMBLE = "ensemble"
+"""The kind of the built-in predictor."""
+
 ONLY_NETWORKS_CONTINUE = (
     "continual training needs a classifier network; use cnn, mlp or a torch.nn.Module, or set training=final"
 )

@@ -61,11 +61,13 @@ class BaselineResult:
             No privacy budget covers the state of the baseline.
         noisy_state: the state of the baseline that was trained under the player's privacy budget. It is None if the
             player has no budget, or if `states` is None.
+        generator: the comparison of the generator, if it completes that of a personal model; see `generator_scores`.
     """
 
     gains: Gains
     states: tuple[State, State] | None = None
     noisy_state: State | None = None
+    generator: "BaselineResult | None" = None
 
 
 def compare_with_baseline(

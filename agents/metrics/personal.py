@@ -1,6 +1,7 @@
 """The scores of a player's personal model, and its gains over the same model trained alone."""
 
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import cast
 
@@ -13,7 +14,8 @@ from ..personal.rows import rows_over
 from ..personal.training import train_personal
 from ..player import Player
 from .baseline import BASELINE_OFF, NO_ROWS, Baseline, BaselineResult, compare_on_own_rows, gets_baseline
-from .gains import Gains
+from .gains import Gains, compare
+from .generator_scores import generator_stands_in, joined_scores, keeps_generator_scores
 from .scores import Scores, score_model, visible_variables
 
 FAILED = "the personal model failed:"
@@ -38,6 +40,12 @@ class PersonalResult:
     scores: Scores | None = None
     state: State | None = None
 
+    def with_generator(self, scores: Scores | None, baseline: BaselineResult | None) -> "PersonalResult":
+        """Returns the result, completed by whatever was measured of the generator; see `generator_scores`."""
+        if baseline is None or not generator_stands_in(self.baseline.gains, baseline.gains):
+            scores = joined_scores(self.scores, scores)
+        return PersonalResult(replace(self.baseline, generator=baseline), scores, self.state)
+
 
 def measure_personal(
     player: Player,
@@ -47,6 +55,7 @@ def measure_personal(
     *,
     last: bool,
     states: bool = True,
+    pool: Sequence[Batch] = (),
 ) -> PersonalResult:
     """Trains and scores a player's personal model, if that is due at this measurement.
 
@@ -58,11 +67,13 @@ def measure_personal(
         test, label: the player's test rows or None, and their class variable.
         last: whether this is the last measurement. Only then is there a baseline and a state.
         states: whether the result may hold model states.
+        pool: the `pooled_held_out` rows, if the player runs in the driver's process. A scikit-learn estimator is
+            compared on them here, because rebuilding it from its state would repeat its fit.
     """
     if (reason := _reason_to_skip(player, last=last, has_test=test is not None)) is not None:
         return _noted(reason)
     try:
-        model = cast("GenerativeModel", train_personal(player))
+        model = _trained(player)
         scores = None
         if test is not None:
             parts = [test] if isinstance(test, Batch) else test
@@ -75,7 +86,14 @@ def measure_personal(
         return _noted(f"{FAILED} {type(error).__name__}: {error}")
     if (obstacle := _obstacle(player, model, baseline, test)) is not None:
         return replace(_noted(obstacle), scores=scores, state=state)
-    return PersonalResult(_compared_with_alone(player, model, state, test, label), scores, state)
+    return PersonalResult(_compared_with_alone(player, model, state, test, label, pool), scores, state)
+
+
+def _trained(player: Player, *, alone: bool = False) -> GenerativeModel:
+    model = train_personal(player, alone=alone)
+    if isinstance(model, SklearnPredictor):  # Scores and gains use the same rows.
+        model.cache_predictions()
+    return cast("GenerativeModel", model)
 
 
 def _reason_to_skip(player: Player, *, last: bool, has_test: bool) -> str | None:
@@ -93,22 +111,38 @@ def _reason_to_skip(player: Player, *, last: bool, has_test: bool) -> str | None
 
 
 def _compared_with_alone(
-    player: Player, model: GenerativeModel, state: State | None, test: Batch | Sequence[Batch] | None, label: str
+    player: Player,
+    model: GenerativeModel,
+    state: State | None,
+    test: Batch | Sequence[Batch] | None,
+    label: str,
+    pool: Sequence[Batch],
 ) -> BaselineResult:
     """Trains the same model on the private rows alone, and compares the two."""
     try:
-        alone = cast("GenerativeModel", train_personal(player, alone=True))
+        alone = _trained(player, alone=True)
         held_out = [rows for part in player.spec.holdout_parts if (rows := rows_over(model.space, part))]
         own_label = personal_variables(player.spec)[1]
         gains = compare_on_own_rows(player, model, alone, held_out, own_label, test, label)
         if gains.measured and not isinstance(model, HasLogDensity):
             gains = replace(gains, note=None)  # A classifier is not expected to have a log-density.
         if state is not None and test is None:
+            gains = replace(gains, measured=gains.measured + _on_pool(player, model, alone, pool).measured)
             return BaselineResult(gains, (state, alone.state()))
         return BaselineResult(gains)
     except Exception as error:
         note = f"{FAILED_ALONE} {type(error).__name__}: {error}"
         return BaselineResult(Gains(note=note))
+
+
+def _on_pool(player: Player, model: GenerativeModel, alone: GenerativeModel, pool: Sequence[Batch]) -> Gains:
+    """Compares two scikit-learn estimators on the pooled rows. Other models are left to the driver."""
+    has_all_variables = all(name in player.spec.variables for part in pool for name in part.space.names)
+    if has_all_variables and isinstance(cast("object", model), SklearnPredictor):
+        parts = [rows for part in pool if (rows := rows_over(model.space, part))]
+        with suppress(Exception):  # The driver then repeats the comparison, and reports its failure.
+            return compare(model, alone, parts, "pooled", personal_variables(player.spec)[1])
+    return Gains()
 
 
 def _noted(note: str) -> PersonalResult:
@@ -130,6 +164,8 @@ def _obstacle(
         return BASELINE_OFF
     if not player.data:
         return "a player without private rows has no model of its own to compare with"
+    if keeps_generator_scores(player.spec) and gets_baseline(player.model, baseline):
+        return None
     small = player.spec.rows * sum(v.size for v in model.space) <= _CHEAP_VALUES
     is_small_estimator = small and isinstance(cast("object", model), SklearnPredictor)
     if not is_small_estimator and not gets_baseline(model, baseline):

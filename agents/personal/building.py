@@ -250,13 +250,12 @@ def _require_task(name: str, space: Space, label: str | None, *, classifies: boo
     if classifies and is_numeric:
         raise ValueError(
             f"{name} is a classifier, but the target {label} is numeric; use a regressor, such as "
-            f"sklearn.linear_model:Ridge, or read the target as classes with data.options.kinds.{label}=categorical"
+            "sklearn.linear_model:Ridge, or give its column the kind categorical in data.options.kinds"
         )
     if not classifies and label in space.labels:
         raise ValueError(
             f"{name} is a regressor, but the label {label} has classes; use a classifier, such as "
-            f"sklearn.linear_model:LogisticRegression, or read the label as a number with "
-            f"data.options.kinds.{label}=real"
+            "sklearn.linear_model:LogisticRegression, or give its column the kind real in data.options.kinds"
         )
     if not classifies and not is_numeric:
         raise ValueError(

@@ -12,7 +12,8 @@ from numpy.typing import NDArray
 from ...agents import Player, State
 from ...agents.metrics import measures
 from ...agents.metrics.baseline import Baseline, BaselineResult, compare_with_baseline
-from ...agents.metrics.personal import measure_personal
+from ...agents.metrics.generator_scores import keeps_generator_scores
+from ...agents.metrics.personal import PersonalResult, measure_personal
 from ...agents.metrics.ragged import Ragged
 from ...agents.metrics.regret import RegretEstimate, estimate_regret
 from ...agents.metrics.scores import Scores, score
@@ -320,13 +321,14 @@ def measured(
     streamed: bool = True,
     states: bool = True,
     personal: bool = False,
+    pool: Sequence[Batch] = (),
 ) -> dict[str, Any]:
     """Measures players in this process, and returns the results as fields of an `Observation`.
 
     `streamed` is whether a player that has a stream of rows drew new rows for each move. `states` is whether the
     comparisons with the baselines may include model states. Both are passed to `compare_with_baseline`. `personal` is
     whether any player of the game has a personal model. Only personal models then get scores and gains, so that no mean
-    mixes them with generators.
+    mixes them with generators; `agents.metrics.generator_scores` has the exception. For `pool`, see `measure_personal`.
     """
     fields: dict[str, Any] = {}
     if measurements.rows:
@@ -334,15 +336,18 @@ def measured(
     if measurements.asks_regrets(first=first):
         steps = measurements.regret_steps
         fields["regret_estimates"] = {name: estimate_regret(p, steps) for name, p in players.items()}
-    if measurements.test is not None and not personal:
-        fields["scores"] = _scores(players, measurements)
-    if measurements.asks_figures(first=first, last=last):
+    generators = {name: p for name, p in players.items() if not personal or keeps_generator_scores(p.spec)}
+    if measurements.test is not None:
+        fields["scores"] = _scores(generators, measurements)
+    has_figures = measurements.asks_figures(first=first, last=last)
+    if has_figures:
         fields["figures"] = {name: measures.figures(p) for name, p in players.items()}
-        if personal:
-            return fields | _personal_fields(players, measurements, last=last, states=states)
     if last:
         compare = partial(compare_with_baseline, streamed=streamed, states=states)
-        fields["baselines"] = _on_test_rows(compare, players, measurements)
+        fields["baselines"] = _on_test_rows(compare, generators, measurements)
+    if personal and has_figures:
+        results = _on_test_rows(partial(measure_personal, last=last, states=states, pool=pool), players, measurements)
+        fields |= _personal_fields(results, fields, last=last)
     return fields
 
 
@@ -357,11 +362,13 @@ def _scores(players: Mapping[Hashable, Player], measurements: Measurements) -> d
 
 
 def _personal_fields(
-    players: Mapping[Hashable, Player], measurements: Measurements, *, last: bool, states: bool
+    personal: Mapping[Hashable, PersonalResult], of_generators: Mapping[str, Any], *, last: bool
 ) -> dict[str, Any]:
-    """Measures the personal models. Their baselines and states exist only at the last measurement."""
-    results = _on_test_rows(partial(measure_personal, last=last, states=states), players, measurements)
-    fields = {"scores": {name: one.scores for name, one in results.items() if one.scores is not None}}
+    """Returns the fields of the personal models. Their baselines and states exist only at the last measurement."""
+    scores = of_generators.get("scores", {})
+    baselines = of_generators.get("baselines", {})
+    results = {name: one.with_generator(scores.get(name), baselines.get(name)) for name, one in personal.items()}
+    fields: dict[str, Any] = {"scores": {name: one.scores for name, one in results.items() if one.scores is not None}}
     if last:
         fields["baselines"] = {name: one.baseline for name, one in results.items()}
         fields["personal_states"] = {name: one.state for name, one in results.items() if one.state is not None}

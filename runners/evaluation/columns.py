@@ -67,7 +67,11 @@ def player_columns(players: Sequence[PlayerOutcome]) -> list[Column[PlayerOutcom
     """Returns `PLAYER_COLUMNS`, followed by a column for each of the user's own metrics that these players have."""
     names = own_metrics(player.figures for player in players)
     own = [Column(name, name, partial(_figure, name), terminal=(name, "your own metric")) for name in names]
-    return [*PLAYER_COLUMNS, *own]
+    columns = list(PLAYER_COLUMNS)
+    if any(player.generator_scored for player in players):
+        legend = ("personal", "the model that accuracy, AUC, R² and RMSE describe; the others describe the generator")
+        columns = [replace(one, terminal=legend) if one.name == "personal_model" else one for one in columns]
+    return [*columns, *own]
 
 
 def outcome_rows(players: Sequence[PlayerOutcome]) -> list[dict[str, Any]]:
@@ -78,7 +82,7 @@ def outcome_rows(players: Sequence[PlayerOutcome]) -> list[dict[str, Any]]:
     columns = [column for column in player_columns(players) if column.written]
     rows = [{column.name: column.read(player) for column in columns} for player in players]
     names = ("owner", "personal_model", "own_class_names", "shares_by_class", "predicted_by_class")
-    for name in (*names, "own_variables", "own_labels", "constant_answer"):
+    for name in (*names, "generator_scored", "own_variables", "own_labels", "constant_answer"):
         if all(row[name] is None for row in rows):
             for row in rows:
                 del row[name]
@@ -210,6 +214,12 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
         attrgetter("personal"),
         kind=str | None,
         terminal=("personal", "the model that accuracy, AUC and gain describe; other columns describe the generator"),
+    ),
+    Column(
+        "generator_scored",
+        "log-likelihoods are the generator's",
+        lambda p: p.generator_scored or None,
+        kind=bool | None,
     ),
     _attribute("present", "present at the end", kind=bool),
     _attribute("moves", "moves", kind=int, limits=NON_NEGATIVE),
@@ -461,6 +471,14 @@ RUN_COLUMNS: tuple[Column[RunResults], ...] = (
         limits=NON_NEGATIVE,
         heading="personal models scored",
     ),
+    Column(
+        "generators_scored",
+        "generators that give the log-likelihoods and earlier scores of personal models",
+        lambda o: sum(player.generator_scored for player in honest(examined_players(o))) or None,
+        kind=Count,
+        limits=NON_NEGATIVE,
+        heading="generators scored too",
+    ),
     _key("gain.mean", "mean gain over training alone", unit=_ROW_NATS, short="mean gain (nats)"),
     _key("gain.error", "standard error of the mean gain", limits=NON_NEGATIVE),
     _key("gain.worst", "worst gain over training alone", unit=_ROW_NATS, short="worst gain (nats)"),
@@ -535,6 +553,7 @@ OPTIONAL_COLUMNS = (
     "personal_models",
     "constant_answer",
     "class_names",
+    "generators_scored",
     "copied_rows",
     "accuracy.min",
     "auc.min",

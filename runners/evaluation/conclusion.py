@@ -8,6 +8,7 @@ import networkx as nx
 import numpy as np
 
 from ...agents.metrics.gains import Gains
+from ...agents.metrics.generator_scores import keeps_generator_scores
 from ...games import FleetGame, Game, Prediction
 from ...games.game import privacy_caveats
 from ...games.phases import Change, Phases
@@ -225,6 +226,7 @@ def _with_measurements(
             own_variables=[v for v in own[name] if v != (spec.label or examiner.label)] if differ else None,
             own_labels=(spec.label or examiner.label) in own[name] if differ else None,
             personal=None if spec.personal is None else spec.personal.name,
+            generator_scored=keeps_generator_scores(spec),
             classes_present=examiner.classes_present(last.samples.get(name)),
             gains=measurement.gains.get(str(name), _SET_ASIDE if name in last.aside else None),
         )

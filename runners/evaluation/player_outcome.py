@@ -59,6 +59,8 @@ class PlayerOutcome:
             None unless the players' private rows have different variables.
         own_labels: whether any of its private rows has a label. It is None whenever `own_variables` is.
         constant_answer: the scores of always answering the commonest class or the mean, by kind of rows and metric.
+        generator_scored: whether it has the personal model `ensemble`, so that its log-probabilities and their gains
+            describe its generator, as do its scores before the personal model is trained.
     """
 
     player: Hashable
@@ -90,6 +92,7 @@ class PlayerOutcome:
     own_variables: list[str] | None = None
     own_labels: bool | None = None
     constant_answer: dict[Rows, dict[str, float]] | None = None
+    generator_scored: bool = False
 
     def __repr__(self) -> str:
         figures = {"error": self.error, "regret": self.regret, "accuracy": self.accuracy, "r2": self.r2}

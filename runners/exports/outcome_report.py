@@ -6,6 +6,7 @@ from itertools import chain
 from tempfile import TemporaryDirectory
 from typing import Any
 
+from ...agents.metrics.generator_scores import keeps_generator_scores
 from ...games import Game
 from ...games.learned_weights import LearnedWeights
 from ...games.personal import Personal
@@ -15,6 +16,7 @@ from ..engines.clocks import Axis
 from ..evaluation.columns import metric_names
 from ..evaluation.model_names import generator_names
 from ..evaluation.outcome import Outcome
+from ..evaluation.quality.personal_summary import GENERATORS_TOO
 from ..experiments.files.plain_yaml import dump_yaml
 from ..reports.layout import drawing_of
 from ..reports.run_page import MOST_POINTS, page_of
@@ -60,7 +62,9 @@ def _played(outcome: Outcome) -> list[str]:
         sentences.append(f"The players fit their generators once, and forward {game.exchange.forwards}.")
     elif game.exchange is not None:
         sentences.append("The players exchange parameters instead of rows.")
-    if personal := {spec.personal.name for spec in specs if isinstance(spec.personal, Personal)}:
+    if any(map(keeps_generator_scores, specs)):
+        sentences.append(GENERATORS_TOO)
+    elif personal := {spec.personal.name for spec in specs if isinstance(spec.personal, Personal)}:
         sentences.append(f"Test metrics and gains describe the personal models: {', '.join(sorted(personal))}.")
     return sentences
 

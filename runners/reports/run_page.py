@@ -16,6 +16,7 @@ from rich.filesize import decimal
 from ...games import Exchange, Gossip
 from ...games.data.spec import OWN_FILES
 from ...games.game import titles_of
+from ...games.personal import ENSEMBLE
 from ...topology._support.characters import escaped
 from ...topology._support.plugins import split_reference
 from ...topology.graph import names_of
@@ -23,6 +24,7 @@ from ..engines.clocks import Axis
 from ..evaluation.columns import PLAYER_COLUMNS
 from ..evaluation.quality.accuracy_summary import ACCURACY_HEADS, ACCURACY_TITLE, accuracy_cells
 from ..evaluation.quality.gain_summary import GAIN_HEADS, gain_cells, measured_rows, with_titles
+from ..evaluation.quality.personal_summary import GENERATORS_TOO
 from ..evaluation.reference.costs import honesty_sentence, privacy_sentence, unpaid_sentence
 from ..evaluation.reference.long_run import LONG_RUN_NOTES, reference_name
 from ..experiments.sections.changes.keys import RECURRING_KINDS
@@ -152,7 +154,7 @@ def _played(view: Run) -> list[str]:
         f"{count} players {played}. {learns}",
         f"Played on the runner {plan.play.runner} with seed {plan.seed}, for {length}.",
         *(
-            [_PERSONAL]
+            [GENERATORS_TOO if plan.model.personal.kind == ENSEMBLE else _PERSONAL]
             if (exchange is None or exchange.forwards)
             and (plan.model.personal.kind or any(own.get("personal") for own in plan.model.players.values()))
             else []

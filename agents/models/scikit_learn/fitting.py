@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property
+from hashlib import blake2b
 from typing import Any, final
 
 import numpy as np
@@ -65,10 +66,12 @@ class Fit(ABC):
     Attributes:
         training: what it was fitted to.
         estimator: the fitted estimator. It is None if all rows have the same target, which many estimators refuse.
+        cache: the estimator's outputs by method and hash of the inputs, or None if they are not cached.
     """
 
     training: Training
     estimator: Any
+    cache: dict[tuple[object, bytes], NDArray[Any]] | None = None
 
     @abstractmethod
     def try_on(self, inputs: NDArray[Any]) -> None:
@@ -94,6 +97,14 @@ class Fit(ABC):
         return layout.frame(layout.filled(inputs, self.training.inputs) if self.training.fills else inputs)
 
     def _call(self, method: Callable[[Any], Any], inputs: NDArray[Any]) -> NDArray[Any]:
+        if self.cache is None:
+            return self._apply(method, inputs)
+        key = method, blake2b(inputs.tobytes()).digest()
+        if key not in self.cache:
+            self.cache[key] = self._apply(method, inputs)
+        return self.cache[key]
+
+    def _apply(self, method: Callable[[Any], Any], inputs: NDArray[Any]) -> NDArray[Any]:
         """Applies a method of the estimator, and replaces cells that it refuses because it has never seen their like.
 
         A player's few rows often lack a category, or have no missing value, unlike the rows on which it is scored.

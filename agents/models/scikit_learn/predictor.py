@@ -101,6 +101,10 @@ class SklearnPredictor(ABC, Generic[FitType]):
                 break
         raise ValueError(self._failure_text(failures)) from next(iter(failures.values()))
 
+    def cache_predictions(self) -> None:
+        """Lets the current fit predict the same rows only once. Its `estimator` must not be changed afterwards."""
+        self._trained().cache = {}
+
     def state(self) -> State:
         """Returns the training rows, which are read-only, their form, and the seed of the last fit."""
         return {"inputs": self.inputs.state(), "training": None if self._fit is None else self._fit.training.state()}

@@ -9,6 +9,7 @@ from ....agents import Message, Move, Player, State, blueprints
 from ....agents.deferred_calls import DeferredCalls
 from ....agents.forecast import Work
 from ....agents.garbage import allocating_in_bulk
+from ....agents.metrics.pooled_rows import pooled_held_out
 from ....agents.metrics.view_table import ViewTable
 from ....agents.personal.building import has_personal
 from ....agents.placement import Connection
@@ -50,6 +51,7 @@ class LocalExecutor:
             self.nodes = {blueprint.name: blueprint.build() for blueprint in blueprints(game, seed)}
         self._players = {name: self.nodes[name] for name in game.graph}
         self._personal = has_personal(game)
+        self._pool = pooled_held_out(game) if self._personal else []
         self.on_delivery: OnDelivery | None = None
 
     def watch(self, offline: Collection[Hashable]) -> None:
@@ -109,8 +111,9 @@ class LocalExecutor:
     ) -> dict[str, Any]:
         """Measures the players that are not absent."""
         present = {name: player for name, player in self._players.items() if name not in absent}
+        pool = () if absent else self._pool  # The rows of absent players do not count.
         return measured(
-            present, measurements, first=first, last=last, streamed=not self._alone, personal=self._personal
+            present, measurements, first=first, last=last, streamed=not self._alone, personal=self._personal, pool=pool
         )
 
     def final_states(self) -> dict[Hashable, State]:

@@ -12,6 +12,7 @@ from typing import Final
 import numpy as np
 
 from ....agents.metrics.gains import Metric, Rows
+from ....agents.metrics.pooled_rows import pooled_held_out
 from ....agents.personal.building import has_personal
 from ....games import Batch, Game
 from ....games.player_spec import personal_label
@@ -19,7 +20,6 @@ from ...engines.observation import Measurements
 from ..player_outcome import PlayerOutcome
 from .gain_summary import ROWS, rows_by_importance
 from .honest_scores import honest
-from .pooled_gains import pooled_held_out
 
 OPENING: Final = "Always answering the"
 """The beginning of each `constant_sentence`."""

@@ -27,11 +27,11 @@ CaresAbout = Literal["own", "all"]
 _ROWS_OF: Final[Mapping[str | None, tuple[Rows, ...]]] = {"own": ("held_out",), "all": ("test", "pooled")}
 
 METRICS: Final[Mapping[Metric, str]] = {
+    "r2": "R²",
+    "rmse": "RMSE",
     "log_likelihood": "log-likelihood",
     "auc": "AUC",
     "accuracy": "accuracy",
-    "r2": "R²",
-    "rmse": "RMSE",
 }
 """The metrics in which gains are measured, with their display names.
 

@@ -3,6 +3,7 @@
 from collections.abc import Hashable, Iterator
 
 from ....agents.metrics.gains import Rows, prediction_metrics
+from ....agents.metrics.pooled_rows import MOST_REBUILT, pooled_held_out
 from ....agents.models.protocol import GenerativeModel, HasClasses, State, lift_budget
 from ....agents.personal.building import has_personal
 from ....games import Batch, Game, PlayerSpec
@@ -10,7 +11,7 @@ from ....games.model_traits import building_on_cpu
 from ..outcome import Outcome
 from .honest_scores import honest
 from .player_scores import PlayerScore
-from .pooled_gains import MOST_REBUILT, pooled_held_out, scored_label, scored_model, scored_rows
+from .pooled_gains import scored_label, scored_model, scored_rows
 
 
 def held_out_accuracies(game: Game, outcome: Outcome, *, disjoint: bool) -> Iterator[PlayerScore]:

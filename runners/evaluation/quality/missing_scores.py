@@ -37,7 +37,8 @@ def missing_scores(players: Sequence["PlayerOutcome"]) -> str:
     for player in expected:
         if _is_compared(player):
             continue
-        if _note(player).startswith(FAILED_ALONE) or (any_compared and player.scores is not None):
+        has_score = player.scores is not None and not _note(player).startswith(FAILED)
+        if _note(player).startswith(FAILED_ALONE) or (any_compared and has_score):
             without_alone.append(player.title)
         elif _note(player).startswith(FAILED) or (any_scored and player.scores is None):
             without_score.append(player.title)
@@ -45,7 +46,10 @@ def missing_scores(players: Sequence["PlayerOutcome"]) -> str:
 
 
 def _is_compared(player: "PlayerOutcome") -> bool:
-    return player.gains is not None and bool(player.gains.measured)
+    metrics = set() if player.gains is None else {gain.metric for gain in player.gains.measured}
+    if player.generator_scored:
+        metrics.discard("log_likelihood")
+    return bool(metrics)
 
 
 def _note(player: "PlayerOutcome") -> str:

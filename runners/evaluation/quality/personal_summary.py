@@ -3,6 +3,8 @@
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
+from ....agents.metrics.generator_scores import GENERATOR_INSTEAD
+from ....agents.metrics.personal import FAILED
 from ....topology.graph import first_names
 from .honest_scores import honest
 
@@ -10,6 +12,11 @@ if TYPE_CHECKING:
     from ..player_outcome import PlayerOutcome
 
 NONE_SCORED = "No personal model was scored; that needs test rows or a baseline, and training that succeeds."
+
+GENERATORS_TOO = (
+    "The final accuracy, AUC, R² and RMSE describe personal models, which send nothing. Log-likelihoods, the scores "
+    "before these models are trained, and all other metrics describe the generators."
+)
 
 _MOST_NAMED = 5
 
@@ -27,6 +34,8 @@ def personal_sentence(players: Sequence["PlayerOutcome"], *, generators: bool = 
     if scored_personal(players) is None:
         return ""
     scored = _scored(honest(players))
+    if not scored and any(map(_has_only_generator_scores, players)):
+        return "The personal models failed, so all scores describe the generators."
     if not scored and _scored(players):
         return "Only attackers have a scored personal model, so there is no mean score."
     if not scored:
@@ -34,6 +43,11 @@ def personal_sentence(players: Sequence["PlayerOutcome"], *, generators: bool = 
     accuracies = [player.accuracy for player in scored if player.accuracy is not None]
     mean = f", with a mean accuracy of {sum(accuracies) / len(scored):.3f}" if len(accuracies) == len(scored) else ""
     models = "model" if len(scored) == 1 else "models"
+    if any(player.generator_scored for player in scored):
+        return (
+            f"Final predictions are those of the personal {models} of {_owners(scored, players)}{mean}; "
+            "log-likelihoods and all other scores describe the generators."
+        )
     others = "; other metrics describe the generators" if generators else ""
     return f"Scores and gains describe the personal {models} of {_owners(scored, players)}{mean}{others}."
 
@@ -51,4 +65,10 @@ def _owners(scored: Sequence["PlayerOutcome"], players: Sequence["PlayerOutcome"
 
 
 def _scored(players: Sequence["PlayerOutcome"]) -> list["PlayerOutcome"]:
-    return [p for p in players if p.personal is not None and (p.scores is not None or (p.gains and p.gains.measured))]
+    with_model = [p for p in players if p.personal is not None and not _has_only_generator_scores(p)]
+    return [p for p in with_model if p.scores is not None or (p.gains and p.gains.measured)]
+
+
+def _has_only_generator_scores(player: "PlayerOutcome") -> bool:
+    note = "" if player.gains is None else player.gains.note or ""
+    return player.generator_scored and (note.startswith(FAILED) or note.endswith(GENERATOR_INSTEAD))

@@ -10,15 +10,13 @@ from typing import cast
 from ....agents.blueprint import model_of
 from ....agents.metrics.baseline import BaselineResult
 from ....agents.metrics.gains import Gains, class_variable, compare
-from ....agents.metrics.scores import most_densities, thinned
+from ....agents.metrics.generator_scores import joined_gains
+from ....agents.metrics.pooled_rows import pooled_held_out
 from ....agents.models.protocol import GenerativeModel, HasLogDensity, State, lift_budget
 from ....agents.personal.building import personal_model_of, personal_variables
 from ....agents.personal.rows import rows_over
 from ....games import Batch, Game, PlayerSpec
 from ....games.model_traits import building_on_cpu
-
-MOST_REBUILT = 200
-"""The largest number of players for which gains are measured on the pooled held-out rows of all players."""
 
 
 def with_pooled_gains(game: Game, results: Mapping[Hashable, BaselineResult]) -> dict[str, Gains]:
@@ -30,12 +28,22 @@ def with_pooled_gains(game: Game, results: Mapping[Hashable, BaselineResult]) ->
     """
     pool, gains = pooled_held_out(game) if results else [], {}
     for player, result in results.items():
-        own = result.gains
-        if pool and result.states is not None and player in game.specs and all(g.rows != "test" for g in own.measured):
-            pooled = _on_pool(game.specs[player], result.states, result.noisy_state, pool)
-            own = Gains(own.measured + pooled.measured, own.note or pooled.note)
+        spec = game.specs.get(player)
+        own = _extended(result, spec, pool)
+        if result.generator is not None:
+            own = joined_gains(own, _extended(result.generator, spec and replace(spec, personal=None), pool))
         gains[str(player)] = own
     return gains
+
+
+def _extended(result: BaselineResult, spec: PlayerSpec | None, pool: list[Batch]) -> Gains:
+    """Returns the gains of one model, with those on the pooled rows unless it has some on common rows already."""
+    own = result.gains
+    has_common_rows = any(gain.rows != "held_out" for gain in own.measured)
+    if not pool or result.states is None or spec is None or has_common_rows:
+        return own
+    pooled = _on_pool(spec, result.states, result.noisy_state, pool)
+    return Gains(own.measured + pooled.measured, own.note or pooled.note)
 
 
 def _on_pool(spec: PlayerSpec, states: tuple[State, State], noisy_state: State | None, pool: list[Batch]) -> Gains:
@@ -78,14 +86,3 @@ def scored_label(model: GenerativeModel, spec: PlayerSpec) -> str | None:
 def scored_rows(model: GenerativeModel, parts: Sequence[Batch]) -> list[Batch]:
     """Restricts rows to the variables of a model."""
     return [rows for part in parts if (rows := rows_over(model.space, part))]
-
-
-def pooled_held_out(game: Game) -> list[Batch]:
-    """Returns a list with one batch, which is an evenly spaced sample of all players' complete held-out rows.
-
-    The list is empty unless at least two players have such rows in this process, all over the same variables.
-    """
-    held_out = [spec.holdout for spec in game.specs.values() if spec.holdout]
-    if len(game.players) > MOST_REBUILT or len(held_out) < 2 or len({rows.space for rows in held_out}) > 1:
-        return []
-    return thinned([Batch.concatenate(held_out)], most_densities(held_out[0].space))

@@ -1,6 +1,7 @@
 """The centralised baseline: one model that the driver trains on the private rows of all honest players."""
 
 from collections.abc import Hashable, Iterator, Sequence
+from dataclasses import replace
 from typing import cast
 
 import numpy as np
@@ -8,6 +9,8 @@ import numpy as np
 from ....agents.blueprint import blueprints
 from ....agents.metrics.baseline import train_alone
 from ....agents.metrics.gains import Rows, model_metrics
+from ....agents.metrics.generator_scores import keeps_generator_scores
+from ....agents.metrics.pooled_rows import pooled_held_out
 from ....agents.metrics.scores import most_densities, score_model, visible_rows, visible_variables
 from ....agents.models.exponential_family import ExponentialFamilyModel
 from ....agents.models.protocol import GenerativeModel, HasByteDensity
@@ -19,7 +22,7 @@ from ....games.model_traits import building_on_cpu
 from ...engines.observation import Measurements
 from ..outcome import Outcome
 from .player_scores import PlayerScore
-from .pooled_gains import pooled_held_out, scored_label, scored_rows
+from .pooled_gains import scored_label, scored_rows
 
 
 def pooled_scores(game: Game, outcome: Outcome, measurements: Measurements) -> Iterator[PlayerScore]:
@@ -28,8 +31,34 @@ def pooled_scores(game: Game, outcome: Outcome, measurements: Measurements) -> I
     The model has no privacy noise. It sends nothing, and is not stored.
     """
     specs = _scored_specs(game)
+    by_kind: dict[Hashable, dict[Hashable, PlayerSpec]] = {}
+    for player, spec in specs.items():  # The built-in predictor has only the variables of its player's rows.
+        by_kind.setdefault(_kind(spec), {})[player] = spec
+    for alike in by_kind.values():
+        yield from _scores_of_one_model(game, alike, outcome, measurements)
+    if generators := _scored_generators(specs):
+        scores = _scores_of_one_model(game, generators, outcome, measurements)
+        yield from (score for score in scores if score.metric == "log_likelihood")
+
+
+def pooling_obstacle(game: Game) -> str | None:
+    """Returns the reason why one model cannot stand for the pooled rows of a game, or None if it can."""
+    specs = _honest_specs(game).values()
+    if not any(spec.parts for spec in specs):
+        return "the driver has no private rows of honest players"
+    if any(spec.stream is not None for spec in specs):
+        return "the players draw new rows for each move"
+    scored = _scored_specs(game)
+    if len(set(map(_kind, scored.values()))) > 1 and not _scored_generators(scored):
+        return "the players differ in their models or variables, which needs a second run with data.pool=true"
+    return None
+
+
+def _scores_of_one_model(
+    game: Game, specs: dict[Hashable, PlayerSpec], outcome: Outcome, measurements: Measurements
+) -> Iterator[PlayerScore]:
     first = next(iter(specs))
-    model = _trained(game, first, outcome)
+    model = _trained(game, first, specs[first], outcome)
     label = scored_label(model, specs[first])
     on_pool = model_metrics(model, scored_rows(model, pooled_held_out(game)), label)
     for player, spec in specs.items():
@@ -45,18 +74,6 @@ def pooled_scores(game: Game, outcome: Outcome, measurements: Measurements) -> I
                 yield PlayerScore(str(player), "pooled", rows, metric, value)
 
 
-def pooling_obstacle(game: Game) -> str | None:
-    """Returns the reason why one model cannot stand for the pooled rows of a game, or None if it can."""
-    specs = _honest_specs(game).values()
-    if not any(spec.parts for spec in specs):
-        return "the driver has no private rows of honest players"
-    if any(spec.stream is not None for spec in specs):
-        return "the players draw new rows for each move"
-    if len({_kind(spec) for spec in _scored_specs(game).values()}) > 1:
-        return "the players differ in their models or variables, which needs a second run with data.pool=true"
-    return None
-
-
 def _honest_specs(game: Game) -> dict[Hashable, PlayerSpec]:
     return {player: spec for player, spec in game.specs.items() if spec.conduct is None and not spec.commons}
 
@@ -65,6 +82,14 @@ def _scored_specs(game: Game) -> dict[Hashable, PlayerSpec]:
     """Returns the honest players that have scores. If some have a personal model, only these do."""
     honest = _honest_specs(game)
     return {player: spec for player, spec in honest.items() if spec.personal is not None} or honest
+
+
+def _scored_generators(specs: dict[Hashable, PlayerSpec]) -> dict[Hashable, PlayerSpec]:
+    """Returns the players without their personal models, if all their generators are scored too and are of one kind."""
+    if not all(map(keeps_generator_scores, specs.values())):
+        return {}
+    generators = {player: replace(spec, personal=None) for player, spec in specs.items()}
+    return generators if len(set(map(_kind, generators.values()))) == 1 else {}
 
 
 def _kind(spec: PlayerSpec) -> Hashable:
@@ -76,9 +101,8 @@ def _kind(spec: PlayerSpec) -> Hashable:
     return type(spec.family), spec.variables
 
 
-def _trained(game: Game, name: Hashable, outcome: Outcome) -> GenerativeModel:
+def _trained(game: Game, name: Hashable, spec: PlayerSpec, outcome: Outcome) -> GenerativeModel:
     """Returns the model that a player would train alone if it had the rows of all players."""
-    spec = game.specs[name]
     rows = _training_rows(game)
     if spec.family is not None and spec.personal is None:  # The player's model would start at its own mean.
         model = ExponentialFamilyModel(spec.family, smoothing=spec.smoothing)

@@ -83,7 +83,7 @@ def _counted_scores(
     players: Sequence[Mapping[str, Any]], measurements: Sequence[Measurement], driver_scores: Iterable[PlayerScore]
 ) -> list[PlayerScore]:
     """Returns all scores of the honest players that are present at the end."""
-    personal = any(player.get("personal_model") for player in players)
+    personal = any(player.get("personal_model") and not player.get("generator_scored") for player in players)
     scores = [*_first_scores(measurements), *driver_scores]
     # A metric of the user may be called `rmse`, but is no test score.
     hidden = dict.fromkeys(own_metrics(measurements[-1].figures)) if measurements else {}
@@ -122,6 +122,8 @@ def _missing(
     if uniform:
         names = names_of([titles[name] for name in expected if name in uniform])
         sentences += f" The {first.name} leaves out {names}, whose rows all have the same label."
+    if "before exchange" in first.means and any(one.get("generator_scored") for one in players):
+        sentences += " The score before the exchange is that of the generators."
     return sentences.strip()
 
 

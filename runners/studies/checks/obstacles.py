@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from ....agents import ExponentialFamilyModel, HasClasses
 from ....games.exchange.settings import merges_parameters
 from ....games.families.registry import FAMILIES
-from ....games.personal import NETWORKS, SAME
+from ....games.personal import ENSEMBLE, NETWORKS, SAME
 from ...experiments.experiment import Experiment, ExperimentError
 from ...experiments.sections.model.kinds import BLACK_BOXES, ModelKind, find_kind
 from .models import generators_of, personal_models_of
@@ -169,7 +169,7 @@ def _no_midway_measurement(plan: Experiment) -> str:
 
 
 def _no_midway_accuracy(plan: Experiment) -> str:
-    if not personal_models_of(plan):
+    if all(one["kind"] == ENSEMBLE for one in personal_models_of(plan)):  # The generators are scored.
         return ""
     return _no_midway_personal_score(plan)
 

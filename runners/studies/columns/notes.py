@@ -4,7 +4,7 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any, TypeAlias
 
 from ...evaluation.quality.gain_summary import ROWS
-from ..ranking.budgets import BEST_OF, WITHIN
+from ..ranking.budgets import BEST_OF, WITHIN, curve_behind
 from .clock_columns import RATES
 from .run_columns import SUMMARY_COLUMNS
 from .setup_columns import DERIVED_SETTINGS
@@ -25,6 +25,11 @@ _GAINS = {
 }
 """The columns that are measured on the rows which `GAIN_ROWS` names. The titles of other gains name their rows."""
 
+_LIKELIHOODS = {
+    *("gain_mean", "gain_worst", "gain_gained", "gain_lost"),
+    *("mean_gain", "mean_gain_test", "mean_gain_pooled", "mean_log_density", "mean_log_class"),
+}
+
 _ROW_NAMES: Mapping[Any, str] = {
     "held_out": "each player's own held-out rows",
     "test": ROWS["test"],
@@ -44,6 +49,11 @@ def column_notes(columns: Collection[str], trials: _Trials) -> list[str]:
         notes.append("the convergence rate is the slope of the log-distance, so lower is faster")
     if any(column.startswith(name + WITHIN) for column in columns for name in BEST_OF):
         notes.append("the best value within a budget is optimistic, because it is selected on the scored rows")
+    if any(trial.get("generators_scored") for trial in trials):
+        if "accuracy" in map(curve_behind, columns):
+            notes.append("accuracy is that of the generators until the personal models are trained, by default last")
+        if _LIKELIHOODS.intersection(columns):
+            notes.append("log-likelihoods and their gains are those of the generators")
     rows = rows_of_gains(columns, trials)
     if len(rows) == 1:
         notes.append(f"gains over training alone are measured on {rows[0]}")

@@ -39,6 +39,7 @@ def run_columns(metrics: Mapping[str, Any]) -> dict[str, Any]:
     row = {column: metrics[name] for name, column in SUMMARY_COLUMNS.items() if name in metrics}
     row.setdefault("predicted_long_run", None)  # A summary omits it unless the graph keeps changing.
     row.setdefault("personal_models", None)
+    row.setdefault("generators_scored", None)
     row.setdefault("accuracy_min", None)
     row.setdefault("auc_min", None)
     rate, predicted = row["measured_rate"], row["predicted_rate"]

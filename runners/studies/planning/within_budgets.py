@@ -6,11 +6,12 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple, final
 
-from ....games import Game
+from ....agents.metrics.generator_scores import keeps_generator_scores
+from ....games import Game, PlayerSpec
 from ....games.data.reading_rules import DataRule
 from ....games.exchange.settings import Exchange
 from ....games.personal import Personal, is_continual
-from ....games.player_spec import has_timed_training
+from ....games.player_spec import has_timed_training, numeric_target
 from ...experiments.derived.messages import FEWEST_BALANCED_ROWS, class_count
 from ...experiments.derived.moves import SPARE_MOVES, crossing_moves, moves_for_records
 from ...experiments.derived.reach import Reach
@@ -104,7 +105,7 @@ class _Search:
         crossing = crossing_moves(plan, Reach.of(game.graph), list(specs.values()))
         self._crossing = None if crossing is None else min(max(crossing, 1), plan.play.moves)
         self._horizon = plan.play.moves if crossing is None else min(crossing + SPARE_MOVES, plan.play.moves)
-        self._is_scored_at_end = any(_is_scored_at_end(spec.personal) for spec in specs.values())
+        self._is_scored_at_end = any(map(_is_scored_at_end, specs.values()))
         if self._is_scored_at_end:
             self._horizon = plan.play.moves
 
@@ -166,7 +167,10 @@ class _Search:
         return use._replace(seconds=use.seconds + self._training_time)
 
 
-def _is_scored_at_end(personal: object) -> bool:
+def _is_scored_at_end(spec: PlayerSpec) -> bool:
+    if keeps_generator_scores(spec) and numeric_target(spec) is None:
+        return False
+    personal = spec.personal
     return isinstance(personal, Personal) and not personal.curve and not is_continual(personal)
 
 

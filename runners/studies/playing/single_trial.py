@@ -15,6 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 from threadpoolctl import threadpool_limits
 
+from ....agents.metrics.personal import FAILED as FAILED_PERSONAL
 from ....agents.personal.trial_fit import require_fit
 from ....games import FleetGame, Game
 from ....topology._support.ignored import IgnoredSettingWarning
@@ -188,6 +189,8 @@ def _with_empty_columns(metrics: dict[str, Any], measures: Mapping[str, Any]) ->
 def _unscored(played: Played) -> dict[str, str]:
     """Returns the entry `UNSCORED` of a trial's result, or nothing if all its personal models were scored."""
     for one in examined_players(played.outcome):
+        if one.generator_scored and one.gains and (one.gains.note or "").startswith(FAILED_PERSONAL):
+            return {UNSCORED: f"player {one.player}: {one.gains.note}"}
         if one.personal and one.scores is None and one.gains and one.gains.note and not one.gains.measured:
             return {UNSCORED: f"player {one.player}: {one.gains.note}"}
     return {}

@@ -96,6 +96,25 @@ def test_both_gains_are_a_paired_t_test_of_the_squared_errors() -> None:
         assert [gain.verdict for gain in compare(played, alone, [test], "test", "price").measured] == [verdict] * 2
 
 
+def test_scoring_repeats_no_fit_and_no_prediction() -> None:
+    calls = []
+
+    class Counting(Ridge):  # type: ignore[misc]
+        def fit(self, X: Any, y: Any) -> Any:
+            calls.append("fit")
+            return super().fit(X, y)
+
+        def predict(self, X: Any) -> Any:
+            calls.append(f"{len(X)} rows")
+            return super().predict(X)
+
+    game = two_towns(Personal(Counting(), label="price"))
+    play(game, moves=1)
+    assert calls.count("fit") == 1 + 2 * 2  # the trial, and each player with and without the exchange
+    play(game, moves=1, measurements=Measurements(test=houses(77, 9), label="price"))
+    assert calls.count("77 rows") == 2 * 2
+
+
 def test_a_constant_target_is_predicted_and_has_no_r2() -> None:
     rows = houses(10, 0, scale=0.0)
     model = fitted(Ridge(), rows)
@@ -107,8 +126,8 @@ def test_a_constant_target_is_predicted_and_has_no_r2() -> None:
 @pytest.mark.parametrize(
     ("personal", "remedy"),
     [
-        (Personal(LogisticRegression(), label="price"), "price=categorical"),
-        (Personal(Ridge(), label="town"), "town=real"),
+        (Personal(LogisticRegression(), label="price"), "use a regressor"),
+        (Personal(Ridge(), label="town"), "use a classifier"),
         (Personal(Ridge(), label="cost"), "target is cost"),
         (Personal(Ridge(solver="lbfgs"), label="price"), "Ridge fails"),
         (Personal(Ridge(), label="price", class_weights="equal"), "class_weights"),

@@ -34,6 +34,8 @@ def are_amounts(numbers: NDArray[np.float64]) -> bool:
     if is_numbering and filled == 1:
         # Classes are often numbered by their frequency, so a trend alone does not show amounts.
         return (not is_populated or len(values) > MANY_VALUES) and _has_trend(counts)
+    if is_populated and filled < _DENSE and len(values) <= MANY_VALUES:
+        return False
     if _has_trend(counts):
         return True
     if is_numbering:

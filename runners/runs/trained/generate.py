@@ -148,7 +148,8 @@ def _with_personal_models(
         model = load_personal(run, one.name)
         if not hasattr(model, "generate"):
             raise GenerationError(
-                f"the personal model of player {one.title} is a classifier or regressor, which generates no rows; use the generator"
+                f"the personal model of player {one.title} is a classifier or regressor, which generates no rows; "
+                "use the generator"
             )
         space = Space(tuple(v for v in one.space if v.name in model.space))
         replaced.append(replace(one, space=space, new_model=partial(copy.deepcopy, model), state=model.state()))

@@ -42,8 +42,9 @@ def loaded(container, labels, folder):
     return (load_texts if container == "texts" else load_parquet_images)(folder / "d.parquet", "label")
 
 
-@pytest.mark.parametrize("container", CONTAINERS)
-@pytest.mark.parametrize("step", [1, -0.25])
+@pytest.mark.parametrize(
+    ("container", "step"), [*((one, 1) for one in CONTAINERS), *((one, -0.25) for one in CONTAINERS if one != "items")]
+)
 def test_a_label_that_differs_in_nearly_all_rows_is_refused(tmp_path, container, step):
     with pytest.raises(DatasetCorrupt, match="2,400 classes in 2,500 rows"):
         loaded(container, np.arange(2500) % 2400 * step, tmp_path)
@@ -52,6 +53,10 @@ def test_a_label_that_differs_in_nearly_all_rows_is_refused(tmp_path, container,
 @pytest.mark.parametrize("container", CONTAINERS)
 def test_a_file_may_have_one_row_of_each_of_a_thousand_classes(tmp_path, container):
     assert loaded(container, np.arange(1000), tmp_path).classes == 1000
+
+
+def test_items_with_fractional_labels_have_a_target(tmp_path):
+    assert loaded("items", np.arange(20) / 4, tmp_path).target == "label"
 
 
 def test_many_classes_need_several_rows_each_and_have_a_limit():

@@ -208,7 +208,7 @@ def test_predictions_are_those_that_were_scored_in_the_unit_of_the_file(form):
     target = prices(20, 1)
     tests = saved(form, "test", target)
     data = {**FORMS[form], **saved(form, "rows", np.r_[prices(80), np.nan]), "test": tests}
-    run = runners.run(plan_of(data, model=RIDGE, play={"runner": "rounds", "samples": 100}), out="run")
+    run = runners.run_experiment(plan_of(data, model=RIDGE, play={"runner": "rounds", "samples": 100}), out="run")
     predicted = runners.predict(run, tests["file"], player=0)["price"].to_numpy()
     error = np.sqrt(np.mean((predicted - target) ** 2))
     assert error < target.std() / 2
@@ -226,5 +226,5 @@ def test_exchanged_arrays_keep_their_dependence_on_the_target(scale):
     x = rng.normal(size=(1000, 100))
     y = scale * (x[:, :9].sum(axis=1) + rng.normal(size=1000))  # The best R² is 0.9.
     data = {"source": (x[:800], y[:800]), "label": "label", "train_rows": [20, 400], "holdout": 0}
-    runners.run(plan_of(data | {"test": (x[800:], y[800:])}, model=RIDGE), out="run")
+    runners.run_experiment(plan_of(data | {"test": (x[800:], y[800:])}, model=RIDGE), out="run")
     assert json.loads(Path("run/players.json").read_text())[0]["r2"] > 0.7  # Its own 20 rows explain about a fifth.

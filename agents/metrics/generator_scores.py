@@ -17,7 +17,9 @@ GENERATOR_INSTEAD = "its generator is scored instead"
 
 def keeps_generator_scores(spec: PlayerSpec) -> bool:
     """Returns whether a player has a personal model, and its generator is scored too."""
-    return spec.personal is not None and isinstance(spec.personal.kind, str) and spec.personal.kind == ENSEMBLE
+    if spec.personal is None or spec.exchange is not None:  # Forwarded generators learn nothing from other players.
+        return False
+    return isinstance(spec.personal.kind, str) and spec.personal.kind == ENSEMBLE
 
 
 def generator_stands_in(predictor: Gains, generator: Gains) -> bool:

@@ -154,7 +154,7 @@ def _played(view: Run) -> list[str]:
         f"{count} players {played}. {learns}",
         f"Played on the runner {plan.play.runner} with seed {plan.seed}, for {length}.",
         *(
-            [GENERATORS_TOO if plan.model.personal.kind == ENSEMBLE else _PERSONAL]
+            [GENERATORS_TOO if plan.model.personal.kind == ENSEMBLE and exchange is None else _PERSONAL]
             if (exchange is None or exchange.forwards)
             and (plan.model.personal.kind or any(own.get("personal") for own in plan.model.players.values()))
             else []

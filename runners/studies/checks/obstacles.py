@@ -169,7 +169,8 @@ def _no_midway_measurement(plan: Experiment) -> str:
 
 
 def _no_midway_accuracy(plan: Experiment) -> str:
-    if all(one["kind"] == ENSEMBLE for one in personal_models_of(plan)):  # The generators are scored.
+    kinds = {one["kind"] for one in personal_models_of(plan)}
+    if not kinds or (kinds == {ENSEMBLE} and plan.play.exchange == "data"):  # The generators are scored.
         return ""
     return _no_midway_personal_score(plan)
 

@@ -212,7 +212,7 @@ def test_ray_trains_the_same_models_as_rounds():
         (Personal("cnn", {"steps": 0}), "steps is 0"),
         (Personal("cnn", {"rate": -1}), "expected a positive number"),
         (Personal("cnn", label="x"), "a classifier needs a class label and another variable"),
-        (LinearRegression(), "it is a LinearRegression, expected a torch.nn.Module, a scikit-learn classifier"),
+        (LinearRegression(), "LinearRegression is a regressor, but the label c has classes"),
         (LogisticRegression(C=-1), "The 'C' parameter"),
         (EmpiricalModel, "EmpiricalModel has no log-density and does not classify"),
     ],

@@ -213,7 +213,7 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
         "personal model",
         attrgetter("personal"),
         kind=str | None,
-        terminal=("personal", "the model that accuracy, AUC and gain describe; other columns describe the generator"),
+        terminal=("personal", "the model that scores and gains describe; other columns describe the generator"),
     ),
     Column(
         "generator_scored",

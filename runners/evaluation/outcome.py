@@ -14,6 +14,7 @@ from ...games.phases import Change
 from ...topology import require_name
 from ..engines.clocks import ROUNDS, Axis, Clock, Timeline
 from ..plain_values import finite, flat
+from .amounts import amount_text
 from .columns import OPTIONAL_COLUMNS, RUN_COLUMNS, examined_players, outcome_rows
 from .diagnosis.outcomes import Diagnosis
 from .ending import ending_sentence
@@ -302,7 +303,7 @@ def _main_figures(figures: Mapping[str, Any], models: Mapping[str, str]) -> dict
     """Returns the main metrics that have a value, formatted and keyed by their descriptions."""
     values = {c.heading: figures[c.name] for c in RUN_COLUMNS if c.name in _MAIN and figures.get(c.name) is not None}
     values |= _gain_figures(flat(figures))
-    texts = {name: f"{value:.4g}" if isinstance(value, float) else f"{value:,}" for name, value in values.items()}
+    texts = {name: amount_text(value) if isinstance(value, float) else f"{value:,}" for name, value in values.items()}
     timed = {name: Clock.stored_in(figures).duration(v) for name, v in values.items() if name.startswith("simulated")}
     return _prediction_texts(flat(figures)) | dict(models) | texts | timed
 
@@ -319,8 +320,8 @@ def _prediction_texts(figures: Mapping[str, Any]) -> dict[str, str]:
             gain: dict[str, Any] = {key: figures.get(f"gain.{rows}.{metric}.{key}") for key in keys}
             if None in gain.values():
                 continue
-            spec = ",.6g" if metric == "rmse" else "z.3f"
-            means = f"{gain['played']:{spec}} with the exchange, {gain['alone']:{spec}} alone"
+            spec = ".4g" if metric == "rmse" else "z.3f"
+            means = f"{amount_text(gain['played'], spec)} with the exchange, {amount_text(gain['alone'], spec)} alone"
             if metric in constant and (is_rare or is_close(metric, gain["played"], constant[metric])):
                 means += f", {constant[metric]:{spec}} for a constant answer"
             texts[f"{METRICS[metric]} on {ROWS[rows]}"] = f"{means}; {verdict_phrase(gain, named=False)}"

@@ -21,6 +21,7 @@ from ...topology._support.characters import escaped
 from ...topology._support.plugins import split_reference
 from ...topology.graph import names_of
 from ..engines.clocks import Axis
+from ..evaluation.amounts import amount_text
 from ..evaluation.columns import PLAYER_COLUMNS
 from ..evaluation.quality.accuracy_summary import ACCURACY_HEADS, ACCURACY_TITLE, accuracy_cells
 from ..evaluation.quality.gain_summary import GAIN_HEADS, gain_cells, measured_rows, with_titles
@@ -374,6 +375,8 @@ def _resemblance_table(view: Run) -> PageTable | None:
 
 
 def _cell(value: Any) -> str:
+    if isinstance(value, float) and np.isfinite(value):
+        return amount_text(value)
     return ", ".join(map(str, value)) if isinstance(value, list) else number_text(value)
 
 

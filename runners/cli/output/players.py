@@ -9,6 +9,7 @@ from rich.table import Table
 
 from ....agents.metrics.gains import Gain
 from ....agents.metrics.measures import own_metrics
+from ...evaluation.amounts import amount_text
 from ...evaluation.columns import player_columns
 from ...evaluation.outcome import Outcome
 from ...evaluation.player_outcome import PlayerOutcome
@@ -131,6 +132,8 @@ def _cell(value: Any) -> str:
         return f"{value['gain']:.2g}±{value['error']:.1g}"
     if isinstance(value, int):
         return f"{value:,}"
+    if isinstance(value, float):
+        return amount_text(value, ".3g")
     return value if isinstance(value, str) else number(value)
 
 

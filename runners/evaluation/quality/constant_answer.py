@@ -16,6 +16,7 @@ from ....agents.metrics.pooled_rows import pooled_held_out
 from ....agents.personal.building import has_personal
 from ....games import Batch, Game
 from ....games.player_spec import personal_label
+from ....games.space import is_numeric_scalar
 from ...engines.observation import Measurements
 from ..player_outcome import PlayerOutcome
 from .gain_summary import ROWS, rows_by_importance
@@ -40,7 +41,7 @@ def constant_metrics(parts: Sequence[Batch], label: str | None) -> dict[str, flo
     values = np.concatenate([part[label] for part in labelled])
     if variable.shape:
         return {}
-    if variable.kind in ("real", "count"):
+    if is_numeric_scalar(variable):
         scale = 1.0 if variable.units is None else variable.units.deviation
         # Subtracting one value makes the deviation of equal values exactly 0.
         return {"r2": 0.0, "rmse": float(scale * (values - float(values[0])).std())}

@@ -23,7 +23,7 @@ from ....games.data.preprocessing.schemas.grid import PRESENT, UNKNOWN
 from ....games.data.readers.texts import decode_texts
 from ....games.data.sets.words import Alphabet
 from ....games.game import lacks_fixed_equilibrium
-from ....games.player_spec import class_histogram, class_shares_among, label_of
+from ....games.player_spec import class_histogram, class_shares_among, label_of, numeric_target
 from ....games.space import is_text
 from ....games.theory.coverage import not_covered
 from ....games.theory.mixtures import predicted_mixtures, private_mixtures, total_variation
@@ -245,7 +245,7 @@ class Examiner:
     Arguments:
         references: the classifier of generated rows: `References`, or a `LanguageIdentifier` for words.
         label: the variable that holds the class. By default it is the players' only categorical variable, provided that
-            this variable is the same for all players.
+            this variable is the same for all players, and that no player predicts a numeric target.
         alphabets: the alphabet of each variable that holds words. The alphabet is used to display the words as text.
     """
 
@@ -258,10 +258,10 @@ class Examiner:
 
     def __post_init__(self) -> None:
         spaces = [self.game.space(player) for player in self.game.players]
-        if self.label is None:
+        if self.label is None and not any(map(numeric_target, self.game.specs.values())):
             labels = set(map(label_of, spaces)) - {None}
             object.__setattr__(self, "label", labels.pop() if len(labels) == 1 else None)
-        elif not any(self.label in space for space in spaces):
+        elif self.label is not None and not any(self.label in space for space in spaces):
             object.__setattr__(self, "label", None)
 
     @cached_property

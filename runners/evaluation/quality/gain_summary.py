@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal
 
 from ....agents.metrics.gains import Gain, Gains, Metric, Rows
 from ....topology.graph import first_names, names_of
+from ..amounts import amount_text
 
 if TYPE_CHECKING:
     from ..player_outcome import PlayerOutcome
@@ -247,7 +248,7 @@ def verdict_phrase(values: Mapping[str, Any], *, named: bool) -> str:
 
 
 def _lines(metric: Metric, values: Mapping[str, Any]) -> Iterator[list[str]]:
-    error = "" if values["error"] is None else f" ± {values['error']:.2g}"
+    error = "" if values["error"] is None else f" ± {amount_text(values['error'], '.2g')}"
     form = ".4g" if metric in ("log_likelihood", "rmse") else ".3f"
     yield [
         METRICS[metric],
@@ -262,4 +263,4 @@ def _lines(metric: Metric, values: Mapping[str, Any]) -> Iterator[list[str]]:
 
 def _number(value: float | None, form: str) -> str:
     """Formats a number, which may be None because a stored summary replaces non-finite numbers by None."""
-    return "not finite" if value is None or math.isnan(value) else format(value, form)
+    return "not finite" if value is None or math.isnan(value) else amount_text(value, form)

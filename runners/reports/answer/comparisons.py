@@ -8,6 +8,7 @@ from functools import cached_property
 from typing import Final, Literal, NamedTuple
 
 from ....agents.metrics.gains import Rows
+from ...evaluation.amounts import amount_text
 from ...evaluation.quality.constant_answer import has_rare_class, is_close
 from ...evaluation.quality.gain_summary import rows_by_importance
 from ...evaluation.quality.player_scores import PlayerScore, Training
@@ -25,11 +26,7 @@ class Display(NamedTuple):
     def text(self, score: float) -> str:
         """Formats a score without its unit."""
         value = self.factor * score
-        if not math.isfinite(value):
-            return "not finite"
-        if 1e3 <= abs(value) < 1e9:  # Amounts such as prices are easier to read without an exponent.
-            return f"{value:,.0f}"
-        return format(value, self.spec)
+        return amount_text(value, self.spec) if math.isfinite(value) else "not finite"
 
 
 _METRICS: Final = {

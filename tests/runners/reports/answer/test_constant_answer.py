@@ -88,19 +88,20 @@ def test_run_of_an_earlier_release_has_an_answer_without_the_constant(rare, tmp_
     assert list(score_chart(found).legend) == ["played", "alone"]
 
 
+@pytest.mark.slow
 def test_numeric_target_is_reported_in_its_unit_and_without_classes(tmp_path):
     prices = np.random.default_rng(1).normal(200_000, 40_000, 300).round(2)
     plan = sites(tmp_path, prices[:200], prices[200:])
     for name in ("sites.csv", "test.csv"):  # The only categorical column must not be taken for a label.
         table = pd.read_csv(tmp_path / name)
         table.assign(sign=np.where(table["u"] > 0, "plus", "minus")).to_csv(tmp_path / name, index=False)
-    plan["model"] = {"kind": "trees", "personal": {"kind": "ensemble"}}
+    plan["model"] = {"kind": "trees", "personal": {"kind": "mlp", "options": {"steps": 20}}}
     run = run_experiment(plan, ["play.measure=50"], out=tmp_path / "run")
 
     assert run.summary["constant_answer"]["test"] == pytest.approx({"r2": 0, "rmse": prices[200:].std()})
     lead = answer_of_run(run).lead
     assert lead.startswith(f"Mean R² on the test rows: {run.summary['r2']['mean']:.3f} with the exchange")
-    assert f"Mean RMSE: {run.summary['rmse']['mean']:,.0f} with the exchange" in lead
+    assert f"Mean RMSE: {run.summary['rmse']['mean']:.0f} with the exchange" in lead
     assert "Always answering the mean" in lead
     page = write_report(run).read_text("utf-8")
     text = re.sub(r"<[^>]*>", " ", page[page.index("<main") : page.index("Settings and versions")])

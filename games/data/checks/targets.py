@@ -77,4 +77,4 @@ def _have_same_order(first: np.ndarray, second: np.ndarray) -> bool:
     if len(first) < _FEWEST_ROWS or not np.ptp(first) or not np.ptp(second):
         return False
     ranks = [np.unique(values, return_inverse=True)[1] for values in (first, second)]
-    return bool(abs(np.corrcoef(ranks)[0, 1]) >= _SAME_ORDER)
+    return bool(abs(np.corrcoef(ranks[0], ranks[1])[0, 1]) >= _SAME_ORDER)

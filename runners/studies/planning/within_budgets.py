@@ -14,11 +14,13 @@ from ....games.personal import Personal, is_continual
 from ....games.player_spec import has_timed_training, numeric_target
 from ...experiments.derived.messages import FEWEST_BALANCED_ROWS, class_count
 from ...experiments.derived.moves import SPARE_MOVES, crossing_moves, moves_for_records
+from ...experiments.derived.notice import tell_caller
 from ...experiments.derived.reach import Reach
 from ...experiments.derived.rehearsal import Rehearsal, Use
 from ...experiments.experiment import Experiment
 from ...experiments.files.loading import experiment_of
 from ...experiments.prepare import Prepared, prepare
+from ...experiments.sections.data.task import target_notice
 from ...experiments.sections.play import PlaySection
 from ..columns.setup_columns import DERIVED_SETTINGS, derived_text
 from ..columns.training_time import final_training_time, untrained_personal
@@ -36,6 +38,7 @@ def prepare_trial(base: Mapping[str, Any], trial: Trial) -> tuple[Prepared, Use 
             there is no budget, or nothing to fit to it.
     """
     ready = prepare(experiment_of(dict(base), settings=trial.settings))
+    tell_caller(target_notice(ready.preprocessors))
     if not trial.budgets or not _can_be_fitted(ready):
         return ready, None
     search = _Search(ready)

@@ -69,10 +69,14 @@ def saved(form, name, target, label="price"):
     return {"file": f"{name}.csv"}
 
 
-def plan_of(data, **sections):
+def content_of(data, **sections):
     graph = {"generator": "complete", "arguments": {"n": 2}}
     data = {"source": "table", "label": "price", **data}
-    return experiment_of({"name": "prices", "topology": graph, "data": data, "play": {"runner": "rounds"}, **sections})
+    return {"name": "prices", "topology": graph, "data": data, "play": {"runner": "rounds"}, **sections}
+
+
+def plan_of(data, **sections):
+    return experiment_of(content_of(data, **sections))
 
 
 def prepared(data, **sections):
@@ -135,6 +139,11 @@ def test_an_inferred_task_is_recorded_and_a_schema_declares_it():
     view = view_data(plan_of(data | {"schema": schema}))
     assert not any("regression" in subject for subject in view.inferred)
     assert in_unit(view.datasets[0].batch) == pytest.approx(prices(40))
+
+
+def test_a_python_caller_is_told_of_an_assumed_regression(caplog):
+    runners.build_game(plan_of(saved("table", "rows", prices(40), "rent") | {"label": "rent"}))
+    assert "regression of 'rent' is assumed" in caplog.text
 
 
 def test_a_stored_run_keeps_its_classes():
@@ -208,7 +217,7 @@ def test_predictions_are_those_that_were_scored_in_the_unit_of_the_file(form):
     target = prices(20, 1)
     tests = saved(form, "test", target)
     data = {**FORMS[form], **saved(form, "rows", np.r_[prices(80), np.nan]), "test": tests}
-    run = runners.run_experiment(plan_of(data, model=RIDGE, play={"runner": "rounds", "samples": 100}), out="run")
+    run = runners.run_experiment(content_of(data, model=RIDGE, play={"runner": "rounds", "samples": 100}), out="run")
     predicted = runners.predict(run, tests["file"], player=0)["price"].to_numpy()
     error = np.sqrt(np.mean((predicted - target) ** 2))
     assert error < target.std() / 2
@@ -226,5 +235,5 @@ def test_exchanged_arrays_keep_their_dependence_on_the_target(scale):
     x = rng.normal(size=(1000, 100))
     y = scale * (x[:, :9].sum(axis=1) + rng.normal(size=1000))  # The best R² is 0.9.
     data = {"source": (x[:800], y[:800]), "label": "label", "train_rows": [20, 400], "holdout": 0}
-    runners.run_experiment(plan_of(data | {"test": (x[800:], y[800:])}, model=RIDGE), out="run")
+    runners.run_experiment(content_of(data | {"test": (x[800:], y[800:])}, model=RIDGE), out="run")
     assert json.loads(Path("run/players.json").read_text())[0]["r2"] > 0.7  # Its own 20 rows explain about a fifth.

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
-from nashgossip.games.data.readers.tables import table
+from nashgossip.games.data.readers.tables import cells
 from nashgossip.runners import build_game, run_experiment
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.experiment import Experiment, ExperimentError
@@ -37,13 +37,13 @@ def trees(tmp_path: Path) -> Path:
 
 @pytest.mark.parametrize("command", ["run", "data"])
 def test_table_is_parsed_once_and_its_notes_are_printed(trees, tmp_path, monkeypatch, command) -> None:
-    parsed, read_cells = [], table.read_cells
+    parsed, parse = [], cells._parsed_cells
 
-    def counting(file, **options):
+    def counting(file, how):
         parsed.append(Path(file))
-        return read_cells(file, **options)
+        return parse(file, how)
 
-    monkeypatch.setattr(table, "read_cells", counting)
+    monkeypatch.setattr(cells, "_parsed_cells", counting)
     monkeypatch.chdir(tmp_path)
     experiment = plan({"file": str(trees), "label": "kind", "player": "wood"}, "East", "West", play={"moves": 2})
     Path("trees.yaml").write_text(dump_experiment(experiment))

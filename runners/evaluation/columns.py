@@ -557,6 +557,8 @@ OPTIONAL_COLUMNS = (
     "copied_rows",
     "accuracy.min",
     "auc.min",
+    "gain.r2",
+    "gain.rmse",
     "gain.cares_about",
     "predicted.long_run",
     "privacy.not_covered",

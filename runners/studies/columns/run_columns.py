@@ -42,6 +42,8 @@ def run_columns(metrics: Mapping[str, Any]) -> dict[str, Any]:
     row.setdefault("generators_scored", None)
     row.setdefault("accuracy_min", None)
     row.setdefault("auc_min", None)
+    row.setdefault("gain_r2", None)
+    row.setdefault("gain_rmse", None)
     rate, predicted = row["measured_rate"], row["predicted_rate"]
     row["rate_ratio"] = rate / predicted if rate is not None and predicted else None
     return row | {f"mean_{name}": mean for name, mean in (metrics.get("metrics") or {}).items()}

@@ -12,6 +12,7 @@ from ...agents.metrics.generator_scores import keeps_generator_scores
 from ...games import FleetGame, Game, Prediction
 from ...games.game import privacy_caveats
 from ...games.phases import Change, Phases
+from ...games.player_spec import numeric_target
 from ..engines.observation import LazySequence, Measurements, Observation
 from .diagnosis.comparison import Array, is_certain
 from .diagnosis.outcomes import Diagnosis
@@ -210,6 +211,7 @@ def _with_measurements(
         if scores is not None and monitor.measurements and (initial := monitor.measurements[0].scores[i]) is not None:
             # The score of the untrained model is recorded only at the first measurement.
             scores = replace(scores, untouched=initial.untouched)
+        label = numeric_target(spec) or spec.label or examiner.label
         yield replace(
             player,
             figures=measurement.figures[i],
@@ -223,8 +225,8 @@ def _with_measurements(
             variety=measurement.varieties[i] if measurement.varieties else None,
             owner=None if spec.owner == str(name) else spec.owner,
             class_names=class_names,
-            own_variables=[v for v in own[name] if v != (spec.label or examiner.label)] if differ else None,
-            own_labels=(spec.label or examiner.label) in own[name] if differ else None,
+            own_variables=[v for v in own[name] if v != label] if differ else None,
+            own_labels=label in own[name] if differ else None,
             personal=None if spec.personal is None else spec.personal.name,
             generator_scored=keeps_generator_scores(spec),
             classes_present=examiner.classes_present(last.samples.get(name)),

@@ -24,6 +24,8 @@ from .comparisons import MetricComparison, main_comparisons
 from .content import Answer
 from .facts import final_facts, interim_facts
 
+_LOSSES = ("log_likelihood", "bits_per_byte")
+
 
 def answer_of_run(run: Run) -> Answer:
     """Returns the answer of a stored run, which may still be in progress."""
@@ -84,7 +86,10 @@ def _counted_scores(
 ) -> list[PlayerScore]:
     """Returns all scores of the honest players that are present at the end."""
     personal = any(player.get("personal_model") and not player.get("generator_scored") for player in players)
-    scores = [*_first_scores(measurements), *driver_scores]
+    # Comparing a predictor with the generator's first predictions would credit the exchange with a change of model.
+    switched = {player["player"] for player in players if player.get("generator_scored")}
+    scores = [one for one in _first_scores(measurements) if one.player not in switched or one.metric in _LOSSES]
+    scores += driver_scores
     # A metric of the user may be called `rmse`, but is no test score.
     hidden = dict.fromkeys(own_metrics(measurements[-1].figures)) if measurements else {}
     for player in players:

@@ -22,6 +22,9 @@ _MOST_PANELS: Final = 4
 _LOWEST_R2: Final = -1.0
 """R² has no lower bound, so one very poor model could hide all other differences. The axis ends here."""
 
+_BEST: Final = {"accuracy": 100.0, "auc": 1.0, "r2": 1.0}
+"""The best possible scores, beyond which the axis has no labels."""
+
 _FAR: Final = 3.0
 """A constant answer is not drawn if it is clearly worse, and would stretch the axis by more than this factor."""
 
@@ -93,7 +96,7 @@ def score_chart(answer: Answer) -> ScoreChart | None:
         " ".join([_subject(comparison), *notes]),
         comparison.baseline,
         {training: phrase.removeprefix("for ") for training, phrase in PHRASES.items() if training in drawn},
-        axis.ticks(6 if len(lines) <= _PANEL_LINES else 4),
+        axis.ticks(6 if len(lines) <= _PANEL_LINES else 4, _BEST.get(comparison.metric, math.inf)),
         _panels(lines),
     )
 
@@ -111,9 +114,10 @@ class _Axis:
     def place(self, value: float) -> float:
         return round(100 * (value - self.low) / (self.high - self.low), 2)
 
-    def ticks(self, most: int) -> dict[str, float]:
+    def ticks(self, most: int, limit: float) -> dict[str, float]:
         values = MaxNLocator(most, steps=[1, 2, 5, 10]).tick_values(self.low, self.high)
-        return {f"{round(value, 9):zg}": self.place(float(value)) for value in values if self.low <= value <= self.high}
+        rounded = [round(float(value), 9) for value in values]
+        return {f"{value:zg}": self.place(value) for value in rounded if self.low <= value <= min(self.high, limit)}
 
 
 def _shown_players(comparison: MetricComparison) -> list[str]:

@@ -200,3 +200,11 @@ def test_run_names_its_generators_and_its_predictor():
     done = command(TABLE, "--set=model.players={'0': {kind: naive-bayes}}", "--set=model.personal.kind=naive-bayes")
     assert "generator: conditional-gaussian, naive-bayes; predictor: NaiveBayes" in done.stderr
     assert "generator conditional-gaussian, naive-bayes predictor NaiveBayes" in " ".join(str(read_run("run")).split())
+
+
+@pytest.mark.parametrize("has_predictor", [False, True])
+def test_predictor_is_not_compared_with_the_first_score_of_the_generator(tested, has_predictor):
+    shutil.copytree(tested.folder, "run")
+    with open("run/players.json", "w") as file:
+        json.dump([player | {"gains": None, "generator_scored": has_predictor} for player in tested.players], file)
+    assert ("before exchange" in first(read_run("run")).means) != has_predictor

@@ -56,3 +56,7 @@ def test_scores_that_are_not_finite_have_no_mark():
     ((line,),) = chart_of("log_likelihood", played=[-2.0], alone=[None]).panels
     assert (line.places, line.texts["alone"]) == ({"played": 50}, "not finite")
     assert chart_of("log_likelihood", played=[None]) is None
+
+
+def test_axis_has_no_label_beyond_a_perfect_score():
+    assert list(chart_of("r2", played=[0.999], alone=[0.998]).ticks)[-1] == "1"

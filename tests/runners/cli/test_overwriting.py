@@ -42,6 +42,7 @@ INPUTS = ("train.csv", "test.csv", "schema.yaml", "net.graphml", "experiment.yam
 # Each way to name an output, with the name of a file that it writes. {out} is that file, and {folder} is its folder.
 COMMANDS = {
     "classify --out": ("classify {home}/run {home}/new.csv --player 0 --out {out}", "labels.csv"),
+    "predict --out": ("predict {home}/run {home}/new.csv --player 0 --out {out}", "labels.csv"),
     "generate --out": ("generate {home}/run --rows 2 --out {out}", "rows.csv"),
     "report --out": ("report {home}/run --out {out}", "page.html"),
     "report --animate": ("report {home}/run --animate --out {out}", "story.gif"),

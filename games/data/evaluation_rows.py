@@ -15,6 +15,7 @@ from .preprocessing.conversion import converted
 from .preprocessing.imputation import OWN_MEDIAN, ROW_MEAN, cells_to_impute, imputation_notes
 from .preprocessing.preprocessor import Preprocessor
 from .readers.sources import read
+from .readers.task import with_task
 from .spec import DataSpec
 
 _LOG = logging.getLogger(__name__)
@@ -60,6 +61,7 @@ def player_tests(prepared: PreparedData, tests: Sequence[Dataset | None]) -> lis
 
 def remote_player_tests(spec: DataSpec) -> list[Dataset | None]:
     """Returns the test rows of each player, if the private rows and their preprocessors stay with the players."""
+    spec = with_task(spec, ())  # The test rows must not decide it.
     found: list[Dataset | None] = []
     for source in spec.sources:
         rows = None if source.test is None else converted(read(source.test, spec), spec)
@@ -88,9 +90,9 @@ def _log_imputation(tests: Sequence[Dataset | None], spec: DataSpec, method: str
 
 def _scorable(tests: Dataset) -> Dataset:
     """Returns the test rows that have a label, or all rows if the game has no label."""
-    if tests.label is None or tests.classed.all():
+    if tests.predicted is None or tests.labelled.all():
         return tests
-    return tests.select(np.flatnonzero(tests.classed))
+    return tests.select(np.flatnonzero(tests.labelled))
 
 
 def _or_none(tests: Dataset) -> Dataset | None:

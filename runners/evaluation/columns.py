@@ -24,8 +24,10 @@ from ...agents.metrics.measures import MEASURES, own_metrics
 from ...agents.metrics.recorded import COUNTERS, PRIVACY, STALENESS
 from ...agents.metrics.scores import Scores
 from ...games import FleetGame, Game
+from ...games.player_spec import numeric_target
 from ..engines.observation import LazySequence, total_moves
 from .player_outcome import PlayerOutcome
+from .quality.constant_answer import constant_means
 from .quality.examiner import Variety
 from .quality.gain_summary import ROWS, gains_as_json
 from .quality.honest_scores import honest
@@ -34,6 +36,9 @@ from .results import RunResults
 from .trace import RECORD_METRICS
 
 Subject = TypeVar("Subject")
+
+REGRESSION_COLUMNS = ("r2", "rmse", "gain_r2", "gain_r2_se", "gain_rmse", "gain_rmse_se")
+"""The metrics of a player with a numeric target. In other games, the user's metrics may have these names."""
 
 
 @final
@@ -62,7 +67,11 @@ def player_columns(players: Sequence[PlayerOutcome]) -> list[Column[PlayerOutcom
     """Returns `PLAYER_COLUMNS`, followed by a column for each of the user's own metrics that these players have."""
     names = own_metrics(player.figures for player in players)
     own = [Column(name, name, partial(_figure, name), terminal=(name, "your own metric")) for name in names]
-    return [*PLAYER_COLUMNS, *own]
+    columns = list(PLAYER_COLUMNS)
+    if any(player.generator_scored for player in players):
+        legend = ("personal", "the model that accuracy, AUC, R² and RMSE describe; the others describe the generator")
+        columns = [replace(one, terminal=legend) if one.name == "personal_model" else one for one in columns]
+    return [*columns, *own]
 
 
 def outcome_rows(players: Sequence[PlayerOutcome]) -> list[dict[str, Any]]:
@@ -73,7 +82,7 @@ def outcome_rows(players: Sequence[PlayerOutcome]) -> list[dict[str, Any]]:
     columns = [column for column in player_columns(players) if column.written]
     rows = [{column.name: column.read(player) for column in columns} for player in players]
     names = ("owner", "personal_model", "own_class_names", "shares_by_class", "predicted_by_class")
-    for name in (*names, "own_variables", "own_labels"):
+    for name in (*names, "generator_scored", "own_variables", "own_labels", "constant_answer"):
         if all(row[name] is None for row in rows):
             for row in rows:
                 del row[name]
@@ -104,6 +113,8 @@ def metric_names(game: Game | FleetGame) -> list[str]:
     taken = {"time", "seconds", "trial", "shares", "regret_error", "error_rms", "nash_gap", "messages", "bytes"}
     taken |= {"amplitude", "bits_together"}
     taken |= {column.name for column in PLAYER_COLUMNS} | {one.name for one in (*fields(Scores), *fields(Variety))}
+    if names and not any(map(numeric_target, specs)):
+        taken -= set(REGRESSION_COLUMNS)
     for name in names:
         if name in taken:
             raise ValueError(
@@ -202,7 +213,13 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
         "personal model",
         attrgetter("personal"),
         kind=str | None,
-        terminal=("personal", "the model that accuracy, AUC and gain describe; other columns describe the generator"),
+        terminal=("personal", "the model that scores and gains describe; other columns describe the generator"),
+    ),
+    Column(
+        "generator_scored",
+        "log-likelihoods are the generator's",
+        lambda p: p.generator_scored or None,
+        kind=bool | None,
     ),
     _attribute("present", "present at the end", kind=bool),
     _attribute("moves", "moves", kind=int, limits=NON_NEGATIVE),
@@ -234,9 +251,12 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
     ),
     *_gain("gain_auc", "gain in AUC", "auc", limits=FRACTION_DIFFERENCE),
     *_gain("gain_accuracy", "gain in accuracy", "accuracy", limits=FRACTION_DIFFERENCE),
+    *_gain("gain_r2", "gain in R²", "r2"),
+    *_gain("gain_rmse", "reduction in RMSE", "rmse"),
     *_gain("gain_test", "gain on test rows", "log_likelihood", "test", unit=_ROW_NATS),
     *_gain("gain_pooled", "gain on the held-out rows of all players", "log_likelihood", "pooled", unit=_ROW_NATS),
     Column("gains", "gains by kind of rows and metric", lambda p: gains_as_json(p.gains), kind=dict[str, Any] | None),
+    _attribute("constant_answer", "scores of a constant answer", kind=dict[str, Any] | None),
     _attribute("own_variables", "variables in private data", kind=list[str] | None),
     _attribute("own_labels", "labels in private data", kind=bool | None),
     _attribute("own_classes", "classes in private data", kind=list[int]),
@@ -296,6 +316,20 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
         limits=FRACTION,
         aggregates=("max", "mean", "min"),
         terminal=("AUC", "area under the ROC curve, on the same rows as accuracy"),
+    ),
+    _attribute(
+        "r2",
+        "R²",
+        limits=AT_MOST_ONE,
+        aggregates=("max", "mean", "min"),
+        terminal=("R²", "explained variance of test rows, or else of the held-out rows of all players"),
+    ),
+    _attribute(
+        "rmse",
+        "RMSE",
+        limits=NON_NEGATIVE,
+        aggregates=("max", "mean", "min"),
+        terminal=("RMSE", "root mean squared error in the target's unit, on the same rows as R²"),
     ),
     _field("scores", "log_class", "log-probability of the true class"),
     _field("scores", "log_density", "log-density of test rows"),
@@ -437,11 +471,21 @@ RUN_COLUMNS: tuple[Column[RunResults], ...] = (
         limits=NON_NEGATIVE,
         heading="personal models scored",
     ),
+    Column(
+        "generators_scored",
+        "generators that give the log-likelihoods and earlier scores of personal models",
+        lambda o: sum(player.generator_scored for player in honest(examined_players(o))) or None,
+        kind=Count,
+        limits=NON_NEGATIVE,
+        heading="generators scored too",
+    ),
     _key("gain.mean", "mean gain over training alone", unit=_ROW_NATS, short="mean gain (nats)"),
     _key("gain.error", "standard error of the mean gain", limits=NON_NEGATIVE),
     _key("gain.worst", "worst gain over training alone", unit=_ROW_NATS, short="worst gain (nats)"),
     _key("gain.auc", "mean gain in AUC", limits=FRACTION_DIFFERENCE),
     _key("gain.accuracy", "mean gain in accuracy", limits=FRACTION_DIFFERENCE),
+    _key("gain.r2", "mean gain in R²"),
+    _key("gain.rmse", "mean reduction in RMSE"),
     _key("gain.players", "players compared with training alone", kind=Count, limits=NON_NEGATIVE),
     _key("gain.gained", "players that gained", kind=Count, limits=NON_NEGATIVE),
     _key("gain.lost", "players that lost", kind=Count, limits=NON_NEGATIVE),
@@ -451,6 +495,12 @@ RUN_COLUMNS: tuple[Column[RunResults], ...] = (
     _key("gain.cares_about", "whose distribution the players care about", kind=str | None),
     _key("gain.note", "what was not measured", kind=str | None),
     *(_key(f"gain.{rows}", f"gains on {text}", kind=dict[str, Any] | None) for rows, text in ROWS.items()),
+    Column(
+        "constant_answer",
+        "mean scores of a constant answer",
+        lambda o: constant_means(examined_players(o)),
+        kind=dict[str, Any] | None,
+    ),
     Column("nash_gap_estimate.max", "largest estimated regret", lambda o: _gap_estimate(o)[0], unit="nats"),
     Column(
         "nash_gap_estimate.error",
@@ -501,10 +551,14 @@ RUN_COLUMNS: tuple[Column[RunResults], ...] = (
 OPTIONAL_COLUMNS = (
     "metrics",
     "personal_models",
+    "constant_answer",
     "class_names",
+    "generators_scored",
     "copied_rows",
     "accuracy.min",
     "auc.min",
+    "gain.r2",
+    "gain.rmse",
     "gain.cares_about",
     "predicted.long_run",
     "privacy.not_covered",

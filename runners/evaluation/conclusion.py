@@ -8,10 +8,12 @@ import networkx as nx
 import numpy as np
 
 from ...agents.metrics.gains import Gains
+from ...agents.metrics.generator_scores import keeps_generator_scores
 from ...games import FleetGame, Game, Prediction
 from ...games.game import privacy_caveats
 from ...games.phases import Change, Phases
-from ..engines.observation import LazySequence, Observation
+from ...games.player_spec import numeric_target
+from ..engines.observation import LazySequence, Measurements, Observation
 from .diagnosis.comparison import Array, is_certain
 from .diagnosis.outcomes import Diagnosis
 from .diagnosis.small_players import small_player_signatures
@@ -21,6 +23,7 @@ from .label_flow import own_variables
 from .monitor import WINDOW, Monitor
 from .outcome import Outcome, class_names_of
 from .player_outcome import PlayerOutcome
+from .quality.constant_answer import with_constant_answers
 from .quality.copying import copying_of
 from .quality.examiner import Examiner
 from .reference.base import examine_present
@@ -40,11 +43,13 @@ def conclude(
     first: Observation,
     last: Observation,
     examiner: Examiner | None = None,
+    *,
+    measurements: Measurements | None = None,
 ) -> Outcome:
     """Computes the `Outcome` of a finished run.
 
     `monitor` holds the records of the run, and `first` and `last` are the run's first and last observations. `examiner`
-    evaluates the rows that the players generated.
+    evaluates the rows that the players generated, and `measurements` holds their test rows.
     """
     phases = monitor.reference.phases
     if monitor.last is None:
@@ -68,6 +73,8 @@ def conclude(
         examiner = examiner or Examiner(game)
         players = _players(monitor, last, regrets, errors, prediction.floors)
         players = list(_with_measurements(players, game, monitor, last, examiner, seed))
+        if measurements is not None:
+            players = list(with_constant_answers(players, game, measurements))
     else:
         players = _players(monitor, last, regrets, errors, None)
     return Outcome(
@@ -204,6 +211,7 @@ def _with_measurements(
         if scores is not None and monitor.measurements and (initial := monitor.measurements[0].scores[i]) is not None:
             # The score of the untrained model is recorded only at the first measurement.
             scores = replace(scores, untouched=initial.untouched)
+        label = numeric_target(spec) or spec.label or examiner.label
         yield replace(
             player,
             figures=measurement.figures[i],
@@ -217,9 +225,10 @@ def _with_measurements(
             variety=measurement.varieties[i] if measurement.varieties else None,
             owner=None if spec.owner == str(name) else spec.owner,
             class_names=class_names,
-            own_variables=[v for v in own[name] if v != (spec.label or examiner.label)] if differ else None,
-            own_labels=(spec.label or examiner.label) in own[name] if differ else None,
+            own_variables=[v for v in own[name] if v != label] if differ else None,
+            own_labels=label in own[name] if differ else None,
             personal=None if spec.personal is None else spec.personal.name,
+            generator_scored=keeps_generator_scores(spec),
             classes_present=examiner.classes_present(last.samples.get(name)),
             gains=measurement.gains.get(str(name), _SET_ASIDE if name in last.aside else None),
         )

@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ...agents.metrics.gains import Gain, Gains, Metric
+from ...agents.metrics.gains import Gain, Gains, Metric, Rows
 from ...agents.metrics.regret import RegretEstimate
 from ...agents.metrics.scores import Scores
 from ...games.privacy import PrivacySpent
@@ -58,6 +58,9 @@ class PlayerOutcome:
         own_variables: the variables of its private rows, without the label. It classifies test rows from these. It is
             None unless the players' private rows have different variables.
         own_labels: whether any of its private rows has a label. It is None whenever `own_variables` is.
+        constant_answer: the scores of always answering the commonest class or the mean, by kind of rows and metric.
+        generator_scored: whether it has the personal model `ensemble`, so that its log-probabilities and their gains
+            describe its generator, as do its scores before the personal model is trained.
     """
 
     player: Hashable
@@ -88,9 +91,11 @@ class PlayerOutcome:
     personal: str | None = None
     own_variables: list[str] | None = None
     own_labels: bool | None = None
+    constant_answer: dict[Rows, dict[str, float]] | None = None
+    generator_scored: bool = False
 
     def __repr__(self) -> str:
-        figures = {"error": self.error, "regret": self.regret, "accuracy": self.accuracy}
+        figures = {"error": self.error, "regret": self.regret, "accuracy": self.accuracy, "r2": self.r2}
         listed = "".join(f", {name}={value:.3g}" for name, value in figures.items() if value is not None)
         return f"<PlayerOutcome {self.title}: {self.moves:,} moves{listed}>"
 
@@ -137,6 +142,16 @@ class PlayerOutcome:
     def auc(self) -> float | None:
         """The area under the ROC curve on the same rows as `accuracy`, for binary classification."""
         return self._on_pooled_rows("auc") if self.scores is None else self.scores.auc
+
+    @property
+    def r2(self) -> float | None:
+        """The coefficient of determination R² of a numeric target, on the same rows as `accuracy`."""
+        return self._on_pooled_rows("r2") if self.scores is None else self.scores.r2
+
+    @property
+    def rmse(self) -> float | None:
+        """The root mean squared error of a numeric target in the user's unit, on the same rows as `accuracy`."""
+        return self._on_pooled_rows("rmse") if self.scores is None else self.scores.rmse
 
     def _on_pooled_rows(self, metric: Metric) -> float | None:
         gain = None if self.gains is None else self.gains.get(metric, "pooled")

@@ -6,14 +6,17 @@ from itertools import chain
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from ...games import Game, PlayerSpec
+from ...agents.metrics.generator_scores import keeps_generator_scores
+from ...games import Game
 from ...games.learned_weights import LearnedWeights
 from ...games.personal import Personal
 from ...topology import write_graph
 from ...topology._support.plugins import plugin_name
 from ..engines.clocks import Axis
 from ..evaluation.columns import metric_names
+from ..evaluation.model_names import generator_names
 from ..evaluation.outcome import Outcome
+from ..evaluation.quality.personal_summary import GENERATORS_TOO
 from ..experiments.files.plain_yaml import dump_yaml
 from ..reports.layout import drawing_of
 from ..reports.run_page import MOST_POINTS, page_of
@@ -36,7 +39,7 @@ def render_outcome(outcome: Outcome, axis: Axis | None) -> str:
         for error in RunWriter(run).write_results(outcome).values():
             raise error
         view = Run.existing(folder, MOST_POINTS)
-        return page_of(view, drawing_of(view), axis=axis, played=_played(outcome))
+        return page_of(view, drawing_of(view), axis=axis, played=_played(outcome), models=outcome._model_names())
 
 
 def _game_of(outcome: Outcome) -> Game | None:
@@ -54,20 +57,16 @@ def _played(outcome: Outcome) -> list[str]:
     if game is None:
         return sentences
     specs = game.specs.values()
-    sentences.append(f"The players' models: {', '.join(sorted(set(map(_model_name, specs))))}.")
+    sentences.append(f"The players' models: {', '.join(sorted(set(generator_names(game))))}.")
     if game.exchange is not None and game.exchange.forwards:
         sentences.append(f"The players fit their generators once, and forward {game.exchange.forwards}.")
     elif game.exchange is not None:
         sentences.append("The players exchange parameters instead of rows.")
-    if personal := {spec.personal.name for spec in specs if isinstance(spec.personal, Personal)}:
+    if any(map(keeps_generator_scores, specs)):
+        sentences.append(GENERATORS_TOO)
+    elif personal := {spec.personal.name for spec in specs if isinstance(spec.personal, Personal)}:
         sentences.append(f"Test metrics and gains describe the personal models: {', '.join(sorted(personal))}.")
     return sentences
-
-
-def _model_name(spec: PlayerSpec) -> str:
-    model = spec.traits or spec.family
-    assert model is not None  # A player has a family or a model.
-    return model.name
 
 
 def _write_description(run: Run, outcome: Outcome) -> None:

@@ -16,13 +16,16 @@ from rich.filesize import decimal
 from ...games import Exchange, Gossip
 from ...games.data.spec import OWN_FILES
 from ...games.game import titles_of
+from ...games.personal import ENSEMBLE
 from ...topology._support.characters import escaped
 from ...topology._support.plugins import split_reference
 from ...topology.graph import names_of
 from ..engines.clocks import Axis
+from ..evaluation.amounts import amount_text
 from ..evaluation.columns import PLAYER_COLUMNS
 from ..evaluation.quality.accuracy_summary import ACCURACY_HEADS, ACCURACY_TITLE, accuracy_cells
-from ..evaluation.quality.gain_summary import GAIN_HEADS, gain_cells, with_titles
+from ..evaluation.quality.gain_summary import GAIN_HEADS, gain_cells, measured_rows, with_titles
+from ..evaluation.quality.personal_summary import GENERATORS_TOO
 from ..evaluation.reference.costs import honesty_sentence, privacy_sentence, unpaid_sentence
 from ..evaluation.reference.long_run import LONG_RUN_NOTES, reference_name
 from ..experiments.sections.changes.keys import RECURRING_KINDS
@@ -33,6 +36,7 @@ from ..runs.records import evenly_spaced
 from ..runs.run import Run
 from ..runs.samples import Sheet, read_sheets, read_story
 from .answer.building import answer_of_run
+from .answer.chart import score_chart
 from .frame import MOST_FAILURES, MOST_ROWS, PageTable, png_url, render_page
 from .layout import Drawing, drawing_of
 from .numbers import number_text
@@ -43,7 +47,7 @@ from .plots.mixtures import draw_mixtures
 from .plots.weights import draw_learned_graph, draw_weights
 
 _PERSONAL = (
-    "Test metrics, accuracies and gains on this page describe personal models, which send nothing. Samples and all "
+    "Test metrics and gains on this page describe personal models, which send nothing. Samples and all "
     "other metrics describe the generators."
 )
 
@@ -61,7 +65,13 @@ def render_report(view: Run, *, axis: Axis | None = None) -> str:
 
 
 def page_of(
-    view: Run, drawing: Drawing | None, *, live: str | None = None, axis: Axis | None = None, played: Sequence[str] = ()
+    view: Run,
+    drawing: Drawing | None,
+    *,
+    live: str | None = None,
+    axis: Axis | None = None,
+    played: Sequence[str] = (),
+    models: Mapping[str, str] | None = None,
 ) -> str:
     """Renders the HTML page of a run, either as a standalone report or as the live dashboard.
 
@@ -71,6 +81,7 @@ def page_of(
             updates. With None, the page is a standalone report.
         axis: the horizontal axis of the curves.
         played: sentences on a game that has no experiment. They replace the experiment's description and settings.
+        models: the `model_names` of such a game.
     """
     at, written, words_file = chosen_records(view, drawing), _written_texts(view), view.folder / "words.txt"
     if not len(at):
@@ -79,6 +90,9 @@ def page_of(
         shown = f"The page shows {len(at)} of {len(view.run)} records, evenly spaced."
     else:
         shown = f"All {len(at)} records are shown."
+    answer = answer_of_run(view)
+    if models is None:
+        models = view._model_names()
     return render_page(
         "report_page.html",
         scripts=["report_page.js", "report_table.js", *(["live_page.js"] if live else [])],
@@ -90,7 +104,9 @@ def page_of(
         ended=view.ended,
         about=view.about and {key: value for key, value in view.about.items() if key != "consent"},
         notes=view.notes,
-        answer=answer_of_run(view),
+        answer=answer,
+        chart=score_chart(answer),
+        facts={**models, **answer.lines},
         headline=view.headline,
         played=played or _played(view),
         predicted=_predicted(view),
@@ -139,7 +155,7 @@ def _played(view: Run) -> list[str]:
         f"{count} players {played}. {learns}",
         f"Played on the runner {plan.play.runner} with seed {plan.seed}, for {length}.",
         *(
-            [_PERSONAL]
+            [GENERATORS_TOO if plan.model.personal.kind == ENSEMBLE and exchange is None else _PERSONAL]
             if (exchange is None or exchange.forwards)
             and (plan.model.personal.kind or any(own.get("personal") for own in plan.model.players.values()))
             else []
@@ -317,7 +333,7 @@ def _accuracy_table(view: Run) -> PageTable | None:
 def _gain_section(view: Run) -> dict[str, Any] | None:
     """Returns the content of the report's section on gains over training alone, or None if there is nothing to show.
 
-    The result is a dictionary with the keys `table`, `picture` and `note`.
+    The result is a dictionary with the keys `table`, `picture`, `note` and `metrics`.
     """
     summary = with_titles((view.summary or {}).get("gain", {}), titles_of(view.graph))
     cells = [[rows, *line] for rows, lines in gain_cells(summary) for line in lines]
@@ -325,7 +341,12 @@ def _gain_section(view: Run) -> dict[str, Any] | None:
         return None
     table = PageTable("Means over the honest players, and how many gained and lost", ["rows", *GAIN_HEADS], cells)
     figure = draw_gains(view)
-    return {"table": table, "picture": figure and png_url(figure.encoded(dpi=120)), "note": summary.get("note")}
+    return {
+        "table": table,
+        "picture": figure and png_url(figure.encoded(dpi=120)),
+        "note": summary.get("note"),
+        "metrics": {metric for rows in measured_rows(summary) for metric in summary[rows]},
+    }
 
 
 def _troubles_table(view: Run) -> PageTable:
@@ -354,6 +375,8 @@ def _resemblance_table(view: Run) -> PageTable | None:
 
 
 def _cell(value: Any) -> str:
+    if isinstance(value, float) and np.isfinite(value):
+        return amount_text(value)
     return ", ".join(map(str, value)) if isinstance(value, list) else number_text(value)
 
 

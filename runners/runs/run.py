@@ -46,6 +46,7 @@ from .records import (
     read_measurements,
     read_whole_rows,
 )
+from .trained.names import stored_models
 
 _OF_EVERY_END = ("summary.json", "diagnosis.json", "players.json")
 """The files that every finished run has."""
@@ -102,10 +103,13 @@ class Run:
 
     def __str__(self) -> str:
         """Returns the directory and the headline, followed by the main metrics of a finished run."""
-        return "\n".join([repr(self), *metric_lines(flat(self.summary or {}))])
+        return "\n".join([repr(self), *metric_lines(flat(self.summary or {}), self._model_names())])
 
     def _repr_html_(self) -> str:
-        return short_html(self.headline, flat(self.summary or {}))
+        return short_html(self.headline, flat(self.summary or {}), models=self._model_names())
+
+    def _model_names(self) -> dict[str, str]:
+        return {} if self.players is None else stored_models(self.experiment, self.players)
 
     @property
     def path(self) -> RunPath:

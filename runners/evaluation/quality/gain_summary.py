@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal
 
 from ....agents.metrics.gains import Gain, Gains, Metric, Rows
 from ....topology.graph import first_names, names_of
+from ..amounts import amount_text
 
 if TYPE_CHECKING:
     from ..player_outcome import PlayerOutcome
@@ -26,7 +27,13 @@ CaresAbout = Literal["own", "all"]
 
 _ROWS_OF: Final[Mapping[str | None, tuple[Rows, ...]]] = {"own": ("held_out",), "all": ("test", "pooled")}
 
-METRICS: Final[Mapping[Metric, str]] = {"log_likelihood": "log-likelihood", "auc": "AUC", "accuracy": "accuracy"}
+METRICS: Final[Mapping[Metric, str]] = {
+    "r2": "R²",
+    "rmse": "RMSE",
+    "log_likelihood": "log-likelihood",
+    "auc": "AUC",
+    "accuracy": "accuracy",
+}
 """The metrics in which gains are measured, with their display names.
 
 One metric decides which players gained or lost. It is the metric that is available for the most players or, in a tie,
@@ -65,7 +72,7 @@ def summarise_gains(players: Sequence["PlayerOutcome"], cares_about: CaresAbout 
         "players": deciding["players"],
         **{verdict: len(deciding[verdict]) for verdict in ("gained", "lost")},
         **{key: likelihood.get(key) for key in ("mean", "error", "worst", "worst_player")},
-        **{name: summary[main].get(name, {}).get("mean") for name in ("auc", "accuracy")},
+        **{name: summary[main].get(name, {}).get("mean") for name in ("auc", "accuracy", "r2", "rmse")},
     }
 
 
@@ -241,8 +248,8 @@ def verdict_phrase(values: Mapping[str, Any], *, named: bool) -> str:
 
 
 def _lines(metric: Metric, values: Mapping[str, Any]) -> Iterator[list[str]]:
-    error = "" if values["error"] is None else f" ± {values['error']:.2g}"
-    form = ".4g" if metric == "log_likelihood" else ".3f"
+    error = "" if values["error"] is None else f" ± {amount_text(values['error'], '.2g')}"
+    form = ".4g" if metric in ("log_likelihood", "rmse") else ".3f"
     yield [
         METRICS[metric],
         *(_number(values[name], form) for name in ("alone", "played")),
@@ -256,4 +263,4 @@ def _lines(metric: Metric, values: Mapping[str, Any]) -> Iterator[list[str]]:
 
 def _number(value: float | None, form: str) -> str:
     """Formats a number, which may be None because a stored summary replaces non-finite numbers by None."""
-    return "not finite" if value is None or math.isnan(value) else format(value, form)
+    return "not finite" if value is None or math.isnan(value) else amount_text(value, form)

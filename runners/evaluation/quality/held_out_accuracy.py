@@ -2,7 +2,8 @@
 
 from collections.abc import Hashable, Iterator
 
-from ....agents.metrics.gains import Rows, class_metrics
+from ....agents.metrics.gains import Rows, prediction_metrics
+from ....agents.metrics.pooled_rows import MOST_REBUILT, pooled_held_out
 from ....agents.models.protocol import GenerativeModel, HasClasses, State, lift_budget
 from ....agents.personal.building import has_personal
 from ....games import Batch, Game, PlayerSpec
@@ -10,11 +11,11 @@ from ....games.model_traits import building_on_cpu
 from ..outcome import Outcome
 from .honest_scores import honest
 from .player_scores import PlayerScore
-from .pooled_gains import MOST_REBUILT, pooled_held_out, scored_label, scored_model, scored_rows
+from .pooled_gains import scored_label, scored_model, scored_rows
 
 
 def held_out_accuracies(game: Game, outcome: Outcome, *, disjoint: bool) -> Iterator[PlayerScore]:
-    """Rebuilds the classifiers that have no accuracy yet, and yields their accuracy and AUC on held-out rows.
+    """Rebuilds the predictors that have no score yet, and yields their `prediction_metrics` on held-out rows.
 
     Arguments:
         disjoint: whether no two players have a row in common. Only then can they be scored on each other's rows.
@@ -27,7 +28,9 @@ def held_out_accuracies(game: Game, outcome: Outcome, *, disjoint: bool) -> Iter
         if disjoint:
             sets["pooled"] = pooled_held_out(game)
         for rows, parts in sets.items():
-            for metric, value in class_metrics(model, scored_rows(model, parts), scored_label(model, spec)).items():
+            for metric, value in prediction_metrics(
+                model, scored_rows(model, parts), scored_label(model, spec)
+            ).items():
                 yield PlayerScore(name, "played", rows, metric, value)
 
 

@@ -6,18 +6,21 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple, final
 
-from ....games import Game
+from ....agents.metrics.generator_scores import keeps_generator_scores
+from ....games import Game, PlayerSpec
 from ....games.data.reading_rules import DataRule
 from ....games.exchange.settings import Exchange
 from ....games.personal import Personal, is_continual
-from ....games.player_spec import has_timed_training
+from ....games.player_spec import has_timed_training, numeric_target
 from ...experiments.derived.messages import FEWEST_BALANCED_ROWS, class_count
 from ...experiments.derived.moves import SPARE_MOVES, crossing_moves, moves_for_records
+from ...experiments.derived.notice import tell_caller
 from ...experiments.derived.reach import Reach
 from ...experiments.derived.rehearsal import Rehearsal, Use
 from ...experiments.experiment import Experiment
 from ...experiments.files.loading import experiment_of
 from ...experiments.prepare import Prepared, prepare
+from ...experiments.sections.data.task import target_notice
 from ...experiments.sections.play import PlaySection
 from ..columns.setup_columns import DERIVED_SETTINGS, derived_text
 from ..columns.training_time import final_training_time, untrained_personal
@@ -35,6 +38,7 @@ def prepare_trial(base: Mapping[str, Any], trial: Trial) -> tuple[Prepared, Use 
             there is no budget, or nothing to fit to it.
     """
     ready = prepare(experiment_of(dict(base), settings=trial.settings))
+    tell_caller(target_notice(ready.preprocessors))
     if not trial.budgets or not _can_be_fitted(ready):
         return ready, None
     search = _Search(ready)
@@ -104,7 +108,7 @@ class _Search:
         crossing = crossing_moves(plan, Reach.of(game.graph), list(specs.values()))
         self._crossing = None if crossing is None else min(max(crossing, 1), plan.play.moves)
         self._horizon = plan.play.moves if crossing is None else min(crossing + SPARE_MOVES, plan.play.moves)
-        self._is_scored_at_end = any(_is_scored_at_end(spec.personal) for spec in specs.values())
+        self._is_scored_at_end = any(map(_is_scored_at_end, specs.values()))
         if self._is_scored_at_end:
             self._horizon = plan.play.moves
 
@@ -166,7 +170,10 @@ class _Search:
         return use._replace(seconds=use.seconds + self._training_time)
 
 
-def _is_scored_at_end(personal: object) -> bool:
+def _is_scored_at_end(spec: PlayerSpec) -> bool:
+    if keeps_generator_scores(spec) and numeric_target(spec) is None:
+        return False
+    personal = spec.personal
     return isinstance(personal, Personal) and not personal.curve and not is_continual(personal)
 
 

@@ -15,11 +15,12 @@ import numpy as np
 from numpy.typing import NDArray
 from threadpoolctl import threadpool_limits
 
+from ....agents.metrics.personal import FAILED as FAILED_PERSONAL
 from ....agents.personal.trial_fit import require_fit
 from ....games import FleetGame, Game
 from ....topology._support.ignored import IgnoredSettingWarning
 from ...engines.published import PublishedBatches
-from ...evaluation.columns import examined_players
+from ...evaluation.columns import REGRESSION_COLUMNS, examined_players
 from ...evaluation.quality.honest_scores import honest_measurements
 from ...evaluation.trace import aggregates_of
 from ...experiments.conditions import Review, review_for_game
@@ -60,7 +61,10 @@ STOP = "stop"
 The exception is returned instead of raised, because Ray would log a raised exception.
 """
 
-_REPLACEABLE = {"spectral_gap"}
+_REPLACEABLE = {
+    "spectral_gap",
+    *(form.format(name) for name in REGRESSION_COLUMNS for form in ("{}", "mean_{}", "{}_mean", "{}_min", "{}_max")),
+}
 """The columns that a user's metric may replace, because released versions of their built-in measures lacked them."""
 
 _LATE = 0.75
@@ -185,6 +189,8 @@ def _with_empty_columns(metrics: dict[str, Any], measures: Mapping[str, Any]) ->
 def _unscored(played: Played) -> dict[str, str]:
     """Returns the entry `UNSCORED` of a trial's result, or nothing if all its personal models were scored."""
     for one in examined_players(played.outcome):
+        if one.generator_scored and one.gains and (one.gains.note or "").startswith(FAILED_PERSONAL):
+            return {UNSCORED: f"player {one.player}: {one.gains.note}"}
         if one.personal and one.scores is None and one.gains and one.gains.note and not one.gains.measured:
             return {UNSCORED: f"player {one.player}: {one.gains.note}"}
     return {}

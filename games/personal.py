@@ -39,7 +39,7 @@ class Personal:
     Arguments:
         kind: `same` for a new model like the player's generator but without its privacy budget, `cnn` for the network
             of NIID-Bench, `mlp` for one hidden layer of `width` units, a `torch.nn.Module` that returns one logit per
-            class, a scikit-learn classifier, or a generative model.
+            class, a scikit-learn classifier, or a generative model. `ensemble` is the default predictor of tables.
             A class or function is called, and an object is copied. Parameters with the names `classes`, `shape`,
             `space`, `label` and `seed` are filled in, unless `options` has them.
         options: keyword arguments of the class or function. The remaining options configure training: `steps`, `batch`,
@@ -79,10 +79,10 @@ class Personal:
     training: Training = "final"
 
     def __post_init__(self) -> None:
-        if isinstance(self.kind, str | Mapping) and self.kind not in (SAME, *NETWORKS):
+        if isinstance(self.kind, str | Mapping) and self.kind not in (SAME, ENSEMBLE, *NETWORKS):
             raise GameError(
-                f"the personal model is {self.kind!r:.60}, expected 'same', 'cnn', 'mlp', a torch.nn.Module, a "
-                "scikit-learn classifier or a generative model; give the object or its class"
+                f"the personal model is {self.kind!r:.60}, expected 'same', 'cnn', 'mlp', 'ensemble', a "
+                "torch.nn.Module, a scikit-learn classifier or a generative model; give the object or its class"
             )
         if self.like_generator and (self.options or self.variables):
             raise GameError(

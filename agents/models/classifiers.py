@@ -7,6 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...games import Batch, Space, SpaceError, Variable
+from ...games.data.preprocessing.schemas.grid import PRESENT
 from ...games.exchange.moments import Moments
 from ...games.space import is_numeric_scalar
 from .protocol import Array, Source, State
@@ -37,6 +38,8 @@ class Inputs:
         space: the variables, including the label.
         label: the name of the class variable or of the numeric target.
         standardise: whether a single array is standardised too. The pixels of one channel share their scale.
+        marks_gaps: whether a cell that is marked as missing loses its imputed value, and gets an indicator. Generated
+            rows then look like real ones.
 
     Attributes:
         shape: the shape of one encoded row.
@@ -49,7 +52,7 @@ class Inputs:
         SpaceError: the label is no scalar categorical or numeric variable of `space`, or there is no other variable.
     """
 
-    def __init__(self, space: Space, label: str | None, *, standardise: bool = False) -> None:
+    def __init__(self, space: Space, label: str | None, *, standardise: bool = False, marks_gaps: bool = False) -> None:
         self._variables = tuple(v for v in space if v.name != label and v.gap_of is None)
         self.is_numeric = has_numeric_target(space, label)
         if label is None or not (self.is_numeric or label in space.labels) or not self._variables:
@@ -57,6 +60,9 @@ class Inputs:
                 f"a classifier needs a class label and another variable, but it has {', '.join(space.names)} and the "
                 f"label {label}; name the label, or a regressor's numeric target, and use a generator that models it"
             )
+        inputs = {v.name for v in self._variables} if marks_gaps else set()
+        self._gaps = {v.gap_of: v for v in space if v.gap_of in inputs}
+        self._variables += tuple(self._gaps.values())
         self.label, self.classes = label, space[label].categories or 0
         self.outputs = self.classes or 1
         self.target_mean = 0.0
@@ -167,9 +173,18 @@ class Inputs:
     def _raw(self, batches: Sequence[Batch]) -> NDArray[Any]:
         """Returns the rows of all batches in one array, with NaN for missing values."""
         if not self._array:
-            return np.concatenate([np.hstack([_columns(v, rows) for v in self._variables]) for rows in batches])
+            return np.concatenate(
+                [np.hstack([self._table_columns(v, rows) for v in self._variables]) for rows in batches]
+            )
         values = np.concatenate([rows[self._variables[0].name] for rows in batches], dtype=np.float32)
         return self._as_input(values)
+
+    def _table_columns(self, variable: Variable, rows: Batch) -> Array:
+        columns = _columns(variable, rows)
+        gap = self._gaps.get(variable.name)
+        if gap is None or gap.name not in rows.space:
+            return columns
+        return np.where(rows[gap.name][:, None] == PRESENT, columns, np.nan)
 
     def _as_input(self, values: NDArray[Any]) -> NDArray[Any]:
         """Returns values of the array variable in the shape `[n, *shape]`."""

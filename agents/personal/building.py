@@ -14,10 +14,11 @@ from ...games import Game, GameError, PlayerSpec, Space
 from ...games.data.errors import abridged
 from ...games.data.preprocessing.columns.columns import Column
 from ...games.model_traits import ModelFactory, building_on_cpu
-from ...games.personal import ONLY_NETWORKS_CONTINUE, Personal, is_continual
+from ...games.personal import ENSEMBLE, ONLY_NETWORKS_CONTINUE, Personal, is_continual
 from ...games.player_spec import personal_label, row_spaces
 from ...topology import require_name
 from ..models.classifiers import Inputs, has_numeric_target
+from ..models.ensemble.model import EnsembleClassifier, EnsembleRegressor
 from ..models.exponential_family import ExponentialFamilyModel
 from ..models.protocol import HasClasses, HasCompletion, HasLogDensity, HasValues, Source, State
 from ..models.scikit_learn.classifier import SklearnClassifier
@@ -83,7 +84,9 @@ def build_personal(
         ValueError: the model is of no supported kind, or does not fit the variables or the options.
     """
     kind, options = personal.kind, dict(personal.options)
-    if isinstance(kind, str):
+    if isinstance(kind, str) and kind == ENSEMBLE:
+        kind = EnsembleRegressor if has_numeric_target(space, label) else EnsembleClassifier
+    elif isinstance(kind, str):
         from ..models.neural.classification.cnn import cnn
         from ..models.neural.classification.mlp import mlp
 

@@ -73,7 +73,7 @@ def derived_game(experiment: Experiment, graph: Any, specs: Mapping[Any, PlayerS
     specs = _with_stored_releases(experiment, specs)
     graph = _weighted_graph(experiment, graph, specs)
     derived = derive_settings(experiment, graph, specs)
-    specs = {player: derived.applied_to_player(player, spec) for player, spec in specs.items()}
+    specs = {player: derived.applied_to_player(experiment, player, spec) for player, spec in specs.items()}
     return Game(graph, specs, anchored=experiment.alpha.anchored), derived
 
 

@@ -13,7 +13,7 @@ from ..evaluation.quality.gain_summary import CaresAbout
 from ..storage.paths import RunPath
 from .files.inputs import Inputs
 from .files.quantities import without_units
-from .left_out import DEFAULT_KIND, DEFAULT_MIXTURE, LeftOut
+from .left_out import DEFAULT_KIND, DEFAULT_MIXTURE, DEFAULT_TREES, LeftOut
 from .sections.audit.keys import AuditSection
 from .sections.changes.keys import ChangesSection
 from .sections.cluster import ClusterSection
@@ -141,7 +141,7 @@ class Experiment(Section):
         has_tree_options = bool(model.get("options"))
         if not has_tree_options and lists_only_media(without_versions(value)["data"]):
             return {**value, "model": {**model, "kind": DEFAULT_MIXTURE}}
-        return {**value, "model": {**model, "kind": "trees"}}
+        return {**value, "model": {**model, "kind": DEFAULT_TREES}}
 
     @model_validator(mode="before")
     @classmethod

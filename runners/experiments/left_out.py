@@ -2,15 +2,19 @@
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
+from operator import attrgetter
 from typing import Any
 
 DEFAULT_MIXTURE = "low-rank-mixture"
 """The default model for arrays."""
 
+DEFAULT_TREES = "trees"
+"""The default model for tables."""
+
 DEFAULT_KIND = "default_kind"
 """Replaces `kind` in a written-out section `model` if the user named no model, so that all trials share the default."""
 
-_KEYS = ("play.moves", "play.samples", "gossip.balanced", "gossip.encoding", "model.kind")
+_KEYS = ("play.moves", "play.samples", "gossip.balanced", "gossip.encoding", "model.kind", "model.personal.kind")
 
 
 @dataclass(frozen=True)
@@ -23,7 +27,10 @@ class LeftOut:
     def of(content: Mapping[str, Any], experiment: object) -> "LeftOut":
         """Returns the record for an experiment that was validated from `content`."""
         defaults = {key: _value(experiment, key) for key in _KEYS if _lacks(content, key)}
-        if defaults.get("model.kind") != DEFAULT_MIXTURE:  # No other default model has derived options.
+        if defaults.get("model.kind") not in (
+            DEFAULT_MIXTURE,
+            DEFAULT_TREES,
+        ):  # No other default model has derived options.
             defaults.pop("model.kind", None)
         return LeftOut(defaults)
 
@@ -36,20 +43,23 @@ def without_keys(content: Mapping[str, Any], keys: Collection[str]) -> dict[str,
     """Returns the mapping of a written-out experiment in a form that leaves out the dotted keys again."""
     result = dict(content)
     for key in keys:
-        section, name = key.split(".")
-        result[section] = dict(result[section])
-        value = result[section].pop(name)
+        *path, name = key.split(".")
+        section = result
+        for part in path:
+            section[part] = dict(section[part])
+            section = section[part]
+        value = section.pop(name)
         if key == "model.kind":
-            result[section] = {DEFAULT_KIND: value, **result[section]}
+            result["model"] = {DEFAULT_KIND: value, **section}
     return result
 
 
-def _lacks(content: Mapping[str, Any], key: str) -> bool:
-    section, name = key.split(".")
-    given = content.get(section, {})
-    return isinstance(given, Mapping) and name not in given
+def _lacks(content: Any, key: str) -> bool:
+    if not isinstance(content, Mapping):
+        return False
+    name, _, rest = key.partition(".")
+    return name not in content or (bool(rest) and _lacks(content[name], rest))
 
 
 def _value(experiment: object, key: str) -> Any:
-    section, name = key.split(".")
-    return getattr(getattr(experiment, section), name)
+    return attrgetter(key)(experiment)

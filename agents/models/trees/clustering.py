@@ -114,7 +114,9 @@ class Clustering:
         self._label = label
         self._scores = latent_scores(data, values, numeric, self._classes, rng)
         points = np.hstack([self._scores, one_hot(data, inputs)[0]])
-        leaf = max(_CLUSTER_SIZE * leaf, data.weights.sum() / _FINEST) * (1 - 1e-9)  # Sums of equal weights are inexact.
+        leaf = max(_CLUSTER_SIZE * leaf, data.weights.sum() / _FINEST) * (
+            1 - 1e-9
+        )  # Sums of equal weights are inexact.
         self._members: list[Codes] = []
         for _ in range(_PARTITIONS):
             if len(self._members) < _USUAL_CLUSTERS:

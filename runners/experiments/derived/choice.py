@@ -6,17 +6,20 @@ from functools import partial
 from typing import Any
 
 from ....agents import GeneratorWithClassifier
+from ....agents.personal.building import personal_variables
 from ....games import PlayerSpec
 from ....games.data.reading_rules import DataRule
 from ....games.exchange.settings import merges_parameters
 from ....games.model_traits import ModelFactory
-from ....games.personal import Personal
+from ....games.personal import ENSEMBLE, Personal
 from ....topology.formats.assembly import plain_name
 from ..experiment import Experiment, left_out, with_all_given
 from ..sections.model.lookup import tags_in
+from ..sections.model.personal import personal_of
 from .messages import LONG_RUN_ROWS, can_balance, message_encoding, message_rows
 from .model_options import model_options, personal_options
 from .moves import moves_needed
+from .predictor import ensemble_options, predicted_by_ensemble
 from .reach import Reach
 
 _ENGINES = ("rounds", "virtual", "ray")
@@ -32,6 +35,7 @@ class DerivedSettings:
         options: options of all players' models.
         player_options: options of single players' models, by player name.
         personal_options: options of all personal models.
+        predicted: the variable for which the players get the personal model `ensemble`, or None.
     """
 
     play: Mapping[str, Any] = field(default_factory=dict)
@@ -39,6 +43,7 @@ class DerivedSettings:
     options: Mapping[str, Any] = field(default_factory=dict)
     player_options: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
     personal_options: Mapping[str, Any] = field(default_factory=dict)
+    predicted: str | None = None
 
     def notes(self) -> list[str]:
         """Returns a list with the line that reports the settings in the syntax of `--set`, if there are any."""
@@ -51,6 +56,7 @@ class DerivedSettings:
         """Returns each setting as `key=value`."""
         sections = {"play": self.play, "gossip": self.gossip, "model.options": self.options}
         sections |= {f"model.players.{name}.options": own for name, own in self.player_options.items()}
+        sections["model.personal"] = self._personal_keys()
         sections["model.personal.options"] = self.personal_options
         return [
             f"{section}.{key}={str(value).lower()}" for section, keys in sections.items() for key, value in keys.items()
@@ -65,7 +71,8 @@ class DerivedSettings:
             name = spellings.get(plain_name(player), player)
             entry = players.get(name, {})
             players[name] = {**entry, "options": {**entry.get("options", {}), **options}}
-        personal = model.personal.model_copy(update={"options": {**model.personal.options, **self.personal_options}})
+        options = {**model.personal.options, **self.personal_options}
+        personal = model.personal.model_copy(update={**self._personal_keys(), "options": options})
         sections = {
             "play": experiment.play.model_copy(update=self.play),
             "gossip": replace(experiment.gossip, **self.gossip),
@@ -75,7 +82,7 @@ class DerivedSettings:
         }
         return with_all_given(experiment.model_copy(update=sections))
 
-    def applied_to_player(self, player: Hashable, spec: PlayerSpec) -> PlayerSpec:
+    def applied_to_player(self, experiment: Experiment, player: Hashable, spec: PlayerSpec) -> PlayerSpec:
         """Returns a player's specification with these settings, without reading its rows again."""
         if "samples" in self.play:
             spec = replace(spec, samples=self.play["samples"], gossip=replace(spec.gossip, **self.gossip))
@@ -83,9 +90,16 @@ class DerivedSettings:
         if options and isinstance(old := spec.model, ModelFactory):
             factory = ModelFactory(partial(old.make, **options), old.traits, device=old.device, source=old.source)
             spec = replace(spec, model=factory)
+        if self.predicted is not None and not spec.commons:
+            section = experiment.model.personal.model_copy(update=self._personal_keys())
+            space, _ = personal_variables(replace(spec, personal=Personal(ENSEMBLE, label=self.predicted)))
+            spec = replace(spec, personal=personal_of(experiment, section, 0, space, self.predicted))
         if self.personal_options and isinstance(personal := spec.personal, Personal):
             spec = replace(spec, personal=replace(personal, options={**personal.options, **self.personal_options}))
         return spec
+
+    def _personal_keys(self) -> dict[str, Any]:
+        return {} if self.predicted is None else {"kind": ENSEMBLE}
 
 
 def derive_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable, PlayerSpec]) -> DerivedSettings:
@@ -111,7 +125,11 @@ def derive_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable,
                 rows = min(rows, LONG_RUN_ROWS)
             play["samples"] = rows
             gossip = _message_format(experiment, players, rows)
-    return DerivedSettings(play, gossip, options, player_options, personal_options(experiment, options))
+    predicted = predicted_by_ensemble(experiment, specs.values()) if experiment.play.runner in _ENGINES else None
+    of_personal = personal_options(experiment, options)
+    if predicted is not None or experiment.model.personal.kind == ENSEMBLE:
+        of_personal = ensemble_options(experiment, specs.values(), options)
+    return DerivedSettings(play, gossip, options, player_options, of_personal, predicted)
 
 
 def _has_one_black_box(spec: PlayerSpec) -> bool:

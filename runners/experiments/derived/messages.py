@@ -14,9 +14,13 @@ from ....games.rounding_warning import is_distorted
 from ..experiment import Experiment
 from .moves import waits_for_messages
 from .reach import Reach
+from .table_options import has_default_trees
 
 USUAL_ROWS = 2000
 """The rows of a message, unless there are many classes, many private rows or many senders."""
+
+TABLE_FACTOR = 2
+"""The factor for the default model of tables, whose predictor learns from the rows of the last messages alone."""
 
 DENSE_SENDERS = 4
 """The number of senders from which on half as many rows suffice, because an inbox has several messages of a class."""
@@ -53,6 +57,8 @@ def message_rows(experiment: Experiment, reach: Reach, players: Sequence[PlayerS
     if not reach.senders or window is None or size_sets_weights or _size_delays_learning(experiment):
         return None
     usual = USUAL_ROWS if reach.usual_senders < DENSE_SENDERS else USUAL_ROWS // 2
+    if has_default_trees(experiment):
+        usual *= TABLE_FACTOR
     wanted = max(usual, ROWS_PER_CLASS * max(map(class_count, players)))
     if not experiment.privacy.has_budget:
         wanted = max(wanted, *(spec.rows for spec in players))

@@ -50,7 +50,8 @@ def personal_options(experiment: Experiment, generator_options: Options) -> Opti
 
 def _leaves_covariance_open(experiment: Experiment) -> bool:
     model = experiment.model
-    if "model.kind" not in left_out(experiment) or "covariance" in model.options or experiment.privacy.has_budget:
+    is_default = model.kind == DEFAULT_MIXTURE and "model.kind" in left_out(experiment)
+    if not is_default or "covariance" in model.options or experiment.privacy.has_budget:
         return False
     return not any("kind" in own or "covariance" in own.get("options", {}) for own in model.players.values())
 

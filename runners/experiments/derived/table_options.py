@@ -1,4 +1,4 @@
-"""The derived options of the table model under label skew."""
+"""The derived options of the table model."""
 
 from collections.abc import Collection
 from typing import Any
@@ -10,7 +10,8 @@ from ....agents.models.protocol import Array
 from ....agents.models.trees.class_prior import Prior
 from ....games import PlayerSpec
 from ....games.personal import Personal
-from ..experiment import Experiment
+from ..experiment import Experiment, left_out
+from ..left_out import DEFAULT_TREES
 from ..sections.model.lookup import kind_finder
 
 _SMALLEST_SKEW = 0.1
@@ -24,15 +25,32 @@ _EFFECT_SCALE = 2.5
 
 
 def table_options(experiment: Experiment, players: Collection[PlayerSpec]) -> dict[str, Any]:
-    """Returns the options that trees need under label skew, without those that the experiment gives."""
+    """Returns the derived options of trees, without those that the experiment gives."""
     if experiment.privacy.has_budget or not all(map(_has_trees_without_copy, players)):
         return {}
-    prior = _prior_under_skew(players)
-    if prior is None:
-        return {}
-    wanted = {"prior": prior, "effect_scale": _EFFECT_SCALE}
     open_options = _open_options(experiment)
+    wanted: dict[str, Any] = {}
+    if (prior := _prior_under_skew(players)) is not None:
+        wanted |= {"prior": prior, "effect_scale": _EFFECT_SCALE}
+    if has_default_trees(experiment):
+        if "effect_scale" in open_options:  # It asks for the logistic regression, which clusters replace.
+            wanted["clusters"] = True
+        if _may_pass_rows_on(experiment):
+            wanted["resample"] = True
     return {name: value for name, value in wanted.items() if name in open_options}
+
+
+def has_default_trees(experiment: Experiment) -> bool:
+    """Returns whether an experiment on a table names no model, and has no privacy budget."""
+    model = experiment.model
+    names_model = "model.kind" not in left_out(experiment) or any("kind" in own for own in model.players.values())
+    return model.kind == DEFAULT_TREES and not names_model and not experiment.privacy.has_budget
+
+
+def _may_pass_rows_on(experiment: Experiment) -> bool:
+    """A shared pool sends real rows, and rows that are passed on would undo stratified sampling."""
+    is_game = experiment.play.exchange == "data"
+    return is_game and not experiment.commons and experiment.gossip.sampling == "independent"
 
 
 def _prior_under_skew(players: Collection[PlayerSpec]) -> Prior | None:

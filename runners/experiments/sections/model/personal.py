@@ -9,7 +9,7 @@ from pydantic import ValidationError
 from .....agents.personal.building import personal_variables
 from .....games import Dataset, PlayerSpec, Space
 from .....games.data.streams import Purpose, spawned_rng
-from .....games.personal import NETWORKS, SAME, Personal
+from .....games.personal import ENSEMBLE, NETWORKS, SAME, Personal
 from .....topology import named, require_name
 from ....storage.model_cache import cached_model, is_cached_name
 from ...experiment import Experiment, ExperimentError
@@ -90,7 +90,7 @@ def _find_personal(name: str) -> object:
     """Returns the user's class, function or object. A built-in kind remains a name."""
     if is_cached_name(name):
         return cached_model(name)
-    return named("model kind", name, {known: known for known in (SAME, *NETWORKS, *BLACK_BOXES)})
+    return named("model kind", name, {known: known for known in (SAME, ENSEMBLE, *NETWORKS, *BLACK_BOXES)})
 
 
 def _merged(common: PersonalSection, own: object, player: Hashable) -> PersonalSection:

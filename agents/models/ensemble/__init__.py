@@ -1,0 +1,1 @@
+"""The default predictor for tables and numeric targets."""

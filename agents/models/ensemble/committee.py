@@ -1,0 +1,168 @@
+"""The average of extra trees, a small neural network and gradient boosting, all fitted by scikit-learn."""
+
+import warnings
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any, final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ..protocol import Array
+from ..sampling import allocate
+from .members import Forest, Matrix, Network
+from .scaling import Scaling
+
+_TREES = 30
+
+_MOST_FEATURES = 24
+"""The largest number of inputs that a split of a regression tree tries."""
+
+_STAGES, _STAGE_ROWS, _SHRINKAGE = 50, 1500, 0.12
+"""The number of trees of gradient boosting, the rows that each sees, and its learning rate."""
+
+_WIDTH, _BATCH = 96, 256
+
+_SCHEDULE = ((0.015, 220), (0.003, 80))
+"""The network's learning rates, each with its number of steps."""
+
+
+@final
+@dataclass(frozen=True, eq=False)
+class Committee:
+    """Fitted members, whose predictions are averaged. They are None if the inputs or the targets were constant.
+
+    Arguments:
+        scaling: the scaling of the inputs.
+        constant: the class shares, `[classes]`, or the mean of a numeric target, `[1]`.
+        forest, network, boosting: the members. Boosting is left out for more than two classes, each of which would
+            need its own trees.
+        trend: the ridge regression of a numeric target. The members predict its residuals in units of `residual`.
+    """
+
+    scaling: Scaling
+    constant: Array
+    forest: Forest | None = None
+    network: Network | None = None
+    boosting: Forest | None = None
+    trend: Network | None = None
+    residual: float = 1.0
+
+    @staticmethod
+    def fit(x: Matrix, y: NDArray[Any], weights: Array, classes: int, rng: np.random.Generator) -> "Committee":
+        """Fits the members to rows whose weights sum to 1. `classes` is 0 for a numeric target."""
+        scaling = Scaling.fit(x)
+        constant = np.asarray(np.bincount(y, weights, classes) if classes else [weights @ y], np.float64)
+        if not len(scaling.columns) or y.min() == y.max():
+            return Committee(scaling, constant)
+        scaled = scaling(x)
+        trend = None
+        residual = 1.0
+        if not classes:
+            inputs = np.hstack([scaled, scaling.linear(x)])
+            trend = _trend(inputs, y, weights)
+            y = y - trend(inputs)[:, 0]
+            residual = float(np.sqrt(weights @ y**2)) or 1.0
+            y = y / residual
+        forest = _forest(scaled, y, weights, classes, rng)
+        network = _network(scaled, y, weights, classes, rng)
+        boosting = _boosting(scaled, y, weights, classes, rng) if np.count_nonzero(constant) <= 2 else None
+        return Committee(scaling, constant, forest, network, boosting, trend, residual)
+
+    def __call__(self, x: Matrix) -> Array:
+        """Returns the class probabilities, `[n, classes]`, or the numeric target, `[n, 1]`."""
+        result = np.tile(self.constant, (len(x), 1))
+        if self.forest is None:
+            return result
+        scaled = self.scaling(x)
+        outputs = [member(scaled) for member in (self.network, self.boosting) if member is not None]
+        if self.trend is not None:
+            trend = self.trend(np.hstack([scaled, self.scaling.linear(x)]))
+            return np.asarray(trend + self.residual * np.mean([self.forest(scaled), *outputs], axis=0))
+        result[:, self.constant > 0] = np.mean([self.forest(scaled), *map(_probabilities, outputs)], axis=0)
+        return result
+
+    @staticmethod
+    def load(state: Mapping[str, Any]) -> "Committee":
+        """Restores a committee from `dataclasses.asdict` of it."""
+        kinds = {"scaling": Scaling, "forest": Forest, "network": Network, "boosting": Forest, "trend": Network}
+        parts = {name: kind(**state[name]) for name, kind in kinds.items() if state[name] is not None}
+        return Committee(**{**state, **parts})
+
+
+def _probabilities(logits: Array) -> Array:
+    """Returns the softmax. A single logit is that of the second of two classes."""
+    from scipy.special import softmax
+
+    return np.asarray(softmax(np.c_[-logits, logits] / 2 if logits.shape[1] == 1 else logits, axis=1))
+
+
+def _trend(x: Array, y: Array, weights: Array) -> Network:
+    from sklearn.linear_model import RidgeCV  # imported late, so that players start without scikit-learn
+
+    spread = x.std(axis=0).clip(min=1.0)
+    ridge = RidgeCV(np.logspace(-2, 4, 7)).fit(x / spread, y, sample_weight=weights * len(y))
+    return Network([(ridge.coef_ / spread)[:, None]], [np.array([ridge.intercept_])])
+
+
+def _forest(x: Matrix, y: NDArray[Any], weights: Array, classes: int, rng: np.random.Generator) -> Forest:
+    from sklearn.ensemble import ExtraTreesClassifier, ExtraTreesRegressor
+
+    if classes:
+        forest = ExtraTreesClassifier(_TREES, min_samples_leaf=2, random_state=_seed(rng))
+    else:
+        forest = ExtraTreesRegressor(_TREES, min_samples_leaf=5, max_features=_tried(x), random_state=_seed(rng))
+    return Forest.of(forest.fit(x, y, weights * len(y)).estimators_, 1 / _TREES)
+
+
+def _boosting(x: Matrix, y: NDArray[Any], weights: Array, classes: int, rng: np.random.Generator) -> Forest:
+    from sklearn.ensemble import GradientBoostingClassifier, GradientBoostingRegressor
+
+    boosting = (GradientBoostingClassifier if classes else GradientBoostingRegressor)(
+        n_estimators=_STAGES,
+        learning_rate=_SHRINKAGE,
+        max_depth=4,
+        min_samples_leaf=int(np.clip(len(y) // 25, 2, 20)),
+        max_features=_tried(x),
+        subsample=min(1.0, _STAGE_ROWS / len(y)),
+        random_state=_seed(rng),
+    )
+    trees = boosting.fit(x, y, weights * len(y)).estimators_[:, 0]
+    first = (boosting.decision_function if classes else boosting.predict)(x[:1])
+    offset = first[0] - _SHRINKAGE * sum(tree.predict(x[:1])[0] for tree in trees)
+    return Forest.of(trees, _SHRINKAGE, float(offset))
+
+
+def _network(x: Matrix, y: NDArray[Any], weights: Array, classes: int, rng: np.random.Generator) -> Network:
+    """Trains for a fixed number of steps, on rows that are drawn by their weights."""
+    from sklearn.exceptions import ConvergenceWarning
+    from sklearn.neural_network import MLPClassifier, MLPRegressor
+
+    batch = min(_BATCH, max(16, len(y) // 8))
+    network = (MLPClassifier if classes else MLPRegressor)(
+        hidden_layer_sizes=(_WIDTH,),
+        alpha=0.1 if classes else 0.3,
+        batch_size=batch,
+        max_iter=1,
+        shuffle=False,
+        warm_start=True,
+        random_state=_seed(rng),
+    )
+    # A warm start needs the same classes in every call.
+    always = np.unique(y, return_index=True)[1] if classes else np.zeros(0, np.int64)
+    targets = y if classes else y.astype(np.float32)
+    for rate, steps in _SCHEDULE:
+        drawn = np.repeat(np.arange(len(y)), allocate(weights.tolist(), steps * batch, rng))
+        rows = rng.permutation(drawn)
+        rows[: len(always)] = always
+        with warnings.catch_warnings(action="ignore", category=ConvergenceWarning):
+            network.set_params(learning_rate_init=rate).fit(x[rows], targets[rows])
+    return Network(network.coefs_, network.intercepts_)
+
+
+def _tried(x: Matrix) -> int:
+    return int(np.clip(round(0.6 * x.shape[1]), 1, _MOST_FEATURES))
+
+
+def _seed(rng: np.random.Generator) -> int:
+    return int(rng.integers(2**31))

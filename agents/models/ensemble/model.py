@@ -1,0 +1,101 @@
+"""The personal model `ensemble`, for classes and for a numeric target."""
+
+from abc import ABC, abstractmethod
+from collections.abc import Sequence
+from dataclasses import asdict
+from typing import Any, final, get_args
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ....games import Batch, Space
+from ....topology import require_name
+from ..classifiers import Inputs, not_trained
+from ..protocol import Array, Source, State
+from ..trees.class_prior import Prior, prior_ratios
+from .committee import Committee
+
+_CHUNK = 4096
+"""The number of rows that are predicted at once, which bounds the size of temporary arrays."""
+
+_UNSEEN = 1e-6
+"""The probability of a class that no training row has."""
+
+
+class Ensemble(ABC):
+    """Fits a `Committee` to private and received rows. Its state holds parameters, and no rows.
+
+    Arguments:
+        space: the variables, including the label. Images are flattened.
+        label: the name of the class variable or of the numeric target.
+    """
+
+    def __init__(self, space: Space, label: str | None) -> None:
+        self.space = space
+        self.inputs = Inputs(space, label, marks_gaps=True)
+        self._label = label
+        self._committee: Committee | None = None
+        self._factors: Array | None = None
+
+    def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
+        """Fits a new committee to the labelled rows. Raises `ValueError` if there are none."""
+        inputs, targets, weights = self.inputs.fit(sources)
+        x = inputs.reshape(len(inputs), -1)
+        own = np.concatenate([np.full(len(source.batch), source.own) for source in self.inputs.labelled(sources)])
+        self._committee = Committee.fit(x, targets, weights, self.inputs.classes, rng)
+        self._factors = self._output_factors(targets, weights, own)
+
+    def state(self) -> State:
+        """Returns the fitted parameters."""
+        committee = None if self._committee is None else asdict(self._committee)
+        return {"inputs": self.inputs.state(), "committee": committee, "factors": self._factors}
+
+    def load(self, state: State) -> None:
+        """Restores a result of `state()`."""
+        self.inputs.load(state["inputs"])
+        self._committee = None if state["committee"] is None else Committee.load(state["committee"])
+        self._factors = state["factors"]
+
+    @abstractmethod
+    def _output_factors(self, targets: NDArray[Any], weights: Array, own: NDArray[np.bool_]) -> Array | None:
+        """Returns the factors by which the committee's outputs are multiplied, or None."""
+
+    def _outputs(self, batch: Batch) -> Array:
+        if self._committee is None:
+            raise not_trained()
+        outputs = np.empty((len(batch), self.inputs.outputs))
+        for start in range(0, len(batch), _CHUNK):
+            rows = batch.select(slice(start, start + _CHUNK))
+            outputs[start : start + _CHUNK] = self._committee(self.inputs.encode(rows).reshape(len(rows), -1))
+        return outputs if self._factors is None else outputs * self._factors
+
+
+@final
+class EnsembleClassifier(Ensemble):
+    """The ensemble for classes. `prior` is its class prior once rows have been received, as for `TreeModel`."""
+
+    def __init__(self, space: Space, label: str | None, *, prior: Prior = "fitted") -> None:
+        super().__init__(space, label)
+        require_name("prior", prior, get_args(Prior))
+        self._prior = prior
+
+    def class_probabilities(self, batch: Batch) -> Array:
+        """Returns the probability of each class, `[n, classes]`."""
+        p = self._outputs(batch) + _UNSEEN
+        return np.asarray(p / p.sum(axis=1, keepdims=True))
+
+    def _output_factors(self, targets: NDArray[Any], weights: Array, own: NDArray[np.bool_]) -> Array | None:
+        private, received = (np.bincount(targets, weights * rows, self.inputs.classes) for rows in (own, ~own))
+        return prior_ratios(self._prior, private.astype(np.float64), received.astype(np.float64))
+
+
+@final
+class EnsembleRegressor(Ensemble):
+    """The ensemble for a numeric target."""
+
+    def predict_values(self, batch: Batch) -> Array:
+        """Returns the predicted target of each row, `[n]`, on the scale of its variable."""
+        return self._outputs(batch)[:, 0]
+
+    def _output_factors(self, targets: NDArray[Any], weights: Array, own: NDArray[np.bool_]) -> None:
+        return None

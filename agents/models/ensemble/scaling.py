@@ -1,0 +1,55 @@
+"""Brings the inputs of the ensemble to one scale, and shortens long tails."""
+
+from dataclasses import dataclass
+from typing import final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ..protocol import Array
+from .members import Matrix
+
+_SKEWED = 2.0
+"""The skewness from which a column has a long tail."""
+
+_NARROW, _WIDE = 0.3, 3.0
+"""The standard deviations within which a column with a long tail, and any other column, is changed about linearly."""
+
+
+@final
+@dataclass(frozen=True, eq=False)
+class Scaling:
+    """Maps the `columns` that vary to (asinh((x − centre) / width) − mean) / deviation, within `low` and `high`."""
+
+    columns: NDArray[np.int64]
+    low: Array
+    high: Array
+    centre: Array
+    width: Array
+    mean: Array
+    deviation: Array
+
+    @staticmethod
+    def fit(x: Matrix) -> "Scaling":
+        """Fits the scaling to rows, `[n, d]`. The two values of an indicator end up 1 apart, however rare it is."""
+        columns = np.flatnonzero(np.ptp(x, axis=0) > 0)
+        values = x[:, columns].astype(np.float64)
+        low, high = values.min(axis=0), values.max(axis=0)
+        spread = values.std(axis=0)
+        standard = (values - values.mean(axis=0)) / spread
+        skewness = np.einsum("nd,nd,nd->d", standard, standard, standard) / len(x)
+        centre = np.median(values, axis=0)
+        width = spread * np.where(np.abs(skewness) > _SKEWED, _NARROW, _WIDE)
+        compressed = np.arcsinh((values - centre) / width)
+        is_indicator = ((values == low) | (values == high)).all(axis=0)
+        deviation = np.where(is_indicator, np.ptp(compressed, axis=0), compressed.std(axis=0))
+        margin = _WIDE * spread
+        return Scaling(columns, low - margin, high + margin, centre, width, compressed.mean(axis=0), deviation)
+
+    def linear(self, x: Matrix) -> Array:
+        """Returns the columns in units of their widths, without compression."""
+        return np.asarray((np.clip(x[:, self.columns], self.low, self.high) - self.centre) / self.width)
+
+    def __call__(self, x: Matrix) -> Matrix:
+        """Returns the scaled columns."""
+        return np.asarray((np.arcsinh(self.linear(x)) - self.mean) / self.deviation, np.float32, order="C")

@@ -591,8 +591,18 @@ def title_of(graph: "nx.DiGraph[Any]", player: Hashable) -> str:
     >>> title_of(graph, 0), title_of(graph, "Leeds")
     ('0 Bristol', 'Leeds')
     """
-    owner = graph.nodes[player].get(ROWS_OF)
-    return str(player) if owner is None else f"{player} {owner}"
+    return player_title(player, graph.nodes[player].get(ROWS_OF))
+
+
+def player_title(player: Hashable, owner: str | None) -> str:
+    """Joins the name of a player and that of the owner of its rows, so that two numbers can be told apart.
+
+    >>> player_title(0, "Bristol"), player_title(0, "3"), player_title(3, "3")
+    ('0 Bristol', '0 (site 3)', '3')
+    """
+    if not owner or owner == str(player):
+        return str(player)
+    return f"{player} {owner}" if str(owner)[0].isalpha() else f"{player} (site {owner})"
 
 
 def titles_of(graph: "nx.DiGraph[Any] | None") -> dict[str, str]:

@@ -179,10 +179,10 @@ class Dataset:
         If a variable belongs to no column, its description follows at the end.
         """
         # A declared column stores no statistics of the rows, so its missing values are counted here.
-        counted = {} if self.gaps is None else dict(zip(self.batch.space.names, self.gaps.sum(axis=0), strict=True))
+        missing = {} if self.gaps is None else dict(zip(self.batch.space.names, self.gaps.sum(axis=0), strict=True))
         views = []
         for c in self.columns:
-            gaps = c.gaps or int(counted.get(c.name, 0))
+            gaps = c.gaps or int(missing.get(c.name, 0))
             views.append(
                 ColumnView(c.name, "date" if c.date else c.kind, c.unit, gaps, c.note.removeprefix(f"{c.name}: "))
             )
@@ -191,7 +191,7 @@ class Dataset:
         meanings = {name: text for name, colon, text in (note.partition(": ") for note in self.notes) if colon}
         for v in self.batch.space:
             if v.name not in in_table:
-                values = f"{v.categories} categories" if v.kind == "categorical" else _MEANINGS[v.kind]
+                values = counted(v.categories, "category", "categories") if v.categories else _MEANINGS[v.kind]
                 each = f", {'×'.join(map(str, v.shape))} per row" if v.shape else ""
                 views.append(ColumnView(v.name, v.kind, unit="", gaps=0, meaning=meanings.get(v.name) or values + each))
         return views

@@ -115,5 +115,22 @@ def abridged(items: Sequence[str], most: int) -> str:
 
 
 def numbered(words: Sequence[str]) -> str:
-    """Returns a text that lists up to six category labels with their indices, as in `0 cold, 1 flu`."""
+    """Returns a text that lists up to six category labels with their indices.
+
+    >>> numbered(["cold", "flu"]), numbered(["0", "1"]), numbered(["-1", "10"])
+    ('0 cold, 1 flu', '0, 1', '-1 as 0, 10 as 1')
+    """
+    if all(word == str(k) for k, word in enumerate(words)):
+        return abridged(words, 6)
+    if any(re.match(r"-?\d", word) for word in words):
+        return abridged([f"{word} as {k}" for k, word in enumerate(words)], 6)
     return abridged([f"{k} {word}" for k, word in enumerate(words)], 6)
+
+
+def counted(count: int, thing: str, plural: str | None = None) -> str:
+    """Returns a count with its noun, in the plural unless the count is 1.
+
+    >>> counted(1, "class", "classes"), counted(2, "class", "classes"), counted(1200, "gap")
+    ('1 class', '2 classes', '1,200 gaps')
+    """
+    return f"1 {thing}" if count == 1 else f"{count:,} {plural or thing + 's'}"

@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 from ...agents.metrics.gains import Gain, Gains, Metric, Rows
 from ...agents.metrics.regret import RegretEstimate
 from ...agents.metrics.scores import Scores
+from ...games.game import player_title
 from ...games.privacy import PrivacySpent
 from ...games.theory.mixtures import total_variation
 from .quality.examiner import Quality, Variety
@@ -102,7 +103,7 @@ class PlayerOutcome:
     @property
     def title(self) -> str:
         """The name of the player, followed by the name of its data's owner if `owner` is set."""
-        return str(self.player) if self.owner is None else f"{self.player} {self.owner}"
+        return player_title(self.player, self.owner)
 
     @property
     def own_class_names(self) -> list[str] | None:
@@ -177,4 +178,4 @@ class PlayerOutcome:
 
 def titles_in(rows: Iterable[Mapping[str, Any]]) -> dict[str, str]:
     """Returns the `PlayerOutcome.title` of each row of `players.json`, by the name of the player."""
-    return {row["player"]: f"{row['player']} {row['owner']}" if row.get("owner") else row["player"] for row in rows}
+    return {row["player"]: player_title(row["player"], row.get("owner")) for row in rows}

@@ -11,11 +11,12 @@ import numpy as np
 
 from ...games import Batch, Dataset, FleetGame, Game
 from ...games.data.checks.findings import findings_of
-from ...games.data.errors import PICKLE_SUFFIXES, numbered
+from ...games.data.errors import PICKLE_SUFFIXES, counted, numbered, warn_misread
 from ...games.data.partition.owners import owner_notes
 from ...games.data.partition.parts import Part
 from ...games.data.pipeline import PreparedData, preprocess
 from ...games.data.preprocessing.classes import class_names
+from ...games.data.preprocessing.conversion import are_joined
 from ...games.data.preprocessing.schemas.grid import UNKNOWN, Grid
 from ...games.data.preprocessing.schemas.rules import find_rules
 from ...games.data.readers.arrays.npz import UNUSED_PARTS
@@ -24,12 +25,12 @@ from ...games.data.readers.media.parquet_images import has_images
 from ...games.data.readers.tables.cells import TABLE_SUFFIXES
 from ...games.data.spec import OWN_FILES, Source
 from ...games.fleet.graphs import ARRAY_GRAPHS
-from ...games.game import privacy_caveats, title_of
+from ...games.game import player_title, privacy_caveats, title_of
 from .conditions import require_game
 from .experiment import Experiment, ExperimentError, inputs_of
 from .files.loading import experiment_of
 from .sections.data.family_rows import synthetic_shards
-from .sections.data.loading import as_experiment_errors, prepared_data, warn_of
+from .sections.data.loading import as_experiment_errors, checked_tests, prepared_data, warn_of
 from .sections.data.spec import spec_of_groups
 from .sections.data.task import TASK_NOTE, task_notes
 from .sections.model.lookup import unavailable_kinds
@@ -58,6 +59,9 @@ class DataView:
         source: the value of `data.source`.
         preparation: the fields of the `DataSpec` that decide how rows are converted and divided.
         inferred: what was taken from the rows, and was not declared.
+        owners: the owner of each player's rows, or None if the data names none, in the order of `rows`.
+        joined: whether the data sets were read as one table, so that their columns describe all rows together.
+        drafted: the lines on what a draft has found and assumed.
     """
 
     datasets: tuple[Dataset, ...]
@@ -68,6 +72,15 @@ class DataView:
     source: str = ""
     preparation: Mapping[str, Any] = field(default_factory=dict)
     inferred: tuple[str, ...] = ()
+    owners: Mapping[str, str | None] = field(default_factory=dict)
+    joined: bool = False
+    drafted: tuple[str, ...] = ()
+
+    @property
+    def rows_by_title(self) -> dict[str, int]:
+        """The numbers in `rows`, under the titles that a run prints."""
+        titles = [player_title(player, owner) for player, owner in self.owners.items()]
+        return dict(zip(titles or self.rows, self.rows.values(), strict=True))
 
     @cached_property
     def rules(self) -> tuple[str, ...]:
@@ -93,7 +106,8 @@ class DataView:
                 }
             )
         rows, unplayed = dict(self.rows), dict(self.unplayed)
-        described = {"data": data, "notes": list(self.notes), "rows": rows, "unplayed": unplayed, "spare": self.spare}
+        notes = [*self.drafted, *self.notes]
+        described = {"data": data, "notes": notes, "rows": rows, "unplayed": unplayed, "spare": self.spare}
         return {
             **described,
             "rules": list(self.rules),
@@ -131,13 +145,39 @@ def _view_data(plan: Experiment) -> DataView:
         unplayed.pop(part.shard.owner, None)
     spare = max(0, sum(map(len, datasets)) - sum(rows.values()) - sum(unplayed.values()))
 
-    notes = _remarks(datasets, data_notes(prepared))
+    notes = _remarks(datasets, data_notes(prepared)) + _test_notes(plan, players, prepared)
     if any(source.kind == "table" for source in prepared.spec.sources):
         for kind in unavailable_kinds(plan):
             notes += (f"The model {kind} is not trusted or not installed, and may read codes and gaps differently.",)
     inferred = dict.fromkeys(one.subject for part in prepared.parts.values() for one in part.inferred)
-    switches = prepared.spec.switches()
-    return DataView(datasets, notes, rows, dict(unplayed), spare, plan.data.source, switches, tuple(inferred))
+    return DataView(
+        datasets,
+        notes,
+        rows,
+        dict(unplayed),
+        spare,
+        plan.data.source,
+        prepared.spec.switches(),
+        tuple(inferred),
+        owners={player: part.shard.owner for player, part in zip(players, prepared.parts.values(), strict=True)},
+        joined=are_joined(prepared.spec.sources, prepared.spec),
+    )
+
+
+def _test_notes(plan: Experiment, players: Sequence[str], prepared: PreparedData) -> tuple[str, ...]:
+    """Reads and checks a user's test files as a run does, and returns a note on each."""
+    sources = [source for source in prepared.spec.sources if source.test is not None and _is_users_file(source)]
+    if not sources:
+        return ()
+    try:
+        tests, _ = checked_tests(plan, players, prepared)
+    except ValueError as error:  # The description of the players' columns helps to correct the test file.
+        warn_misread(f"a run would refuse the test rows: {error}")
+        return ()
+    found = [tests[source.players[0]] for source in sources] if tests else []
+    return tuple(
+        dict.fromkeys(f"{counted(len(rows), 'test row')} in {rows.name}" for rows in found if rows is not None)
+    )
 
 
 def _view_synthetic(plan: Experiment, players: Sequence[str]) -> DataView:
@@ -148,7 +188,7 @@ def _view_synthetic(plan: Experiment, players: Sequence[str]) -> DataView:
 
 
 def view_file(file: str, settings: Sequence[str] = ()) -> DataView:
-    """Describes how an experiment would interpret a file or a folder of data.
+    """Describes a file or a folder as one source, without players, test rows or assumed roles of columns.
 
     Arguments:
         file: a table, a file of arrays, or a folder of images or texts.
@@ -215,7 +255,7 @@ def _label_notes(dataset: Dataset) -> list[str]:
     names = class_names(dataset.columns, dataset.batch.space[dataset.label])
     if isinstance(names, int):
         return [f"{dataset.label}: classes 0 to {names - 1}"]
-    return [f"{dataset.label}: {len(names)} classes ({numbered(names)})"]
+    return [f"{dataset.label}: {counted(len(names), 'class', 'classes')} ({numbered(names)})"]
 
 
 def _has_unlabelled_rows(part: Part) -> bool:
@@ -260,12 +300,12 @@ def rows_line(rows: Mapping[str, int]) -> str:
     """Formats the numbers of rows of the players as one line.
 
     >>> rows_line({"Bristol": 120, "Leeds": 80})
-    'rows: Bristol 120, Leeds 80'
+    'rows: player Bristol has 120, Leeds has 80'
     >>> rows_line({str(player): 10 + player for player in range(100)})
     'rows: 5,950 in all, 10 to 109 for each of 100 players'
     """
-    line = f"rows: {', '.join(f'{player} {count:,}' for player, count in rows.items())}"
-    if len(rows) <= _MOST_NAMED and len(line) <= _WIDE:
+    line = f"rows: player {', '.join(f'{player} has {count:,}' for player, count in rows.items())}"
+    if len(rows) <= _MOST_NAMED and len(line) <= 2 * _WIDE:
         return line
     low, high = min(rows.values()), max(rows.values())
     each = f"{low:,}" if low == high else f"{low:,} to {high:,}"

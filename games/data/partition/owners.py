@@ -1,12 +1,13 @@
 """Gives each player its rows in a data set that names the owner of each row."""
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 import numpy as np
 
 from ....topology.graph import name_some
 from ..dataset import Dataset
+from ..errors import abridged
 from ..preprocessing.columns.columns import key_of
 from .shards import Shard, random_shard
 from .splits import SplitError, natural_key
@@ -37,10 +38,11 @@ def owners_of(dataset: Dataset, players: Sequence[str]) -> list[str]:
 
     Players and owners are matched by name. The comparison ignores case, surrounding spaces and Unicode normalisation.
     If no name matches at all, the owners are assigned to the players in natural sort order (clinic 9 before clinic 10).
+    If the players are numbered from 0, and there are as many owners, the same applies to those without a match. Of the
+    sites 1, 2 and 3, player 0 gets site 3, so that no number means one player and another player's site.
 
     Raises:
-        SplitError: only some players match an owner, several players match the same owner, or no name matches and the
-            numbers of players and owners differ.
+        SplitError: a player is left without an owner, or several players match the same owner.
 
     >>> data = Dataset.of({"site": ["OSLO", "Rome", "Rome"], "level": [1.5, 2.5, 3.5]}, player="site")
     >>> owners_of(data, ["Rome", "Oslo"]), owners_of(data, ["0", "1"])
@@ -61,6 +63,9 @@ def owners_of(dataset: Dataset, players: Sequence[str]) -> list[str]:
     lacking = [player for player, owner in zip(players, matches, strict=True) if owner is None]
     if lacking:
         others = [owner for owner in owners if owner not in matches]
+        if _are_numbered(players) and len(others) == len(lacking):
+            remaining = iter(sorted(others, key=natural_key))
+            return [next(remaining) if owner is None else owner for owner in matches]
         hint = f" and its rows of {name_some(others)} belong to no player;" if others else ""
         raise SplitError(
             f"data set {dataset.name!r} has no rows of {name_some(lacking)},{hint} spell the names alike in graph and "
@@ -82,7 +87,7 @@ def owner_notes(dataset: Dataset, players: Sequence[str]) -> list[str]:
         return []
     counts, owners = Counter(dataset.owners.tolist()), owners_of(dataset, players)
     notes = []
-    if not any(key_of(player) == key_of(owner) for player, owner in zip(players, owners, strict=True)):
+    if not all(key_of(player) == key_of(owner) for player, owner in zip(players, owners, strict=True)):
         notes.append(_assignment_note(dataset.name, dict(zip(players, owners, strict=True))))
     others = sorted(set(counts) - set(owners), key=natural_key)
     if others:
@@ -93,7 +98,12 @@ def owner_notes(dataset: Dataset, players: Sequence[str]) -> list[str]:
 
 def _assignment_note(source: str, owners: Mapping[str, str]) -> str:
     """States the owner of each player. Numbers from 0, as in a generated graph, are not names that failed to match."""
+    if _are_numbered(owners):
+        pairs = abridged([f"site {owner} is player {player}" for player, owner in owners.items()], 6)
+        return f"the sites in {source} get the graph's player numbers: {pairs}"
     pairs = name_some([f"{owner} plays as {player}" for player, owner in owners.items()])
-    if set(owners) == set(map(str, range(len(owners)))):
-        return f"the sites in {source} get the graph's player numbers in order: {pairs}"
     return f"the players' names do not occur in {source}, so owners are assigned in order: {pairs}"
+
+
+def _are_numbered(players: Collection[str]) -> bool:
+    return set(players) == set(map(str, range(len(players))))

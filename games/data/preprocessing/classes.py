@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 
 from ...space import Space, Variable, batch_with_pixels
 from ..dataset import Dataset, values_of
-from ..errors import DatasetCorrupt, DatasetOptionError, abridged, numbered
+from ..errors import DatasetCorrupt, DatasetOptionError, abridged, counted, numbered
 from ..origin import Origin
 from ..spec import DataSpec
 from ..values import Values, batch_with_gaps
@@ -78,7 +78,7 @@ def with_classes(dataset: Dataset, label: str, classes: Sequence[str] | int, *, 
     variable = Variable(label, "categorical", categories=max(len(words), 2), rules=rules)
     parts, codes = values_of(dataset), np.zeros(len(dataset), np.int32)
     old = next((column for column in dataset.columns if column.variable == label), None)
-    note = f"{label}: {len(words)} classes ({numbered(words)}){alike(words)}"
+    note = f"{label}: {counted(len(words), 'class', 'classes')} ({numbered(words)}){alike(words)}"
     notes = [one for one in dataset.notes if not one.startswith(f"{label}: ")]
     if dataset.label is None:
         if label in dataset.batch.space:

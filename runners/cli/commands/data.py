@@ -2,7 +2,6 @@
 
 import json
 import sys
-from pathlib import Path
 from typing import Annotated
 
 import typer
@@ -42,28 +41,15 @@ def data(
     The output lists column types, omitted columns and row counts. No rows are printed, and no model is trained.
     """
     from ....games.data.readers.parsed_files import parsing_once
-    from ...experiments.data_view import view_data, view_file
-    from ...experiments.drafting.draft import draft_experiment, has_site_files
-    from ...experiments.experiment import ExperimentError
-    from ...experiments.files.loading import experiment_names, load_experiment, load_stored
     from ...experiments.schema_draft import draft_schema
-    from ...storage.paths import run_path
+    from ..data_sources import view_source
     from ..output.data import data_parts
 
     changes = overrides(settings, data_keys(label, player, drop, group))
     output = sys.stdout
     with terminal(as_json=as_json) as term:
         with term.request(), parsing_once():
-            if (run_path(source) / "experiment.yaml").is_file():  # the source is a run directory
-                view = view_data(load_stored(run_path(source), changes, needs=("data.", "topology.")))
-            elif source in experiment_names() or Path(source).suffix.lower() in (".yaml", ".yml"):
-                view = view_data(load_experiment(source, changes, to_play=False))
-            elif has_site_files(Path(source), changes):
-                view = view_data(draft_experiment(Path(source), changes).experiment())
-            elif Path(source).exists():
-                view = view_file(source, changes)
-            else:
-                raise ExperimentError(f"there is no file {source}, and no built-in experiment of this name")
+            view = view_source(source, changes, for_schema=draft)
             text = draft_schema(view) if draft else None
         if text is None:
             term.answer(view.as_json(), data_parts(view))

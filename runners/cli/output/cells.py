@@ -30,11 +30,6 @@ def one_line(text: str, most: int = 40) -> str:
     return shorten(plain, most)
 
 
-def counted(count: int, thing: str) -> str:
-    """Returns a count with its noun, in the plural unless the count is 1."""
-    return f"{count:,} {thing}{'' if count == 1 else 's'}"
-
-
 def shrinkage(rate: float | None) -> str:
     """Formats a convergence rate (the slope of the log-distance) as the percentage reduction per move."""
     return "–" if rate is None else f"{100 * (1 - np.exp(rate)):.3g} %"

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 
 from rich.table import Table
 
+from ....games import Dataset
 from ....games.data.spec import DataSpec
 from ...experiments.data_view import DataView, rows_line
 from .cells import bare_table, one_line
@@ -19,8 +20,10 @@ count characters.
 
 def data_parts(data: DataView) -> Iterator[Table | str]:
     """Yields the tables and lines that show how the data was interpreted."""
-    for dataset in data.datasets:
-        yield f"{one_line(dataset.name, _LONGEST)}: {len(dataset):,} rows"
+    if data.drafted:
+        yield from (*data.drafted, "")
+    for heading, dataset in _headed_datasets(data):
+        yield heading
         table = bare_table()
         table.add_column("column", overflow="fold", max_width=_NAME_WIDE)
         table.add_column("what it is", overflow="fold")
@@ -36,11 +39,19 @@ def data_parts(data: DataView) -> Iterator[Table | str]:
     if len(data.rules) > _MOST_COLUMNS:
         yield f"and {len(data.rules) - _MOST_COLUMNS:,} rules more: --json has them all"
     if data.rows:
-        yield rows_line(data.rows)
+        yield rows_line(data.rows_by_title)
     if data.spare:
         yield f"{data.spare:,} rows are kept for tests, or belong to no player"
     if changed := _changed_switches(data):
         yield f"preparation: {changed}; --json has all settings"
+
+
+def _headed_datasets(data: DataView) -> list[tuple[str, Dataset]]:
+    """Returns the data sets to describe, with their headings. Joined tables have one description."""
+    if not data.joined:
+        return [(f"{one_line(one.name, _LONGEST)}: {len(one):,} rows", one) for one in data.datasets]
+    names = one_line(", ".join(one.name for one in data.datasets), _LONGEST)
+    return [(f"{names}: {sum(map(len, data.datasets)):,} rows, described together", data.datasets[0])]
 
 
 def _changed_switches(data: DataView) -> str:

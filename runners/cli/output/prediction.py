@@ -6,11 +6,12 @@ from typing import Any
 import numpy as np
 from rich.table import Table
 
+from ....games.data.errors import counted
 from ....games.game import title_of
 from ....games.phases import Change
 from ....topology import UnanchoredError, effective_sources, influence, self_weights
 from ....topology.graph import first_names
-from .cells import MOST_LISTED, bare_table, counted, number, one_line, shrinkage
+from .cells import MOST_LISTED, bare_table, number, one_line, shrinkage
 
 _SCHEDULES = {"synchronous": "in rounds", "poisson": "at random times (Poisson clocks)"}
 

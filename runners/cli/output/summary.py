@@ -8,6 +8,7 @@ from rich.filesize import decimal
 from rich.table import Table
 from rich.text import Text
 
+from ....games.data.errors import counted
 from ....games.game import titles_of
 from ....games.theory import NoClosedFormError, expected_regrets
 from ....games.theory.prediction import MOST_SOLVED
@@ -20,7 +21,7 @@ from ...evaluation.quality.gain_summary import GAIN_HEADS, gain_cells, with_titl
 from ...evaluation.reference.costs import privacy_sentence, unpaid_sentence
 from ...evaluation.reference.long_run import reference_name
 from ...runs.progress import harmless
-from .cells import MOST_LISTED, bare_table, counted, number, one_line, shrinkage
+from .cells import MOST_LISTED, bare_table, number, one_line, shrinkage
 
 
 def run_summary(outcome: Outcome) -> Group:

@@ -20,6 +20,9 @@ from .inference import UndeclaredColumn
 from .selection import Selection
 from .stored_types import typed_column
 
+NOT_SELECTED = "left out, as requested"
+"""The description of a column that the option `columns` or `drop` excludes."""
+
 
 @final
 class Conversion:
@@ -35,7 +38,7 @@ class Conversion:
     def __init__(self, table: Table, selection: Selection, rules: DataRules) -> None:
         self.variables: list[Values] = []
         self.columns = {
-            name: Column(name, None, "dropped", note=f"{name}: left out, as requested")
+            name: Column(name, None, "dropped", note=f"{name}: {NOT_SELECTED}")
             for name in map(str, table.frame.columns)
         }
         self.owners: NDArray[np.str_] | None = None

@@ -10,7 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....space import Variable
-from ...errors import DatasetCorrupt, abridged, numbered
+from ...errors import DatasetCorrupt, abridged, counted, numbered
 from ...reading_rules import DataRules
 from ...values import Values
 from ..schemas.schema import DeclaredColumn
@@ -58,7 +58,8 @@ def as_words(table: Table, name: str, words: Words, strange: Mapping[str, int]) 
         )
     missing = words.rows < 0
     gaps = int(missing.sum())
-    note = f"{name}: {count} categories ({numbered(words.words)}){_gap_note(gaps, strange)}{alike(words.words)}"
+    note = f"{name}: {counted(count, 'category', 'categories')} ({numbered(words.words)})"
+    note += _gap_note(gaps, strange) + alike(words.words)
     column = Column(name, name, "categorical", words.words, decimals=words.decimals, gaps=gaps, note=note)
     variable = Variable(name, "categorical", categories=max(count, 2))
     return column, Values(variable, np.where(missing, 0, words.rows).astype(np.int32), missing)

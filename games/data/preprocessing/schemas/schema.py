@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 
 from .....topology import require_name
 from .....topology._support.time_zones import split_zone, utc_offset
-from ...errors import DatasetOptionError, abridged, require_option
+from ...errors import DatasetOptionError, counted, numbered, require_option
 from ...reading_rules import ALL_DATA_RULES, DataRule, DataRules
 from ..columns.columns import EPOCH, Column, clean, key_of, number_in, word_of, words_of
 from ..columns.identifiers import MOST_CATEGORIES
@@ -171,7 +171,7 @@ def _with_categories(column: Column, given: Any, where: str) -> tuple[Column, st
     expected = f"a list of 1 to {MOST_CATEGORIES:,} different texts or numbers; write null in quotes"
     require_option(f"categories of {where}", given, valid, expected)
     column = replace(column, words=words, decimals=words_of(pd.Series(words, dtype=object)).decimals)
-    return column, f"{len(words)} categories ({abridged([f'{k} {word}' for k, word in enumerate(words)], 6)})"
+    return column, f"{counted(len(words), 'category', 'categories')} ({numbered(words)})"
 
 
 def _with_bounds(column: Column, entry: Mapping[str, Any], where: str) -> tuple[Column, str]:

@@ -13,7 +13,7 @@ from ....space import INTEGERS, WHITE, Batch, BatchError, Variable, holds_intege
 from ...class_count import require_few_classes
 from ...coding import Coding, Scale
 from ...dataset import Dataset, owner_names
-from ...errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, is_whole, numbered, require_option
+from ...errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, counted, is_whole, numbered, require_option
 from ...origin import Origin
 from ...preprocessing.classes import integer_codes, with_integer_names
 from ...preprocessing.columns.columns import Column, alike
@@ -366,7 +366,7 @@ def _variable_of(path: Path, name: str, array: NDArray[Any], categorical: bool) 
 def _note(variable: Variable, values: NDArray[Any], words: tuple[str, ...] | None, missing: NDArray[np.bool_]) -> str:
     """Returns the note that describes how an array was interpreted."""
     if words is not None:
-        what = f"{len(words)} categories ({numbered(words)}){alike(words)}"
+        what = f"{counted(len(words), 'category', 'categories')} ({numbered(words)}){alike(words)}"
     elif holds_integers(variable):
         what = f"integers from {values.min():,.0f} to {values.max():,.0f}"
     elif variable.kind == "real":
@@ -378,7 +378,7 @@ def _note(variable: Variable, values: NDArray[Any], words: tuple[str, ...] | Non
             what += PIXEL_ADVICE
     else:
         what = "0 or 1" if variable.kind == "binary" else f"classes 0 to {values.max()}"
-    lack = f", {int(missing.sum())} gaps" if missing.any() else ""
+    lack = f", {counted(int(missing.sum()), 'gap')}" if missing.any() else ""
     return f"{variable.name}: {what}{lack}"
 
 

@@ -85,8 +85,9 @@ def test_columns_of_a_file_are_left_out_by_a_flag_or_a_setting(folder):
 @pytest.mark.parametrize("source", ["plan.yaml", "run"])
 def test_an_experiment_and_a_run_tell_who_has_how_many_rows(folder, run, source):
     shown = call("data", folder / source).stdout
-    assert "rows: 0 Birch Hill 40, 1 Cwm 50, 2 Åsgård 60" in shown
+    assert "rows: player 0 Birch Hill has 40, 1 Cwm has 50, 2 Åsgård has 60" in shown
     assert re.search(r"crop +the label: 3 categories", shown)
+    assert re.search(r"field +left out, as its 150 texts", shown)
     assert SECRET not in shown
 
 
@@ -109,7 +110,7 @@ def test_arrays_and_folders_are_shown_too(tmp_path):
 
 
 def test_rows_that_are_made_are_counted_too():
-    assert "rows: 0 200, 1 200" in call("data", "ring").stdout
+    assert "rows: player 0 has 200, 1 has 200" in call("data", "ring").stdout
 
 
 @pytest.mark.parametrize(
@@ -124,7 +125,7 @@ def test_what_has_no_rows_is_refused(source, reason):
 
 def test_a_run_says_how_its_data_was_understood(run):
     first = run[1].split("\n\n")[0].splitlines()
-    assert "rows: 0 Birch Hill 40, 1 Cwm 50, 2 Åsgård 60" in first
+    assert "rows: player 0 Birch Hill has 40, 1 Cwm has 50, 2 Åsgård has 60" in first
     assert any(line.startswith("crop: 3 categories") for line in first)
     assert any(line.startswith("field: left out") for line in first)
 

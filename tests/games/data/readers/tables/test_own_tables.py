@@ -236,10 +236,20 @@ def test_rows_are_dealt_in_the_order_of_numbers_if_no_name_agrees() -> None:
     assert "ward 1 plays as x" in owner_notes(data, ["x", "y", "z"])[0]
 
 
+def test_numbered_players_keep_their_own_sites_and_take_the_others_in_order() -> None:
+    rng = np.random.default_rng(0)
+    data = owned("10", "1", "9")
+    assert [shard.owner for shard in split_by_owner(data, ["0", "1", "2"], rng)] == ["9", "1", "10"]
+    assert "site 9 is player 0" in owner_notes(data, ["0", "1", "2"])[0]
+    for players in (["0", "1"], ["0", "1", "2", "3"], ["1", "2", "3"]):
+        with pytest.raises(SplitError, match="no rows of"):
+            split_by_owner(data, players, rng)
+
+
 def test_only_named_players_are_reported_as_not_found() -> None:
     data = owned("B", "A")
     assert owner_notes(data, ["0", "1"]) == [
-        f"the sites in {data.name} get the graph's player numbers in order: 'A plays as 0', 'B plays as 1'"
+        f"the sites in {data.name} get the graph's player numbers: site A is player 0, site B is player 1"
     ]
     assert "names do not occur" in owner_notes(data, ["101", "102"])[0]
 

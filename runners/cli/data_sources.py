@@ -1,0 +1,82 @@
+"""Describes the data that the argument of `nashgossip data` names."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from ...games import Dataset
+from ...games.data.preprocessing.columns.conversion import NOT_SELECTED
+from ...topology._support.json_text import load_json
+from ..experiments.data_view import DataView, view_data, view_file
+from ..experiments.drafting.draft import draft_experiment, has_site_files
+from ..experiments.drafting.file_kinds import data_files, names_data
+from ..experiments.experiment import ExperimentError
+from ..experiments.files.loading import experiment_names, load_experiment, load_stored
+from ..experiments.files.overrides import with_settings
+from ..storage.paths import RunPath, run_path
+
+
+def view_source(source: str, settings: Sequence[str], *, for_schema: bool) -> DataView:
+    """Describes a run, an experiment, or a path as `nashgossip run` reads it.
+
+    With `for_schema`, no role is assumed for the columns of a single table, so that its schema lists them all.
+    """
+    if (run_path(source) / "experiment.yaml").is_file():
+        return _view_run(run_path(source), settings)
+    path = Path(source)
+    if source in experiment_names() or path.suffix.lower() in (".yaml", ".yml"):
+        return view_data(load_experiment(source, settings, to_play=False))
+    if not path.exists():
+        raise ExperimentError(f"there is no file {source}, and no built-in experiment of this name")
+    if has_site_files(path, settings):
+        return _view_draft(path, settings)
+    if for_schema or not _is_drafted(path, settings):
+        return view_file(source, settings)
+    try:
+        return _by_owner(_view_draft(path, settings))
+    except ValueError as refusal:
+        return _view_refused(path, settings, refusal)
+
+
+def _is_drafted(path: Path, settings: Sequence[str]) -> bool:
+    """Returns whether a path has a kind of data that drafts read, and the user has not chosen its loader."""
+    given = with_settings({}, settings).get("data")
+    if isinstance(given, Mapping) and "source" in given:
+        return False
+    return bool(data_files(path)) if path.is_dir() else names_data(str(path.absolute()))
+
+
+def _view_draft(path: Path, settings: Sequence[str]) -> DataView:
+    draft = draft_experiment(path, settings)
+    return replace(view_data(draft.experiment()), drafted=draft.notes)
+
+
+def _by_owner(view: DataView) -> DataView:
+    """Lists the rows under the names of their owners, which are the keys that `--json` has for a single source."""
+    names = [owner or player for player, owner in view.owners.items()]
+    return replace(view, rows=dict(zip(names, view.rows.values(), strict=True)))
+
+
+def _view_refused(path: Path, settings: Sequence[str], refusal: ValueError) -> DataView:
+    """Describes data that cannot be played yet, because its columns help to choose a label or to find the fault."""
+    try:
+        view = view_file(str(path), settings)
+    except ValueError:
+        raise refusal from None
+    return replace(view, drafted=(f"only the columns are shown, because `nashgossip run` would stop: {refusal}",))
+
+
+def _view_run(directory: RunPath, settings: Sequence[str]) -> DataView:
+    """Describes a run with its own reasons for leaving columns out, since `load_stored` selects the others by name."""
+    view = view_data(load_stored(directory, settings, needs=("data.", "topology.")))
+    file = directory / "columns.json"
+    if not file.is_file():
+        return view
+    omitted = [column for column in load_json(file, list) if column["variable"] is None]
+    reasons = {f"{column['name']}: {NOT_SELECTED}": column.get("note") for column in omitted}
+    return replace(view, datasets=tuple(_with_reasons(dataset, reasons) for dataset in view.datasets))
+
+
+def _with_reasons(dataset: Dataset, reasons: Mapping[str, str | None]) -> Dataset:
+    columns = [replace(column, note=reasons.get(column.note) or column.note) for column in dataset.columns]
+    return replace(dataset, columns=tuple(columns))

@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 
 from ..space import Batch, describe_variables
 from .coding import Coding
-from .errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, require_option
+from .errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, counted, require_option
 from .origin import Origin
 from .preprocessing.columns.columns import (
     Column,

@@ -7,6 +7,7 @@ from typing import cast
 
 from ...games import Batch
 from ...games.personal import Personal
+from ..models.ensemble.model import Ensemble
 from ..models.protocol import GenerativeModel, HasLogDensity, State
 from ..models.scikit_learn.predictor import SklearnPredictor
 from ..personal.building import personal_variables
@@ -167,7 +168,7 @@ def _obstacle(
     if keeps_generator_scores(player.spec) and gets_baseline(player.model, baseline):
         return None
     small = player.spec.rows * sum(v.size for v in model.space) <= _CHEAP_VALUES
-    is_small_estimator = small and isinstance(cast("object", model), SklearnPredictor)
+    is_small_estimator = small and isinstance(cast("object", model), SklearnPredictor | Ensemble)
     if not is_small_estimator and not gets_baseline(model, baseline):
         return (
             "the baseline trains each personal model again; request it with play.baseline=true or "

@@ -18,7 +18,7 @@ from ...games.personal import ENSEMBLE, ONLY_NETWORKS_CONTINUE, Personal, is_con
 from ...games.player_spec import personal_label, row_spaces
 from ...topology import require_name
 from ..models.classifiers import Inputs, has_numeric_target
-from ..models.ensemble.model import EnsembleClassifier, EnsembleRegressor
+from ..models.ensemble.model import ensemble_for
 from ..models.exponential_family import ExponentialFamilyModel
 from ..models.protocol import HasClasses, HasCompletion, HasLogDensity, HasValues, Source, State
 from ..models.scikit_learn.classifier import SklearnClassifier
@@ -85,7 +85,7 @@ def build_personal(
     """
     kind, options = personal.kind, dict(personal.options)
     if isinstance(kind, str) and kind == ENSEMBLE:
-        kind = EnsembleRegressor if has_numeric_target(space, label) else EnsembleClassifier
+        kind = ensemble_for(space, label)
     elif isinstance(kind, str):
         from ..models.neural.classification.cnn import cnn
         from ..models.neural.classification.mlp import mlp

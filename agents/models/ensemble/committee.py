@@ -15,6 +15,9 @@ from .scaling import Scaling
 
 _TREES = 30
 
+_FLOOR = 0.01
+"""Is added to the probabilities before their geometric mean is taken, so that no member has a veto."""
+
 _MOST_FEATURES = 24
 """The largest number of inputs that a split of a regression tree tries."""
 
@@ -79,7 +82,9 @@ class Committee:
         if self.trend is not None:
             trend = self.trend(np.hstack([scaled, self.scaling.linear(x)]))
             return np.asarray(trend + self.residual * np.mean([self.forest(scaled), *outputs], axis=0))
-        result[:, self.constant > 0] = np.mean([self.forest(scaled), *map(_probabilities, outputs)], axis=0)
+        shares = np.array([self.forest(scaled), *map(_probabilities, outputs)])
+        pooled = (np.exp(np.log(shares + _FLOOR).mean(axis=0)) - _FLOOR).clip(min=0)
+        result[:, self.constant > 0] = pooled / pooled.sum(axis=1, keepdims=True)
         return result
 
     @staticmethod

@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 
 from ....games import Batch, Space
 from ....topology import require_name
-from ..classifiers import Inputs, not_trained
+from ..classifiers import Inputs, has_numeric_target, not_trained
 from ..protocol import Array, Source, State
 from ..trees.class_prior import Prior, prior_ratios
 from .committee import Committee
@@ -57,6 +57,10 @@ class Ensemble(ABC):
         self._factors = state["factors"]
 
     @abstractmethod
+    def losses(self, batch: Batch) -> Array:
+        """Returns the loss on each labelled row, `[n]`."""
+
+    @abstractmethod
     def _output_factors(self, targets: NDArray[Any], weights: Array, own: NDArray[np.bool_]) -> Array | None:
         """Returns the factors by which the committee's outputs are multiplied, or None."""
 
@@ -84,6 +88,10 @@ class EnsembleClassifier(Ensemble):
         p = self._outputs(batch) + _UNSEEN
         return np.asarray(p / p.sum(axis=1, keepdims=True))
 
+    def losses(self, batch: Batch) -> Array:
+        """Returns 1 for each misclassified row, and 0 for the others."""
+        return np.asarray(self._outputs(batch).argmax(axis=1) != batch[self.inputs.label], np.float64)
+
     def _output_factors(self, targets: NDArray[Any], weights: Array, own: NDArray[np.bool_]) -> Array | None:
         private, received = (np.bincount(targets, weights * rows, self.inputs.classes) for rows in (own, ~own))
         return prior_ratios(self._prior, private.astype(np.float64), received.astype(np.float64))
@@ -97,5 +105,14 @@ class EnsembleRegressor(Ensemble):
         """Returns the predicted target of each row, `[n]`, on the scale of its variable."""
         return self._outputs(batch)[:, 0]
 
+    def losses(self, batch: Batch) -> Array:
+        """Returns the absolute errors, on which a long tail has less effect than on their squares."""
+        return np.asarray(np.abs(self.predict_values(batch) - batch[self.inputs.label]))
+
     def _output_factors(self, targets: NDArray[Any], weights: Array, own: NDArray[np.bool_]) -> None:
         return None
+
+
+def ensemble_for(space: Space, label: str | None) -> type[Ensemble]:
+    """Returns the class of the ensemble that predicts this variable."""
+    return EnsembleRegressor if has_numeric_target(space, label) else EnsembleClassifier

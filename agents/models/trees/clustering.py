@@ -21,8 +21,8 @@ MOSTLY = 0.6
 _MOST_COLUMNS = 80
 """The largest number of columns in the copula, whose cost is quadratic in it."""
 
-_PARTITIONS, _USUAL_CLUSTERS = 4, 200
-"""Up to this many partitions are mixed, until they have this many clusters together."""
+_PARTITIONS, _USUAL_CLUSTERS, _USUAL_VALUES = 4, 200, 200_000
+"""Up to this many partitions are mixed, until they have this many clusters or entries of covariance matrices."""
 
 _CLUSTER_SIZE = 0.6
 """The smallest cluster, relative to the smallest leaf of a tree."""
@@ -119,7 +119,7 @@ class Clustering:
         )  # Sums of equal weights are inexact.
         self._members: list[Codes] = []
         for _ in range(_PARTITIONS):
-            if len(self._members) < _USUAL_CLUSTERS:
+            if len(self._members) < min(_USUAL_CLUSTERS, _USUAL_VALUES / len(numeric) ** 2):
                 self._members += partition(points, self._classes, data.weights, leaf, rng)
         members = np.concatenate(self._members)
         starts = np.cumsum([0, *map(len, self._members)])

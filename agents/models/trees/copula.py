@@ -75,8 +75,9 @@ class Copula:
 
     def _log_likelihoods(self, z: Array, missing: NDArray[np.bool_]) -> Array:
         whitening = self._whitening
-        white = (whitening.reshape(-1, z.shape[1]) @ z.T).reshape(*self.means.shape, len(z))
-        white -= whitening @ self.means[:, :, None]
+        affine = whitening.reshape(-1, z.shape[1] + 1)
+        white = (affine @ np.c_[z, np.ones(len(z))].T).reshape(*self.means.shape, len(z))
+        whitening = whitening[:, :, :-1]
         log_scales = np.log(np.einsum("kdd->kd", whitening)).sum(axis=1)
         if missing.any():  # Integrating a variable out removes its direction from the whitened residual.
             directions, triangles = np.linalg.qr(whitening[:, :, missing])
@@ -86,7 +87,9 @@ class Copula:
 
     @cached_property
     def _whitening(self) -> Array:
-        return np.asarray(np.linalg.inv(self.roots.astype(np.float64)), np.float64)
+        """The affine map from z to its standard normal residual in each cluster, `[K, d, d + 1]`."""
+        inverses = np.linalg.inv(self.roots.astype(np.float64))
+        return np.concatenate([inverses, -inverses @ self.means[:, :, None]], axis=2, dtype=np.float64)
 
 
 @final

@@ -2,6 +2,7 @@
 
 import copy
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from functools import partial
 from typing import Any, get_args
 
@@ -14,6 +15,7 @@ from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
 from ....games.data.preprocessing.schemas.grid import PRESENT, UNKNOWN, Cells, Grid
 from ....games.model_traits import ModelTags
 from ..accounting import PrivacyPlan, ReleaseAccountant
+from ..classifiers import has_numeric_target
 from ..protocol import Array, Source, State, limited_threads, not_learned, require_at_least
 from . import inference
 from .chain import Chain
@@ -21,8 +23,11 @@ from .class_prior import Prior, prior_ratios
 from .clustering import MOSTLY
 from .fitting import fit_chain
 from .release import fewest_rows, private_rows
-from .resampling import Resampler
+from .resampling import PrivateFit, Resampler
 from .training_rows import WeightedRows, counted_row, effective_row, joined
+
+_FITTED_ROWS, _FITTED_PER_PRIVATE = 4000, 8
+"""With `resample`, the model of all rows takes this many received rows, or this many per private row if that is more."""
 
 
 class TreeModel:
@@ -52,11 +57,13 @@ class TreeModel:
         resample: whether a player's messages mix rows of a model of its private rows with received rows, by their
             weights. The model of all rows, which every public method uses, is then fitted only when it is needed.
             Rows that lack variables are never passed on.
+        target: the name of a numeric target. With `resample`, the new rows of a message are selected so that it, or
+            else the label, is as predictable as in the private rows.
         privacy: a differential privacy budget. The private rows are then read once, through noisy marginals.
         plan: the privacy plan, which gives the public number of private rows. If None, the private rows are counted.
 
     Raises:
-        SpaceError: `label` is not a scalar categorical variable of the space.
+        SpaceError: `label` is not a scalar categorical variable of the space, or `target` is no numeric one.
         ValueError: `leaf` is below 2, `effect_scale` is not a positive number, or `prior` is unknown.
 
     Source: Reiter, *Using CART to generate partially synthetic public use microdata*, 2005, for sequential trees;
@@ -84,11 +91,14 @@ class TreeModel:
         effect_scale: float = 1.0,
         clusters: bool = False,
         resample: bool = False,
+        target: str | None = None,
         privacy: Privacy | None = None,
         plan: PrivacyPlan | None = None,
     ) -> None:
         if label is not None and label not in space.labels:
             raise SpaceError(f"the class {label!r} is not a scalar categorical variable among {', '.join(space.names)}")
+        if target is not None and not has_numeric_target(space, target):
+            raise SpaceError(f"the target {target!r} is not a scalar numeric variable among {', '.join(space.names)}")
         require_at_least(2, leaf=leaf)
         if prior not in get_args(Prior):
             raise ValueError(f"prior is {prior!r}, expected 'fitted', 'received' or 'equal'")
@@ -98,6 +108,7 @@ class TreeModel:
         self._prior = prior
         self._clustered = clusters
         self._resamples = resample
+        self._target = target or label
         self._prior_ratios: Array | None = None
         self.space, self._grid, self._leaf, self._plan = space, Grid(space), leaf, plan
         self._rules = DeclaredRules(self._grid.fields)
@@ -108,7 +119,7 @@ class TreeModel:
         self._chain: Chain | None = None
         self._pending: Callable[[], Chain] | None = None  # the postponed fit that replaces `_chain`
         self._resampler: Resampler | None = None
-        self._private_fit: tuple[WeightedRows, Chain] | None = None
+        self._private_fit: PrivateFit | None = None
         self._seed: int | None = None
         self._released: Cells | None = None  # rows drawn from noisy marginals, which replace the private ones
 
@@ -141,7 +152,7 @@ class TreeModel:
         """Draws the n rows of a message. With `resample`, these include received rows."""
         if self._resampler is None:
             return self.generate(n, rng)
-        cells = self._resampler.sample(self._rules, n, rng)
+        cells = self._with_critic(self._resampler).sample(self._grid, self._rules, n, rng)
         return self._batch(self._resampler.private, cells, np.zeros(len(self._grid.fields), bool), rng)
 
     def generate_given(self, condition: Batch, n: int, rng: np.random.Generator) -> Batch:
@@ -199,7 +210,7 @@ class TreeModel:
         """
         state: dict[str, Any] = {"chain": None if self._chain is None else self._fitted.state()}
         if self._resamples:
-            state["resampler"] = None if self._resampler is None else self._resampler.state()
+            state["resampler"] = None if self._resampler is None else self._with_critic(self._resampler).state()
             state["seed"] = self._seed
         if self._prior_ratios is not None:
             state["prior_ratios"] = self._prior_ratios.copy()
@@ -214,7 +225,7 @@ class TreeModel:
         self._chain = None if state["chain"] is None else Chain.load(state["chain"])
         self._pending = None
         self._private_fit = None
-        self._resampler = None if state.get("resampler") is None else Resampler.load(state["resampler"])
+        self._resampler = None if state.get("resampler") is None else Resampler.load(self._grid, state["resampler"])
         self._seed = state.get("seed")
         self._prior_ratios = state.get("prior_ratios")
         if self.accountant is not None:
@@ -253,13 +264,20 @@ class TreeModel:
         if self._seed is None:  # A restored model repeats the fit of its private rows with this seed.
             self._seed = seed
         alone = WeightedRows(own.cells, (own.weights / unit).astype(np.float32).astype(np.float64))
-        if self._private_fit is None or not alone.equals(self._private_fit[0]):
-            nothing = WeightedRows.of(self._grid, [])
-            self._private_fit = alone, self._fit(alone, nothing, 1.0, None, self._seed)
-        private = self._private_fit[1]
-        self._resampler = Resampler(private, float(own.weights.sum()), received)
+        if self._private_fit is None or not alone.equals(self._private_fit.rows):
+            chain = self._fit(alone, WeightedRows.of(self._grid, []), 1.0, None, self._seed)
+            self._private_fit = PrivateFit(self._grid, alone, chain, self._target, self._seed)
+        private = self._private_fit.chain
+        self._resampler = Resampler(private, float(own.weights.sum()), received, None)
         self._chain = private
-        self._pending = partial(self._fit, own, received, unit, private, seed) if received else None
+        self._pending = None
+        if received:
+            thinned = received.thinned(max(_FITTED_ROWS, _FITTED_PER_PRIVATE * len(own)))
+            self._pending = partial(self._fit, own, thinned, unit, private, seed)
+
+    def _with_critic(self, resampler: Resampler) -> Resampler:
+        """A restored model has no private fit, but its resampler has the critic already."""
+        return resampler if self._private_fit is None else replace(resampler, critic=self._private_fit.critic)
 
     def _fit(
         self,

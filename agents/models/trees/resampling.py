@@ -2,16 +2,22 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Any, final
 
 import numpy as np
 
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
-from ....games.data.preprocessing.schemas.grid import Cells
+from ....games.data.preprocessing.schemas.grid import PRESENT, UNKNOWN, Cells, Grid
+from ..protocol import limited_threads
 from ..sampling import allocate
 from . import inference
 from .chain import Chain
+from .critic import CANDIDATES, FEWEST_ROWS, Critic
 from .training_rows import WeightedRows, joined
+
+_JUDGED_ROWS = 1000
+"""The number of generated rows on which a critic is tested and calibrated."""
 
 
 @final
@@ -24,33 +30,73 @@ class Resampler:
     Arguments:
         private, private_weight: q_i and α_ii.
         received: the received rows.
+        critic: the critic that selects among the rows of q_i, or None.
     """
 
     private: Chain
     private_weight: float
     received: WeightedRows
+    critic: Critic | None
 
-    def sample(self, rules: DeclaredRules, n: int, rng: np.random.Generator) -> Cells:
+    def sample(self, grid: Grid, rules: DeclaredRules, n: int, rng: np.random.Generator) -> Cells:
         """Draws n rows in random order. A received row is repeated only if its weight exceeds that of one of them."""
         order = rng.permutation(len(self.received))
         weights = np.r_[self.private_weight, self.received.weights[order]]
         counts = allocate((weights / weights.sum()).tolist(), n, rng)
-        new = inference.sample(self.private, rules, int(counts[0]), rng)
+        new = self._new_rows(grid, rules, int(counts[0]), rng)
         passed_on = self.received.cells.select(np.repeat(order, counts[1:]))
         return joined(new, passed_on).select(rng.permutation(n))
 
     def state(self) -> dict[str, Any]:
         """Returns a copy of the fields as dictionaries, lists and arrays."""
+        values = self.received.cells.values
+        fits_32_bits = (np.abs(values) < 2**31).all() and (values == values.round()).all()
         return {
+            "critic": None if self.critic is None else self.critic.state(),
             "private": self.private.state(),
             "private_weight": self.private_weight,
-            "values": self.received.cells.values.copy(),
+            "values": values.astype(np.int32 if fits_32_bits else np.float64),
             "states": self.received.cells.states.astype(np.int16),
             "weights": self.received.weights.copy(),
         }
 
     @staticmethod
-    def load(state: Mapping[str, Any]) -> "Resampler":
+    def load(grid: Grid, state: Mapping[str, Any]) -> "Resampler":
         """Restores a result of `state()`."""
-        received = WeightedRows(Cells(state["values"], state["states"].astype(np.int64)), state["weights"])
-        return Resampler(Chain.load(state["private"]), state["private_weight"], received)
+        cells = Cells(state["values"].astype(np.float64), state["states"].astype(np.int64))
+        received = WeightedRows(cells, state["weights"])
+        critic = None if state["critic"] is None else Critic.load(grid.space, state["critic"])
+        return Resampler(Chain.load(state["private"]), state["private_weight"], received, critic)
+
+    def _new_rows(self, grid: Grid, rules: DeclaredRules, n: int, rng: np.random.Generator) -> Cells:
+        if self.critic is None or not n:
+            return inference.sample(self.private, rules, n, rng)
+        candidates = inference.sample(self.private, rules, CANDIDATES * n, rng)
+        return candidates.select(self.critic.select(grid.batch(candidates), n, rng))
+
+
+@final
+@dataclass(frozen=True, eq=False)
+class PrivateFit:
+    """The `chain` that was fitted to the private `rows` alone. Its critic predicts the variable `target`, if any."""
+
+    grid: Grid
+    rows: WeightedRows
+    chain: Chain
+    target: str | None
+    seed: int
+
+    @cached_property
+    def critic(self) -> Critic | None:
+        """The critic, if the chain needs one. It is fitted late, because a model that sends nothing does without."""
+        if self.target is None or len(self.grid.places) < 2:
+            return None
+        rng = np.random.default_rng([self.seed, 1])
+        cells = self.rows.cells
+        has_target = cells.states[:, self.grid.places[self.target].start] == PRESENT
+        usable = has_target & (cells.states != UNKNOWN).all(axis=1)
+        if usable.sum() < FEWEST_ROWS:
+            return None
+        with limited_threads(1):  # The result must not depend on which caller needs it first.
+            generated = inference.sample(self.chain, DeclaredRules(self.grid.fields), _JUDGED_ROWS, rng)
+            return Critic.fit(self.grid.batch(cells.select(usable)), self.grid.batch(generated), self.target, rng)

@@ -38,6 +38,14 @@ class WeightedRows:
         """Returns whether both have the same cells and weights."""
         return all(map(np.array_equal, (*self.cells, self.weights), (*other.cells, other.weights)))
 
+    def thinned(self, most: int) -> "WeightedRows":
+        """Returns at most this many evenly spaced rows, with the same total weight."""
+        if len(self) <= most:
+            return self
+        rows = np.linspace(0, len(self) - 1, most).astype(np.int64)
+        weights = self.weights[rows]
+        return WeightedRows(self.cells.select(rows), weights * (self.weights.sum() / weights.sum()))
+
     def know_all_columns(self, share: float) -> bool:
         """Returns whether each column is known in at least this share of the rows."""
         return bool(((self.cells.states != UNKNOWN).sum(axis=0) >= share * len(self)).all())

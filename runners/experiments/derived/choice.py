@@ -59,7 +59,7 @@ class DerivedSettings:
         sections["model.personal"] = self._personal_keys()
         sections["model.personal.options"] = self.personal_options
         return [
-            f"{section}.{key}={str(value).lower()}" for section, keys in sections.items() for key, value in keys.items()
+            f"{section}.{key}={_written(value)}" for section, keys in sections.items() for key, value in keys.items()
         ]
 
     def applied_to(self, experiment: Experiment) -> Experiment:
@@ -130,6 +130,10 @@ def derive_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable,
     if predicted is not None or experiment.model.personal.kind == ENSEMBLE:
         of_personal = ensemble_options(experiment, specs.values(), options)
     return DerivedSettings(play, gossip, options, player_options, of_personal, predicted)
+
+
+def _written(value: Any) -> str:
+    return value if isinstance(value, str) else str(value).lower()
 
 
 def _has_one_black_box(spec: PlayerSpec) -> bool:

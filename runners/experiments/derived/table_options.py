@@ -12,6 +12,7 @@ from ....games import PlayerSpec
 from ....games.personal import Personal
 from ..experiment import Experiment, left_out
 from ..left_out import DEFAULT_TREES
+from ..sections.data.summaries import target_of
 from ..sections.model.lookup import kind_finder
 
 _SMALLEST_SKEW = 0.1
@@ -37,6 +38,9 @@ def table_options(experiment: Experiment, players: Collection[PlayerSpec]) -> di
             wanted["clusters"] = True
         if _may_pass_rows_on(experiment):
             wanted["resample"] = True
+            targets = {target_of(experiment, spec) for spec in players}
+            if len(targets) == 1 and None not in targets:
+                wanted["target"] = targets.pop()
     return {name: value for name, value in wanted.items() if name in open_options}
 
 

@@ -1,0 +1,86 @@
+"""Selects generated rows whose targets are as predictable as those of real rows.
+
+A generator blurs a sharp relation, such as a threshold or an interaction, and receivers would learn the blur. The
+critic is a predictor of the private rows. If its loss on generated rows clearly exceeds that on held-out private rows,
+it keeps a generated row with a probability proportional to exp(−λ · loss). It changes no row, so all rules still hold.
+"""
+
+from dataclasses import dataclass
+from typing import final
+
+import numpy as np
+
+from ....games import Batch, Space
+from ..ensemble.model import Ensemble, ensemble_for
+from ..protocol import Array, Source, State
+from .coding import Codes
+
+CANDIDATES = 4
+"""The number of rows that are generated for each row that is kept."""
+
+FEWEST_ROWS = 80
+"""With fewer private rows, the held-out loss is too uncertain."""
+
+_FOLDS = 4
+
+_EXCESS, _STANDARD_ERRORS = 1.3, 1.5
+"""The loss on generated rows must exceed the held-out loss by this factor, and by this many standard errors."""
+
+_AIM = 0.5
+"""The loss of the kept rows relative to the held-out loss, part of which is the critic's own error and not noise."""
+
+_STRATA = 8
+"""The number of quantile groups of a numeric target that keep their shares, as classes do."""
+
+
+@final
+@dataclass(frozen=True, eq=False)
+class Critic:
+    """A `predictor` of the private rows, and the `tilt` λ with which it selects generated rows."""
+
+    predictor: Ensemble
+    tilt: float
+
+    @staticmethod
+    def fit(private: Batch, generated: Batch, target: str, rng: np.random.Generator) -> "Critic | None":
+        """Returns the critic, or None if the generated rows do not need one."""
+        held_out = rng.permutation(len(private)) % _FOLDS == 0
+        predictor = ensemble_for(private.space, target)(private.space, target)
+        predictor.learn([Source(private.select(~held_out), 1.0, own=True)], rng)
+        real = predictor.losses(private.select(held_out))
+        error = np.sqrt(real.var() / len(real))
+        if predictor.losses(generated).mean() <= max(_EXCESS * real.mean(), real.mean() + _STANDARD_ERRORS * error):
+            return None
+        predictor.learn([Source(private, 1.0, own=True)], rng)
+        return Critic(predictor, _tilt(predictor.losses(generated), _AIM * real.mean()))
+
+    def select(self, candidates: Batch, n: int, rng: np.random.Generator) -> Codes:
+        """Returns the positions of n rows, whose targets are distributed like those of the first n candidates."""
+        strata = candidates[self.predictor.inputs.label]
+        if self.predictor.inputs.is_numeric:
+            strata = np.searchsorted(np.quantile(strata, np.arange(1, _STRATA) / _STRATA), strata)
+        # Sorting by perturbed log-weights samples without replacement.
+        order = np.argsort(self.tilt * self.predictor.losses(candidates) - rng.gumbel(size=len(candidates)))
+        wanted = zip(*np.unique(strata[:n], return_counts=True), strict=True)
+        return np.concatenate([order[strata[order] == stratum][:count] for stratum, count in wanted])
+
+    def state(self) -> State:
+        """Returns the fields as plain values."""
+        return {"target": self.predictor.inputs.label, "predictor": self.predictor.state(), "tilt": self.tilt}
+
+    @staticmethod
+    def load(space: Space, state: State) -> "Critic":
+        """Restores a result of `state()`."""
+        predictor = ensemble_for(space, state["target"])(space, state["target"])
+        predictor.load(state["predictor"])
+        return Critic(predictor, state["tilt"])
+
+
+def _tilt(losses: Array, aim: float) -> float:
+    """Returns about the smallest λ for which the weights exp(−λ · loss) lower the mean loss to `aim`."""
+    if losses.mean() <= aim:
+        return 0.0
+    tilts = np.geomspace(1e-3, 30, 60) / losses.mean()
+    weights = np.exp(-tilts[:, None] * (losses - losses.min()))
+    too_weak = weights @ losses > aim * weights.sum(axis=1)
+    return float(tilts[min(int(too_weak.sum()), len(tilts) - 1)])

@@ -13,7 +13,8 @@ from ..sampling import allocate
 from .members import Forest, Matrix, Network
 from .scaling import Scaling
 
-_TREES = 30
+_TREES, _FOREST_ROWS = 30, 20_000
+"""The number of extra trees, and the most rows that one of them sees."""
 
 _FLOOR = 0.01
 """Is added to the probabilities before their geometric mean is taken, so that no member has a veto."""
@@ -21,7 +22,7 @@ _FLOOR = 0.01
 _MOST_FEATURES = 24
 """The largest number of inputs that a split of a regression tree tries."""
 
-_STAGES, _STAGE_ROWS, _SHRINKAGE = 50, 1500, 0.12
+_STAGES, _STAGE_ROWS, _SHRINKAGE = 40, 1500, 0.15
 """The number of trees of gradient boosting, the rows that each sees, and its learning rate."""
 
 _WIDTH, _BATCH = 96, 256
@@ -54,6 +55,8 @@ class Committee:
     @staticmethod
     def fit(x: Matrix, y: NDArray[Any], weights: Array, classes: int, rng: np.random.Generator) -> "Committee":
         """Fits the members to rows whose weights sum to 1. `classes` is 0 for a numeric target."""
+        from sklearn import config_context  # imported late, so that players start without scikit-learn
+
         scaling = Scaling.fit(x)
         constant = np.asarray(np.bincount(y, weights, classes) if classes else [weights @ y], np.float64)
         if not len(scaling.columns) or y.min() == y.max():
@@ -67,9 +70,10 @@ class Committee:
             y = y - trend(inputs)[:, 0]
             residual = float(np.sqrt(weights @ y**2)) or 1.0
             y = y / residual
-        forest = _forest(scaled, y, weights, classes, rng)
-        network = _network(scaled, y, weights, classes, rng)
-        boosting = _boosting(scaled, y, weights, classes, rng) if np.count_nonzero(constant) <= 2 else None
+        with config_context(skip_parameter_validation=True, assume_finite=True):
+            forest = _forest(scaled, y, weights, classes, rng)
+            network = _network(scaled, y, weights, classes, rng)
+            boosting = _boosting(scaled, y, weights, classes, rng) if np.count_nonzero(constant) <= 2 else None
         return Committee(scaling, constant, forest, network, boosting, trend, residual)
 
     def __call__(self, x: Matrix) -> Array:
@@ -103,7 +107,7 @@ def _probabilities(logits: Array) -> Array:
 
 
 def _trend(x: Array, y: Array, weights: Array) -> Network:
-    from sklearn.linear_model import RidgeCV  # imported late, so that players start without scikit-learn
+    from sklearn.linear_model import RidgeCV
 
     spread = x.std(axis=0).clip(min=1.0)
     ridge = RidgeCV(np.logspace(-2, 4, 7)).fit(x / spread, y, sample_weight=weights * len(y))
@@ -117,12 +121,17 @@ def _forest(x: Matrix, y: NDArray[Any], weights: Array, classes: int, rng: np.ra
         forest = ExtraTreesClassifier(_TREES, min_samples_leaf=2, random_state=_seed(rng))
     else:
         forest = ExtraTreesRegressor(_TREES, min_samples_leaf=5, max_features=_tried(x), random_state=_seed(rng))
+    if len(y) > _FOREST_ROWS:
+        forest.set_params(bootstrap=True, max_samples=_FOREST_ROWS)
     return Forest.of(forest.fit(x, y, weights * len(y)).estimators_, 1 / _TREES)
 
 
 def _boosting(x: Matrix, y: NDArray[Any], weights: Array, classes: int, rng: np.random.Generator) -> Forest:
     from sklearn.ensemble import GradientBoostingClassifier, GradientBoostingRegressor
 
+    if len(y) > 2 * _STAGE_ROWS:
+        rows = _drawn(y, weights, classes, 2 * _STAGE_ROWS, rng)
+        x, y, weights = x[rows], y[rows], np.full(len(rows), 1 / len(rows))
     boosting = (GradientBoostingClassifier if classes else GradientBoostingRegressor)(
         n_estimators=_STAGES,
         learning_rate=_SHRINKAGE,
@@ -153,16 +162,21 @@ def _network(x: Matrix, y: NDArray[Any], weights: Array, classes: int, rng: np.r
         warm_start=True,
         random_state=_seed(rng),
     )
-    # A warm start needs the same classes in every call.
-    always = np.unique(y, return_index=True)[1] if classes else np.zeros(0, np.int64)
     targets = y if classes else y.astype(np.float32)
     for rate, steps in _SCHEDULE:
-        drawn = np.repeat(np.arange(len(y)), allocate(weights.tolist(), steps * batch, rng))
-        rows = rng.permutation(drawn)
-        rows[: len(always)] = always
+        rows = _drawn(y, weights, classes, steps * batch, rng)
         with warnings.catch_warnings(action="ignore", category=ConvergenceWarning):
             network.set_params(learning_rate_init=rate).fit(x[rows], targets[rows])
     return Network(network.coefs_, network.intercepts_)
+
+
+def _drawn(y: NDArray[Any], weights: Array, classes: int, n: int, rng: np.random.Generator) -> NDArray[np.int64]:
+    """Draws n rows by their weights, in random order. Every class is among them, so that all members have the same."""
+    rows = rng.permutation(np.repeat(np.arange(len(y)), allocate(weights.tolist(), n, rng)))
+    if classes:
+        first_rows = np.unique(y, return_index=True)[1]
+        rows[: len(first_rows)] = first_rows
+    return rows
 
 
 def _tried(x: Matrix) -> int:

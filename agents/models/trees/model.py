@@ -27,7 +27,7 @@ from .resampling import PrivateFit, Resampler
 from .training_rows import WeightedRows, counted_row, effective_row, joined
 
 _FITTED_ROWS, _FITTED_PER_PRIVATE = 4000, 8
-"""With `resample`, the model of all rows takes this many received rows, or this many per private row if that is more."""
+"""With `resample`, the model of all rows takes this many received rows, or this many per private row if more."""
 
 
 class TreeModel:

@@ -3,9 +3,9 @@ description: Synthetic tables from the tree model, beside real rows and sequenti
 experiment: one-player.yaml
 variants:
   table:
-    adult: {}
-    heart: {data.source: "benchmarks.studies.tables.plugins:heart", data.split.options.rows: 920, play.measure: 460}
-    census: {data.source: "benchmarks.studies.tables.plugins:census"}
+    adult: &default {model.options: {clusters: true, resample: true}}  # as for a table that names no model
+    heart: {<<: *default, data.source: "benchmarks.studies.tables.plugins:heart", data.split.options.rows: 920, play.measure: 460}
+    census: {<<: *default, data.source: "benchmarks.studies.tables.plugins:census"}
 vary: {table: [adult, heart, census]}
 seeds: [0, 1, 2]
 curves: false

@@ -87,7 +87,7 @@ def find_rules(fields: Sequence[Field], cells: Cells, real: int | None = None) -
             if kind := _dependency(ranks[both, i], ranks[both, j], both < real, ordered=not field.categories):
                 rules.append(Rule(kind, i, j))
         for j in near.tolist() if not field.categories else ():
-            if comparable(field, fields[j]):
+            if comparable(field, fields[j]) and not _exceeds_early(cells, present, i, j, real):
                 both = rows[present[rows, j]]
                 significant = _order(cells.values[both, i], cells.values[both, j], both < real)
                 rules += [] if significant is None else [Rule("precedes", i, j, significant)]
@@ -204,6 +204,12 @@ def _rises(a: NDArray[np.float64], b: NDArray[np.float64], real: NDArray[np.bool
 
 def _slack(values: NDArray[np.float64]) -> float:
     return _SLACK * float(np.ptp(np.quantile(np.unique(values), [0.25, 0.75])))
+
+
+def _exceeds_early(cells: Cells, present: NDArray[np.bool_], i: int, j: int, real: int) -> bool:
+    """Returns whether column i exceeds column j in one of the first real rows, as a quick filter before `_order`."""
+    rows = slice(min(real, 500))
+    return bool(((cells.values[rows, i] > cells.values[rows, j]) & present[rows, i] & present[rows, j]).any())
 
 
 def _order(a: NDArray[np.float64], b: NDArray[np.float64], real: NDArray[np.bool_]) -> bool | None:

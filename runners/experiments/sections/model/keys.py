@@ -30,7 +30,8 @@ class PersonalSection(Section):
     kind: str | None = key(
         None,
         "A [personal model](personal-models.md), to which scores and gains then refer: `same` (like the generator, "
-        "without a privacy budget), `cnn`, `mlp`, a black box of `model.kind`, or "
+        "without a privacy budget), `ensemble` (derived for tables and numeric targets), `cnn`, `mlp`, "
+        "a black box of `model.kind`, or "
         "`my_module:Name` for a `torch.nn.Module` or a scikit-learn classifier.",
         label="personal model",
     )

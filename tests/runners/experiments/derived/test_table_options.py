@@ -1,4 +1,4 @@
-"""The derived options of trees, and a small version of the study benchmarks/studies/defaults/tables.yaml."""
+"""The derived options of trees, and the derived predictor."""
 
 import numpy as np
 import pandas as pd
@@ -17,6 +17,7 @@ HALVES = np.arange(ROWS) % 2
 FIFTHS = (np.arange(ROWS) % 5 == 0).astype(int)
 SEPARATION = 1.0
 SCALE = {"effect_scale": 2.5}
+DEFAULT = {"clusters": True, "resample": True}
 
 
 def experiment(folder, y, *settings, skewed=True):
@@ -33,11 +34,11 @@ def experiment(folder, y, *settings, skewed=True):
 @pytest.mark.parametrize(
     ("y", "settings", "options"),
     [
-        (HALVES, (), {"prior": "equal", **SCALE}),
-        (FIFTHS, (), {"prior": "received", **SCALE}),
+        (HALVES, (), {"prior": "equal", **SCALE, **DEFAULT}),
+        (FIFTHS, (), {"prior": "received", **SCALE, **DEFAULT}),
         (HALVES, ("model.kind=trees",), {"prior": "equal", **SCALE}),
-        (HALVES, ("model.options.prior=fitted",), {"prior": "fitted", **SCALE}),
-        (HALVES, ("model.players={'0': {options: {effect_scale: 1}}}",), {"prior": "equal"}),
+        (HALVES, ("model.options.prior=fitted",), {"prior": "fitted", **SCALE, **DEFAULT}),
+        (HALVES, ("model.players={'0': {options: {effect_scale: 1}}}",), {"prior": "equal", "resample": True}),
         (HALVES, ("model.players={'0': {kind: naive-bayes}}",), {}),
         (HALVES, ("model.personal.kind=same",), {}),
         (HALVES, ("data.rules_version=3",), {}),
@@ -49,8 +50,28 @@ def test_options_under_label_skew_are_derived_and_stored(y, settings, options, t
     assert prepare(parse_experiment(dump_experiment(plan)), examined=False).derived.notes() == []
 
 
-def test_no_option_is_derived_without_label_skew(tmp_path):
-    assert prepare(experiment(tmp_path, HALVES, skewed=False), examined=False).plan.model.options == {}
+def test_no_prior_is_derived_without_label_skew(tmp_path):
+    assert prepare(experiment(tmp_path, HALVES, skewed=False), examined=False).plan.model.options == DEFAULT
+
+
+@pytest.mark.parametrize(
+    ("setting", "kind"),
+    [
+        ("seed=0", "ensemble"),
+        ("data.where=players", "ensemble"),
+        ("model.personal.kind=null", None),
+        ("model.kind=trees", None),
+        ("data.rules_version=3", None),
+    ],
+)
+def test_only_the_default_model_gets_the_predictor(setting, kind, tmp_path):
+    ready = prepare(experiment(tmp_path, HALVES, "play.runner=ray", setting), answer_here, examined=False)
+    assert ready.plan.model.personal.kind == kind
+    assert {spec.personal and spec.personal.kind for spec in ready.game.specs.values()} == {kind}
+
+
+def test_the_real_rows_of_a_shared_pool_are_not_passed_on(tmp_path):
+    assert "resample" not in prepare(experiment(tmp_path, HALVES, "commons=['0']"), examined=False).plan.model.options
 
 
 def test_no_option_is_derived_from_rows_under_a_privacy_budget(tmp_path):
@@ -58,7 +79,8 @@ def test_no_option_is_derived_from_rows_under_a_privacy_budget(tmp_path):
         "columns: {x: {kind: real, bounds: [-5, 6], decimals: 2}, y: {kind: categorical, categories: [0, 1]}}"
     )
     private = experiment(tmp_path, HALVES, "privacy.epsilon=5", f"data.schema={tmp_path / 'schema.yaml'}")
-    assert prepare(private, examined=False).plan.model.options == {}
+    model = prepare(private, examined=False).plan.model
+    assert (model.options, model.personal.kind) == ({}, None)
 
 
 @pytest.mark.slow

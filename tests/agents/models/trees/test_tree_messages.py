@@ -1,0 +1,83 @@
+"""The messages of a table model that passes received rows on."""
+
+import numpy as np
+import pytest
+
+from nashgossip.agents import Source, TreeModel
+from nashgossip.games import Space, SpaceError, Variable
+
+SPACE = Space((Variable("x", "real", (5,)), Variable("y", "categorical", categories=2)))
+
+
+def rows(n, seed):
+    x = np.random.default_rng(seed).normal(size=(n, 5))
+    return SPACE.batch({"x": x, "y": (x[:, 0] > 0.5).astype(int) | (x[:, 1] > 0.8)})
+
+
+OWN, FIRST, SECOND = rows(50, 0), rows(200, 1), rows(200, 2)
+SOURCES = [Source(OWN, 0.2, own=True), Source(FIRST, 0.8, own=False)]
+
+
+def fitted(sources):
+    model = TreeModel(SPACE, label="y", clusters=True, resample=True)
+    model.learn(sources, np.random.default_rng(0))
+    return model
+
+
+def message(model, n=200):
+    return model._generate_message(n, np.random.default_rng(1))
+
+
+def shared(batch, other):
+    return np.isin(batch["x"][:, 0], other["x"][:, 0]).sum()
+
+
+def test_a_message_has_received_rows_by_their_weights_and_no_private_row():
+    sent = message(fitted([SOURCES[0], Source(FIRST, 0.6, own=False), Source(SECOND, 0.2, own=False)]))
+    assert shared(sent, OWN) == 0
+    assert shared(sent, FIRST) + shared(sent, SECOND) == 160
+    assert abs(shared(sent, FIRST) - 120) < 3 * np.sqrt(160 * 0.75 * 0.25)
+
+
+def test_generate_draws_new_rows_of_the_whole_mixture():
+    far = SPACE.batch({"x": FIRST["x"] + 20, "y": FIRST["y"]})
+    new = fitted([SOURCES[0], Source(far, 0.8, own=False)]).generate(2000, np.random.default_rng(1))
+    assert shared(new, far) == shared(new, OWN) == 0
+    assert abs((new["x"][:, 0] > 10).mean() - 0.8) < 4 * np.sqrt(0.8 * 0.2 / 2000)
+
+
+def test_rows_that_lack_a_variable_are_not_passed_on():
+    unlabelled = Source(FIRST.restrict(Space((SPACE["x"],))), 0.8, own=False)
+    assert shared(message(fitted([SOURCES[0], unlabelled])), FIRST) == 0
+
+
+def test_neither_a_checkpoint_nor_a_measurement_changes_later_rows():
+    untouched, restored = fitted(SOURCES), fitted([])
+    restored.load(fitted(SOURCES).state())
+    np.testing.assert_array_equal(message(untouched)["x"], message(restored)["x"])
+    for model in (untouched, restored):
+        model.learn([Source(OWN, 0.5, own=True), Source(SECOND, 0.5, own=False)], np.random.default_rng(2))
+    np.testing.assert_array_equal(message(untouched)["x"], message(restored)["x"])
+    np.testing.assert_array_equal(untouched.log_density(OWN), restored.log_density(OWN))
+
+
+def test_the_critic_sharpens_a_threshold_and_keeps_the_class_shares():
+    private = rows(400, 3)
+    model = fitted([Source(private, 1.0, own=True)])
+    sent, unselected = message(model, 2000), model.generate(2000, np.random.default_rng(1))
+    wrong = [np.sum(((b["x"][:, 0] > 0.5) | (b["x"][:, 1] > 0.8)) != b["y"]) for b in (sent, unselected)]
+    assert wrong[0] < wrong[1] - 4 * np.sqrt(sum(wrong))
+    assert abs(sent["y"].mean() - private["y"].mean()) < 4 * np.sqrt(0.25 / 2000)
+    restored = fitted([])
+    restored.load(model.state())
+    np.testing.assert_array_equal(message(restored, 2000)["x"], sent["x"])
+
+
+def test_a_noisy_label_gets_no_critic():
+    noisy = SPACE.batch({"x": FIRST["x"], "y": SECOND["y"]})
+    assert fitted([Source(noisy, 1.0, own=True)]).state()["resampler"]["critic"] is None
+
+
+def test_a_target_must_be_numeric():
+    with pytest.raises(SpaceError, match="'y'"):
+        TreeModel(SPACE, target="y")

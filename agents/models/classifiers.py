@@ -38,8 +38,8 @@ class Inputs:
         space: the variables, including the label.
         label: the name of the class variable or of the numeric target.
         standardise: whether a single array is standardised too. The pixels of one channel share their scale.
-        marks_gaps: whether a cell that is marked as missing loses its imputed value, and gets an indicator. Generated
-            rows then look like real ones.
+        lossless: whether a table keeps double precision, which it needs beside an outlier, and its missing values. A
+            cell that is marked as missing then loses its imputed value, and gets an indicator.
 
     Attributes:
         shape: the shape of one encoded row.
@@ -52,7 +52,7 @@ class Inputs:
         SpaceError: the label is no scalar categorical or numeric variable of `space`, or there is no other variable.
     """
 
-    def __init__(self, space: Space, label: str | None, *, standardise: bool = False, marks_gaps: bool = False) -> None:
+    def __init__(self, space: Space, label: str | None, *, standardise: bool = False, lossless: bool = False) -> None:
         self._variables = tuple(v for v in space if v.name != label and v.gap_of is None)
         self.is_numeric = has_numeric_target(space, label)
         if label is None or not (self.is_numeric or label in space.labels) or not self._variables:
@@ -60,7 +60,8 @@ class Inputs:
                 f"a classifier needs a class label and another variable, but it has {', '.join(space.names)} and the "
                 f"label {label}; name the label, or a regressor's numeric target, and use a generator that models it"
             )
-        inputs = {v.name for v in self._variables} if marks_gaps else set()
+        inputs = {v.name for v in self._variables} if lossless else set()
+        self._dtype: Any = np.float64 if lossless else np.float32
         self._gaps = {v.gap_of: v for v in space if v.gap_of in inputs}
         self._variables += tuple(self._gaps.values())
         self.label, self.classes = label, space[label].categories or 0
@@ -200,7 +201,7 @@ class Inputs:
             raw /= self._scale.reshape(self.shape).astype(np.float32)
             return raw
         filled = np.where(np.isnan(raw), self._mean, raw)
-        return np.asarray((filled - self._mean * self._numbers) / self._scale, np.float32)
+        return np.asarray((filled - self._mean * self._numbers) / self._scale, self._dtype)
 
 
 def has_numeric_target(space: Space, label: str | None) -> bool:

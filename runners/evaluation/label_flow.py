@@ -6,7 +6,7 @@ from typing import Any
 
 from ...games import Game, PlayerSpec
 from ...games.game import title_of
-from ...games.player_spec import label_of, row_spaces
+from ...games.player_spec import label_of, numeric_target, row_spaces
 from ...topology.graph import first_names
 
 _MOST_NAMED = 8
@@ -86,7 +86,8 @@ def label_flow(game: Game) -> LabelFlow | None:
     kinds = {frozenset(space.names) for space in spaces} | {frozenset(names) for names in own.values() if names}
     if len(kinds) == 1 and all(variable.publish for space in spaces for variable in space):
         return None
-    labels = {spec.label for spec in game.specs.values()} - {None} or set(map(label_of, spaces)) - {None}
+    named = {spec.label or numeric_target(spec) for spec in game.specs.values()}
+    labels = named - {None} or set(map(label_of, spaces)) - {None}
     label = labels.pop() if len(labels) == 1 else None
     if not any(label in space for space in spaces):
         label = None

@@ -37,7 +37,8 @@ streams. In format 6, experiments name their reading rules and hold their derive
 continually trained personal models and the state of exchange methods. In format 7, saved objects are named
 without the folder of the cache, `about.json` holds the requests of a run, and `inputs.json` lists unchecked inputs.
 Checkpoints keep the weights of a player's previous graph, 8-bit messages hold their buffers in full precision, and a
-scikit-learn classifier may be stored with the columns of its frame.
+scikit-learn classifier may be stored with the columns of its frame. Runs keep their preprocessors, results may hold
+the scores of a numeric target and of a constant answer, and table models may have clusters and received rows.
 """
 
 REQUESTS = "requests"

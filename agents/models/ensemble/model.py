@@ -14,9 +14,14 @@ from ..classifiers import Inputs, has_numeric_target, not_trained
 from ..protocol import Array, Source, State
 from ..trees.class_prior import Prior, prior_ratios
 from .committee import Committee
+from .members import Matrix
+from .scaling import principal_axes
 
 _CHUNK = 4096
 """The number of rows that are predicted at once, which bounds the size of temporary arrays."""
+
+_LARGEST_ARRAY = 256
+"""With a larger array, such as an image, the committee gets principal components."""
 
 _UNSEEN = 1e-6
 """The probability of a class that no training row has."""
@@ -32,9 +37,10 @@ class Ensemble(ABC):
 
     def __init__(self, space: Space, label: str | None) -> None:
         self.space = space
-        self.inputs = Inputs(space, label, marks_gaps=True)
+        self.inputs = Inputs(space, label, lossless=True)
         self._label = label
         self._committee: Committee | None = None
+        self._axes: Matrix | None = None
         self._factors: Array | None = None
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
@@ -42,19 +48,21 @@ class Ensemble(ABC):
         inputs, targets, weights = self.inputs.fit(sources)
         x = inputs.reshape(len(inputs), -1)
         own = np.concatenate([np.full(len(source.batch), source.own) for source in self.inputs.labelled(sources)])
-        self._committee = Committee.fit(x, targets, weights, self.inputs.classes, rng)
+        self._axes = principal_axes(x, rng) if any(v.size > _LARGEST_ARRAY for v in self.space) else None
+        self._committee = Committee.fit(self._reduced(x), targets, weights, self.inputs.classes, rng)
         self._factors = self._output_factors(targets, weights, own)
 
     def state(self) -> State:
         """Returns the fitted parameters."""
         committee = None if self._committee is None else asdict(self._committee)
-        return {"inputs": self.inputs.state(), "committee": committee, "factors": self._factors}
+        return {"inputs": self.inputs.state(), "committee": committee, "factors": self._factors, "axes": self._axes}
 
     def load(self, state: State) -> None:
         """Restores a result of `state()`."""
         self.inputs.load(state["inputs"])
         self._committee = None if state["committee"] is None else Committee.load(state["committee"])
         self._factors = state["factors"]
+        self._axes = state["axes"]
 
     @abstractmethod
     def losses(self, batch: Batch) -> Array:
@@ -64,13 +72,17 @@ class Ensemble(ABC):
     def _output_factors(self, targets: NDArray[Any], weights: Array, own: NDArray[np.bool_]) -> Array | None:
         """Returns the factors by which the committee's outputs are multiplied, or None."""
 
+    def _reduced(self, inputs: Matrix) -> Matrix:
+        x = inputs.reshape(len(inputs), -1)
+        return x if self._axes is None else x @ self._axes
+
     def _outputs(self, batch: Batch) -> Array:
         if self._committee is None:
             raise not_trained()
         outputs = np.empty((len(batch), self.inputs.outputs))
         for start in range(0, len(batch), _CHUNK):
             rows = batch.select(slice(start, start + _CHUNK))
-            outputs[start : start + _CHUNK] = self._committee(self.inputs.encode(rows).reshape(len(rows), -1))
+            outputs[start : start + _CHUNK] = self._committee(self._reduced(self.inputs.encode(rows)))
         return outputs if self._factors is None else outputs * self._factors
 
 

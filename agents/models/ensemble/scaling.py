@@ -9,6 +9,11 @@ from numpy.typing import NDArray
 from ..protocol import Array
 from .members import Matrix
 
+_FARTHEST = 100
+"""Values are clipped at this multiple of the typical distance from the median, as a code such as 99999 would be."""
+
+_COMPONENTS, _COMPONENT_ROWS = 128, 2000
+
 _SKEWED = 2.0
 """The skewness from which a column has a long tail."""
 
@@ -34,11 +39,14 @@ class Scaling:
         """Fits the scaling to rows, `[n, d]`. The two values of an indicator end up 1 apart, however rare it is."""
         columns = np.flatnonzero(np.ptp(x, axis=0) > 0)
         values = x[:, columns].astype(np.float64)
-        low, high = values.min(axis=0), values.max(axis=0)
-        spread = values.std(axis=0)
-        standard = (values - values.mean(axis=0)) / spread
-        skewness = np.einsum("nd,nd,nd->d", standard, standard, standard) / len(x)
         centre = np.median(values, axis=0)
+        # Distinct values are used, because a column can be mostly 0.
+        typical = np.array([np.median(np.abs(np.unique(column))) for column in (values - centre).T])
+        values = np.clip(values, centre - _FARTHEST * typical, centre + _FARTHEST * typical)
+        low, high = values.min(axis=0), values.max(axis=0)
+        standard = (values - values.mean(axis=0)) / values.std(axis=0)
+        skewness = np.einsum("nd,nd,nd->d", standard, standard, standard) / len(x)
+        spread = np.minimum(values.std(axis=0), _WIDE * typical)
         width = spread * np.where(np.abs(skewness) > _SKEWED, _NARROW, _WIDE)
         compressed = np.arcsinh((values - centre) / width)
         is_indicator = ((values == low) | (values == high)).all(axis=0)
@@ -53,3 +61,15 @@ class Scaling:
     def __call__(self, x: Matrix) -> Matrix:
         """Returns the scaled columns."""
         return np.asarray((np.arcsinh(self.linear(x)) - self.mean) / self.deviation, np.float32, order="C")
+
+
+def principal_axes(x: Matrix, rng: np.random.Generator) -> Matrix:
+    """Returns the projection onto the first principal components of the standardised columns, `[d, components]`."""
+    from sklearn.utils.extmath import randomized_svd
+
+    sample = x[rng.permutation(len(x))[:_COMPONENT_ROWS]]
+    spread = sample.std(axis=0)
+    spread += 0.1 * (np.median(spread[spread > 0]) if spread.any() else 1.0)  # A rarely lit pixel must not dominate.
+    count = int(np.clip(len(sample) // 3, 1, _COMPONENTS))
+    _, _, axes = randomized_svd((sample - sample.mean(axis=0)) / spread, count, random_state=int(rng.integers(2**31)))
+    return np.asarray((axes / spread).T, np.float32, order="C")

@@ -24,7 +24,7 @@ _MOST_COLUMNS = 80
 _PARTITIONS, _USUAL_CLUSTERS, _USUAL_VALUES = 4, 200, 200_000
 """Up to this many partitions are mixed, until they have this many clusters or entries of covariance matrices."""
 
-_CLUSTER_SIZE = 0.6
+_CLUSTER_SIZE = 0.7
 """The smallest cluster, relative to the smallest leaf of a tree."""
 
 _FEW_ROWS = 2000
@@ -40,7 +40,7 @@ _CLASS_PRIOR, _CLUSTER_PRIOR = 1.0, 3.0
 def copula_roles(
     data: Coded, order: Sequence[int], rules: Sequence[Rule], strength: Sequence[Mapping[int, float]], label: int
 ) -> tuple[list[int], list[int], list[int]]:
-    """Divides the columns into those that are drawn before the copula, by it, and after it. Each keeps the `order`.
+    """Returns the inputs of the copula, its columns, and the order of all columns, which begins with the inputs.
 
     The copula takes the numeric columns that all rows know, unless a rule ties them to another column.
     """
@@ -58,8 +58,12 @@ def copula_roles(
             numeric.append(j)
     strongest = sorted(numeric, key=lambda j: -strength[j].get(label, 0.0))[:_MOST_COLUMNS]
     numeric = [j for j in numeric if j in strongest]
-    placed = {*inputs, *numeric}
-    return inputs, numeric, [j for j in order if j not in placed]
+    # Whether a value is missing often follows from a complete column, or from its bands.
+    numeric.sort(key=lambda j: bool((data.codes[:, j] >= data.codings[j].values).any()))
+    drawn = list(inputs)
+    for j in numeric:
+        drawn += [j, *(rule.second for rule in rules if rule[:2] == ("bands", j) and rule.second != label)]
+    return inputs, numeric, list(dict.fromkeys([*drawn, *order]))
 
 
 def suits_clusters(data: Coded, numeric: Sequence[int], label: int, rows: float) -> bool:
@@ -150,9 +154,9 @@ class Clustering:
         of_class = np.ones((self._by_class.shape[0], p.shape[1]))
         counts = self._by_class @ seen
         for _ in range(4):
-            expected = self._by_class @ _normalised(p * of_class[self._classes])
+            expected = np.asarray(self._by_class @ _normalised(p * of_class[self._classes]))
             of_class = (counts + _CLASS_PRIOR) / (expected / of_class + _CLASS_PRIOR)
-        expected = self._by_cluster @ _normalised(p * of_class[self._classes])
+        expected = np.asarray(self._by_cluster @ _normalised(p * of_class[self._classes]))
         of_cluster = (self._by_cluster @ seen + _CLUSTER_PRIOR) / (expected + _CLUSTER_PRIOR)
         return np.asarray((of_class[self._cluster_classes] * of_cluster)[:, codes])
 

@@ -84,7 +84,10 @@ class ClusteredRows:
         # The proposals sum to 1, so one search serves all rows.
         found = np.searchsorted(proposal.cumsum(), rows + uniform, "right") - rows * proposal.shape[1]
         self.indices = found.clip(0, proposal.shape[1] - 1)
-        self.log_weights = np.log(clusters.shares[self.indices] / proposal[rows, self.indices])
+        proposed = proposal[rows, self.indices]
+        if density:  # This ratio estimator stays bounded if one of the few copies gets an improbable cluster.
+            proposed = (np.bincount(rows, proposed) / np.bincount(rows))[rows]
+        self.log_weights = np.log(clusters.shares[self.indices] / proposed)
         self.columns = clusters.copula.columns
         self._latent = LatentRows(clusters.copula, self.indices)
 
@@ -130,5 +133,7 @@ class ClusteredRows:
 def _log_ratios(link: Link, factors: Array, codes: Codes, known: NDArray[np.bool_]) -> Array:
     """Returns the log-likelihood of each row's code in each cluster, up to a term of the row, `[n, K]`."""
     inputs = [*np.unique(link.tree.columns), *(column for column, _ in link.masks)]
-    p = np.where(known[:, inputs].all(axis=1)[:, None], link.probabilities(codes)[0], link.tree.table.mean(axis=0))
+    p = np.where(
+        known[:, inputs].all(axis=1, keepdims=True), link.probabilities(codes)[0], link.tree.table.mean(axis=0)
+    )
     return np.asarray(np.log(factors.T + _TINY)[codes[:, link.column]] - np.log(p @ factors.T + 1e-9))

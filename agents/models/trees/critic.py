@@ -2,15 +2,18 @@
 
 A generator blurs a sharp relation, such as a threshold or an interaction, and receivers would learn the blur. The
 critic is a predictor of the private rows. If its loss on generated rows clearly exceeds that on held-out private rows,
-it keeps a generated row with a probability proportional to exp(−λ · loss). It changes no row, so all rules still hold.
+it keeps a generated row with odds proportional to exp(−λ · loss). It changes no row, so all rules still hold.
 """
 
+from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import final
+from typing import Any, final
 
 import numpy as np
+from numpy.typing import NDArray
+from scipy.special import expit, logit
 
-from ....games import Batch, Space
+from ....games import Batch, Space, Variable
 from ..ensemble.model import Ensemble, ensemble_for
 from ..protocol import Array, Source, State
 from .coding import Codes
@@ -29,8 +32,11 @@ _EXCESS, _STANDARD_ERRORS = 1.3, 1.5
 _AIM = 0.5
 """The loss of the kept rows relative to the held-out loss, part of which is the critic's own error and not noise."""
 
-_STRATA = 8
-"""The number of quantile groups of a numeric target that keep their shares, as classes do."""
+_QUANTILES = 8
+"""The number of quantile groups of a numeric column that keep their shares, as categories do."""
+
+_LARGEST_PENALTY, _SWEEPS = 10.0, 8
+"""The limit of λ · loss, and the sweeps of iterative proportional fitting that can make up for it."""
 
 
 @final
@@ -55,12 +61,18 @@ class Critic:
         return Critic(predictor, _tilt(predictor.losses(generated), _AIM * real.mean()))
 
     def select(self, candidates: Batch, n: int, rng: np.random.Generator) -> Codes:
-        """Returns the positions of n rows, whose targets are distributed like those of the first n candidates."""
-        strata = candidates[self.predictor.inputs.label]
-        if self.predictor.inputs.is_numeric:
-            strata = np.searchsorted(np.quantile(strata, np.arange(1, _STRATA) / _STRATA), strata)
-        # Sorting by perturbed log-weights samples without replacement.
-        order = np.argsort(self.tilt * self.predictor.losses(candidates) - rng.gumbel(size=len(candidates)))
+        """Returns the positions of n rows, whose targets are distributed like those of the first n candidates.
+
+        The other columns keep their distributions too, so that a group with a noisy target is not thinned out.
+        """
+        groups = {
+            v.name: [_groups(v, column) for column in candidates[v.name].reshape(len(candidates), -1).T]
+            for v in candidates.space
+        }
+        (strata,) = groups[self.predictor.inputs.label]
+        penalties = np.minimum(self.tilt * self.predictor.losses(candidates), _LARGEST_PENALTY)
+        log_odds = _raked(-penalties, [one for columns in groups.values() for one in columns], n / len(candidates))
+        order = np.argsort(rng.logistic(size=len(candidates)) - log_odds)
         wanted = zip(*np.unique(strata[:n], return_counts=True), strict=True)
         return np.concatenate([order[strata[order] == stratum][:count] for stratum, count in wanted])
 
@@ -74,6 +86,21 @@ class Critic:
         predictor = ensemble_for(space, state["target"])(space, state["target"])
         predictor.load(state["predictor"])
         return Critic(predictor, state["tilt"])
+
+
+def _groups(variable: Variable, values: NDArray[Any]) -> Codes:
+    if variable.kind in ("categorical", "binary"):
+        return values.astype(np.int64)
+    return np.searchsorted(np.quantile(values, np.arange(1, _QUANTILES) / _QUANTILES), values)
+
+
+def _raked(log_odds: Array, groupings: Sequence[Codes], share: float) -> Array:
+    """Shifts the log-odds of keeping each row, until about this share of every group is kept."""
+    for _ in range(_SWEEPS):
+        for groups in groupings:
+            kept = np.bincount(groups, expit(log_odds)) / np.bincount(groups).clip(1)
+            log_odds = log_odds + (logit(share) - logit(kept.clip(1e-6, 1 - 1e-6)))[groups]
+    return log_odds
 
 
 def _tilt(losses: Array, aim: float) -> float:

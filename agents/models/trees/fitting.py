@@ -73,9 +73,9 @@ def fit_chain(
     ruled = _declared_masks(declared, codings)
     orders = [(rule.first, rule.second) for rule in rules if rule.kind == "precedes"]
     clustering = None
-    inputs, numeric, later = copula_roles(data, order, rules, strength, label)
+    inputs, numeric, copula_order = copula_roles(data, order, rules, strength, label)
     if clustered and suits_clusters(data, numeric, label, rows):
-        order = [*inputs, *numeric, *later]
+        order = copula_order
         clustering = Clustering(data, whole.values, inputs, numeric, label, leaf, rng)
         # A class never has a number far from its clusters. Rejecting the near misses would change the class shares.
         for j in set(numeric).difference(rule.first for rule in rules if rule.second == label):

@@ -147,7 +147,7 @@ def _scores(x: Array, marginal: Marginal) -> Array:
     low, high = marginal.ranks(x)
     normal = _standardised(ndtri(np.clip((low + high) / 2, 0.5 / len(x), 1 - 0.5 / len(x))))
     plain = _standardised(x)
-    blend = min(1.0, abs(np.mean(plain * plain * plain)) / _SKEWED)
+    blend = min(1.0, abs(float(np.mean(plain * plain * plain))) / _SKEWED)
     return _standardised(blend * normal + (1 - blend) * plain)
 
 

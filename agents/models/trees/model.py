@@ -56,7 +56,7 @@ class TreeModel:
             are mostly numeric. They keep far more detail than binned trees, and reveal more about single rows.
         resample: whether a player's messages mix rows of a model of its private rows with received rows, by their
             weights. The model of all rows, which every public method uses, is then fitted only when it is needed.
-            Rows that lack variables are never passed on.
+            Rows that lack variables are never passed on. Do not use it if a neighbour sends real rows.
         target: the name of a numeric target. With `resample`, the new rows of a message are selected so that it, or
             else the label, is as predictable as in the private rows.
         privacy: a differential privacy budget. The private rows are then read once, through noisy marginals.

@@ -19,7 +19,7 @@ from ..sections.model.personal import personal_of
 from .messages import LONG_RUN_ROWS, can_balance, message_encoding, message_rows
 from .model_options import model_options, personal_options
 from .moves import moves_needed
-from .predictor import ensemble_options, predicted_by_ensemble
+from .predictor import Predictor, derived_predictor, ensemble_options
 from .reach import Reach
 
 _ENGINES = ("rounds", "virtual", "ray")
@@ -35,7 +35,7 @@ class DerivedSettings:
         options: options of all players' models.
         player_options: options of single players' models, by player name.
         personal_options: options of all personal models.
-        predicted: the variable for which the players get the personal model `ensemble`, or None.
+        predictor: the personal model, or None.
     """
 
     play: Mapping[str, Any] = field(default_factory=dict)
@@ -43,7 +43,7 @@ class DerivedSettings:
     options: Mapping[str, Any] = field(default_factory=dict)
     player_options: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
     personal_options: Mapping[str, Any] = field(default_factory=dict)
-    predicted: str | None = None
+    predictor: Predictor | None = None
 
     def notes(self) -> list[str]:
         """Returns a list with the line that reports the settings in the syntax of `--set`, if there are any."""
@@ -90,16 +90,18 @@ class DerivedSettings:
         if options and isinstance(old := spec.model, ModelFactory):
             factory = ModelFactory(partial(old.make, **options), old.traits, device=old.device, source=old.source)
             spec = replace(spec, model=factory)
-        if self.predicted is not None and not spec.commons:
+        if self.predictor is not None and player in self.predictor.players:
             section = experiment.model.personal.model_copy(update=self._personal_keys())
-            space, _ = personal_variables(replace(spec, personal=Personal(ENSEMBLE, label=self.predicted)))
-            spec = replace(spec, personal=personal_of(experiment, section, 0, space, self.predicted))
+            space, label = personal_variables(
+                replace(spec, personal=Personal(self.predictor.kind, label=self.predictor.label))
+            )
+            spec = replace(spec, personal=personal_of(experiment, section, 0, space, label))
         if self.personal_options and isinstance(personal := spec.personal, Personal):
             spec = replace(spec, personal=replace(personal, options={**personal.options, **self.personal_options}))
         return spec
 
     def _personal_keys(self) -> dict[str, Any]:
-        return {} if self.predicted is None else {"kind": ENSEMBLE}
+        return {} if self.predictor is None else {"kind": self.predictor.kind}
 
 
 def derive_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable, PlayerSpec]) -> DerivedSettings:
@@ -125,11 +127,11 @@ def derive_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable,
                 rows = min(rows, LONG_RUN_ROWS)
             play["samples"] = rows
             gossip = _message_format(experiment, players, rows)
-    predicted = predicted_by_ensemble(experiment, specs.values()) if experiment.play.runner in _ENGINES else None
+    predictor = derived_predictor(experiment, specs) if experiment.play.runner in _ENGINES else None
     of_personal = personal_options(experiment, options)
-    if predicted is not None or experiment.model.personal.kind == ENSEMBLE:
+    if predictor is not None or experiment.model.personal.kind == ENSEMBLE:
         of_personal = ensemble_options(experiment, specs.values(), options)
-    return DerivedSettings(play, gossip, options, player_options, of_personal, predicted)
+    return DerivedSettings(play, gossip, options, player_options, of_personal, predictor)
 
 
 def _written(value: Any) -> str:

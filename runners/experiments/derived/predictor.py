@@ -1,30 +1,48 @@
 """The personal model that an experiment gets if it names none."""
 
-from collections.abc import Collection, Mapping
-from typing import Any
+from collections.abc import Collection, Hashable, Mapping
+from typing import Any, NamedTuple
 
 from ....games import PlayerSpec
 from ....games.exchange.settings import merges_parameters
+from ....games.personal import ENSEMBLE
 from ....games.player_spec import row_spaces
 from ..experiment import Experiment, left_out
 from ..left_out import DEFAULT_TREES
 from ..sections.data.summaries import target_of
+from ..sections.player_names import by_player
 from .table_options import has_default_trees
 
 
-def predicted_by_ensemble(experiment: Experiment, players: Collection[PlayerSpec]) -> str | None:
-    """Returns the variable for which all players get the predictor `ensemble`, or None if they do not get it.
+class Predictor(NamedTuple):
+    """A derived personal model: its `kind`, the variable `label` that it predicts, and the `players` that get it."""
 
-    That is a numeric target, which generators do not predict, or the label of the default model for tables.
+    kind: str
+    label: str
+    players: frozenset[Hashable]
+
+
+def derived_predictor(experiment: Experiment, specs: Mapping[Hashable, PlayerSpec]) -> Predictor | None:
+    """Returns the personal model of an experiment that names none, or None if the generators predict.
+
+    It is derived for a numeric target, which no generator predicts, and for the label of the default model for tables.
     """
     if not _leaves_predictor_open(experiment):
         return None
-    has_trees = has_default_trees(experiment)
-    scored = [spec for spec in players if not spec.commons]
-    names = {target_of(experiment, spec) or (spec.label if has_trees else None) for spec in scored}
+    entries = by_player(experiment.model.players, list(specs), "model.players")
+    decided = {player for player, entry in entries.items() if "personal" in entry}
+    scored = {player: spec for player, spec in specs.items() if not spec.commons and player not in decided}
+    classifies = has_default_trees(experiment) and not decided
+    names = {target_of(experiment, spec) or (spec.label if classifies else None) for spec in scored.values()}
     if len(names) != 1 or (name := names.pop()) is None:
         return None
-    return name if all(_can_predict(spec, name) for spec in scored) else None
+    if not all(_can_predict(spec, name) for spec in scored.values()):
+        return None
+    if not merges_parameters(experiment.play.exchange):
+        return Predictor(ENSEMBLE, name, frozenset(scored))
+    # Only a network can be averaged. Its scaling needs the rows, and a privacy budget would need DP-SGD.
+    has_rows = experiment.data.where == "driver" and not experiment.privacy.has_budget
+    return Predictor("mlp", name, frozenset(scored)) if has_rows and not classifies and not decided else None
 
 
 def ensemble_options(
@@ -32,6 +50,8 @@ def ensemble_options(
 ) -> dict[str, Any]:
     """Returns the derived options of `ensemble`. It classifies with the given or derived `prior` of the trees."""
     model = experiment.model
+    if any(own.get("personal") for own in model.players.values()):
+        return {}
     prior = {**model.options, **generator_options}.get("prior")
     is_open = "prior" not in model.personal.options and model.personal.class_weights == "auto"
     classifies_table = model.kind == DEFAULT_TREES and all(spec.label for spec in players)
@@ -40,12 +60,12 @@ def ensemble_options(
 
 def _leaves_predictor_open(experiment: Experiment) -> bool:
     model = experiment.model
-    if "model.personal.kind" not in left_out(experiment) or any("personal" in own for own in model.players.values()):
+    if "model.personal.kind" not in left_out(experiment):
         return False
     # Without a kind, these keys have always had no effect, and they may be meant for a network.
     if model.personal.options or model.personal.sample is not None or model.personal.training != "final":
         return False
-    return not merges_parameters(experiment.play.exchange) and "label" not in model.options
+    return "label" not in model.options
 
 
 def _can_predict(spec: PlayerSpec, name: str) -> bool:

@@ -143,6 +143,10 @@ class ModelSection(Section):
         "Options of the model, such as a network's learning rate `rate` and batch size `batch`. Every kind accepts "
         "`variables` (by default the player's own and, for most kinds, the label) and `generator` (a second model that "
         "generates the rows instead).",
+        Conflict(
+            lambda s, e: e.commons and s.kind == "trees" and s.options.get("resample"),
+            "model.options.resample would pass on the real rows that the shared pools in `commons` send; leave it out",
+        ),
         parts={
             "rate": Key(label="learning rate"),
             "batch": Key(label="batch size (rows)"),

@@ -73,3 +73,21 @@ def test_a_missing_value_is_an_input():
     frame = pd.DataFrame({"x": np.where(y, np.nan, np.random.default_rng(0).normal(size=100)), "y": y})
     rows = Dataset.of(frame, "y", model_gaps=True).batch
     assert (fitted(rows).class_probabilities(rows).argmax(axis=1) == y).all()
+
+
+def test_a_code_for_missing_values_does_not_erase_its_column():
+    frame = pd.DataFrame(np.random.default_rng(0).normal(size=(400, 2)).round(2), columns=["a", "b"])
+    frame["y"] = frame.a > 0
+    frame.loc[:5, "a"] = 999_999_999
+    rows = Dataset.of(frame, "y").batch
+    clear = rows.select(np.flatnonzero((frame.index >= 300) & (frame.a.abs() > 0.2)))
+    assert not fitted(rows.select(slice(300))).losses(clear).any()
+
+
+def test_images_are_reduced_to_principal_components():
+    rng = np.random.default_rng(0)
+    y = rng.normal(size=200)
+    rows = rows_of(y[:, None, None] + rng.normal(size=(200, 20, 20)), y)
+    model = fitted(rows.select(slice(150)))
+    assert model.state()["axes"].shape == (400, 50)
+    assert model.losses(rows.select(slice(150, None))).mean() < 2 / 20  # twice the error of the mean pixel

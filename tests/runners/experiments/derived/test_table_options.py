@@ -72,6 +72,18 @@ def test_only_the_default_model_gets_the_predictor(setting, kind, tmp_path):
 
 def test_the_real_rows_of_a_shared_pool_are_not_passed_on(tmp_path):
     assert "resample" not in prepare(experiment(tmp_path, HALVES, "commons=['0']"), examined=False).plan.model.options
+    with pytest.raises(ValueError, match="resample"):
+        prepare(experiment(tmp_path, HALVES, "commons=['0']", "model.options.resample=true"), examined=False)
+
+
+@pytest.mark.slow_after(1)
+@pytest.mark.parametrize(
+    ("setting", "kinds"),
+    [("model.players={'0': {personal: null}}", [None, *["ensemble"] * 3]), ("play.exchange=fedavg", ["mlp"] * 4)],
+)
+def test_a_numeric_target_gets_a_predictor(setting, kinds, tmp_path):
+    game = prepare(experiment(tmp_path, HALVES, "data.label=x", setting), examined=False).game
+    assert [spec.personal and spec.personal.kind for spec in game.specs.values()] == kinds
 
 
 def test_no_option_is_derived_from_rows_under_a_privacy_budget(tmp_path):

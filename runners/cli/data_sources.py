@@ -61,8 +61,10 @@ def _view_refused(path: Path, settings: Sequence[str], refusal: ValueError) -> D
     """Describes data that cannot be played yet, because its columns help to choose a label or to find the fault."""
     try:
         view = view_file(str(path), settings)
-    except ValueError:
-        raise refusal from None
+    except ValueError as error:
+        if path.is_dir() or str(error) == str(refusal):
+            raise refusal from None
+        raise ExperimentError(f"{error}\n`nashgossip run` would stop too: {refusal}") from error
     return replace(view, drafted=(f"only the columns are shown, because `nashgossip run` would stop: {refusal}",))
 
 

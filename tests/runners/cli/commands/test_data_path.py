@@ -80,3 +80,10 @@ def test_table_that_cannot_be_played_is_shown_with_the_reason():
     shown = data("rows.csv", "--label", "label")
     assert "would stop" in shown
     assert "1 category " in shown
+
+
+def test_unreadable_file_is_reported_although_its_label_is_unclear_too():
+    Path("rows.jsonl").write_text('{"a": [1, 2]}\n{"a": [3, 4]}\n', encoding="utf-8")
+    result = CliRunner().invoke(app, ["data", "rows.jsonl"])
+    assert result.exit_code == 2
+    assert "is nested" in result.output

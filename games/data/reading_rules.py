@@ -86,6 +86,8 @@ class DataRule(StrEnum):
     """Settings that an experiment leaves out follow from its models, its data and its graph."""
     DERIVED_WITHIN_BUDGETS = auto()
     """In a study, the derived moves and message sizes respect the budgets of bytes and seconds."""
+    DERIVED_TABLE_MODELS = auto()
+    """A table that names no model gets clusters, passes received rows on, and has the predictor `ensemble`."""
 
 
 DataRules: TypeAlias = frozenset[DataRule]

@@ -69,7 +69,7 @@ class Forest:
         reached = sparse.csr_array(
             (np.ones(len(nodes)), nodes, trees * np.arange(len(x) + 1)), (len(x), values.shape[0])
         )
-        return np.asarray(self.offset + (reached @ values).toarray())
+        return np.asarray(self.offset + sparse.csr_array(reached @ values).toarray())
 
 
 @final

@@ -57,7 +57,7 @@ class Copula:
 
     def latent(self, position: int, ranks: Array) -> Array:
         """Returns the values of a latent variable at ranks between 0 and 1."""
-        return np.interp(ndtri(ranks), LEVELS, self.quantiles[position])
+        return np.asarray(np.interp(ndtri(ranks), LEVELS, self.quantiles[position]))
 
     def log_likelihoods(self, z: Array) -> Array:
         """Returns log N(z; μ_k, Σ_k) up to a constant, `[n, K]`. Entries of z that are NaN are integrated out."""
@@ -144,7 +144,7 @@ class LatentRows:
         return ndtr(np.interp(mean + deviation * innovations, copula.quantiles[position], LEVELS)), ratios
 
     def _threshold(self, position: int, ranks: Array) -> Array:
-        return np.interp(ndtri(ranks), LEVELS, self._copula.quantiles[position], -np.inf, np.inf)
+        return np.asarray(np.interp(ndtri(ranks), LEVELS, self._copula.quantiles[position], -np.inf, np.inf))
 
 
 def _widened(low: Array, high: Array) -> tuple[Array, Array]:

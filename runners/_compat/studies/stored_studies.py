@@ -5,6 +5,7 @@ from typing import Any
 
 from ....games.data.reading_rules import ALL_DATA_RULES, DataRule
 from ....topology._support.reading_rules import ALL_GRAPH_RULES
+from ...experiments.left_out import DEFAULT_KIND, DEFAULT_TREES
 from ..stored_settings import predates_blind_splits, with_stored_roles, with_stored_split, with_stored_variables
 
 
@@ -27,6 +28,8 @@ def as_begun(base: dict[str, Any], stored: Mapping[str, Any]) -> dict[str, Any]:
         base: the experiment as it is defined now, with all keys written out.
         stored: the experiment in the directory of the study, in the same form.
     """
+    if DataRule.DERIVED_TABLE_MODELS not in stored["data"]["reading_rules"]:
+        base = {**base, "model": _with_named_models(base["model"], stored["model"])}
     data = {**base["data"], "holdout_gaps": base["data"]["holdout_gaps"] and stored["data"]["holdout_gaps"]}
     if data["declared"] is None:
         data["declared"] = stored["data"]["declared"]
@@ -53,6 +56,16 @@ def restored_topology(base: Mapping[str, Any]) -> list[str]:
     if set(rules) == ALL_GRAPH_RULES:
         return []
     return [f"topology.reading_rules=[{', '.join(rules)}]"]
+
+
+def _with_named_models(model: Mapping[str, Any], stored: Mapping[str, Any]) -> dict[str, Any]:
+    """Writes out the default model of a table and the absence of a personal model, as 0.6.0 did."""
+    named = dict(model)
+    if named.get(DEFAULT_KIND) == DEFAULT_TREES and "kind" in stored:
+        named["kind"] = named.pop(DEFAULT_KIND)
+    if "kind" in stored["personal"]:
+        named["personal"] = {"kind": None, **named["personal"]}
+    return named
 
 
 def _without_derived_settings(experiment: dict[str, Any]) -> dict[str, Any]:

@@ -9,6 +9,7 @@ from ....agents import TreeModel
 from ....agents.models.protocol import Array
 from ....agents.models.trees.class_prior import Prior
 from ....games import PlayerSpec
+from ....games.data.reading_rules import DataRule
 from ....games.personal import Personal
 from ..experiment import Experiment, left_out
 from ..left_out import DEFAULT_TREES
@@ -46,6 +47,8 @@ def table_options(experiment: Experiment, players: Collection[PlayerSpec]) -> di
 
 def has_default_trees(experiment: Experiment) -> bool:
     """Returns whether an experiment on a table names no model, and has no privacy budget."""
+    if DataRule.DERIVED_TABLE_MODELS not in experiment.data.rules:
+        return False
     model = experiment.model
     names_model = "model.kind" not in left_out(experiment) or any("kind" in own for own in model.players.values())
     return model.kind == DEFAULT_TREES and not names_model and not experiment.privacy.has_budget

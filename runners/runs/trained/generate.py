@@ -20,7 +20,7 @@ from ...storage.stored import Stored
 from ..records import evenly_spaced
 from ..run import Run
 from .conditions import condition_of, rows_given
-from .personal import load_personal, personal_owners
+from .personal import has_default_predictor, load_personal, personal_owners
 from .stored_models import StoredPlayer, players_of, stored_players
 from .synthetic import IN_MEMORY, DeferredBatches, GenerationError, Synthetic
 from .within_rules import rule_notes
@@ -84,7 +84,7 @@ def generate(
     if personal:
         players = _with_personal_models(run, players, owners, player)
         notes.append("the rows come from personal models, which no privacy budget covers; keep them private")
-    elif owners:
+    elif owners and not has_default_predictor(run):
         notes.append("the rows come from the generators that played, and not from the personal models")
     players = _trained(players, notes) if player is None else _named(players, str(player))
     if given:

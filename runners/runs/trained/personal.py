@@ -9,6 +9,7 @@ from ....agents.models.protocol import lift_budget
 from ....agents.personal.building import build_personal, personal_model_of, personal_variables
 from ....games import FleetGame, Game, Space, Variable
 from ....games.model_traits import building_on_cpu
+from ....games.personal import ENSEMBLE
 from ....topology.graph import first_names
 from ...engines.observation import Observation
 from ...evaluation.outcome import Outcome
@@ -78,6 +79,14 @@ def personal_owners(run: Stored | Outcome) -> list[str]:
         return [str(name) for name in run.personal_states]
     store = CheckpointStore(Run.existing(run).folder, PERSONAL_MODELS)
     return list(store.load(0)["players"]) if store.numbers() else []
+
+
+def has_default_predictor(run: Stored | Outcome) -> bool:
+    """Returns whether the personal model is `ensemble`, which a run can have without asking for it."""
+    if isinstance(run, Outcome):
+        specs = () if run.examiner is None else run.examiner.game.specs.values()
+        return all(spec.personal.name == ENSEMBLE for spec in specs if spec.personal is not None)
+    return Run.existing(run).experiment.model.personal.kind == ENSEMBLE
 
 
 def keep_personal(run: RunPath, game: Game | FleetGame, last: Observation) -> None:

@@ -26,6 +26,7 @@ from ...experiments.files.loading import (
 )
 from ...experiments.files.plain_yaml import YamlError, dump_yaml, read_yaml
 from ...experiments.files.python_values import Settings, setting_texts
+from ...experiments.left_out import DEFAULT_KIND
 from ...experiments.sections.section import Section
 from ...reports.numbers import number_text
 from ...storage.cache_references import with_cache_references
@@ -323,7 +324,7 @@ class StudyFile(Section):
         content = self._written_out()
         content["variants"] = {**content["variants"], **self.variants}
         changes = repr([self.model_dump(exclude={"experiment", "name", "description", "budget"}), content["variants"]])
-        if content["model"].get("kind") == "trees" and "exchange" in changes:
+        if content["model"].get("kind", content["model"].get(DEFAULT_KIND)) == "trees" and "exchange" in changes:
             # The study may exchange parameters, which trees do not have. All trials share one model, so a default model
             # is replaced by the default for parameter averaging.
             content["model"] = self._written_out("play.runner=rounds", "play.exchange=parameters")["model"]

@@ -138,7 +138,7 @@ def plan(tmp_path):
 
 
 def test_rows_with_gaps_are_held_out_and_scored(plan):
-    game = build_game(load_experiment(plan))
+    game = build_game(load_experiment(plan, ["model.options.clusters=false"]))  # Clusters differ between fits.
     for blueprint in blueprints(game, 0):
         spec, player, rng = blueprint.spec, blueprint.build(), np.random.default_rng(0)
         assert (spec.rows, sum(map(len, spec.holdout_parts))) == (70, 30)

@@ -32,6 +32,8 @@ SUMMARY = {
     "total_variation": {"max": None, "mean": None},
     "accuracy": {"max": None, "mean": None},
     "auc": {"max": None, "mean": None},
+    "r2": {"max": None, "mean": None, "min": None},
+    "rmse": {"max": None, "mean": None, "min": None},
     "gain": dict.fromkeys(
         [
             *("mean", "error", "worst", "auc", "accuracy", "players", "gained", "lost"),

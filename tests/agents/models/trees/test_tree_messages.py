@@ -87,7 +87,7 @@ def test_the_critic_keeps_a_group_whose_target_is_noisy():
     rng = np.random.default_rng(0)
     x, noisy = rng.normal(size=(800, 5)), rng.random(800) < 0.15
     space = Space((SPACE["x"], Variable("noisy", "binary"), Variable("y", "real")))
-    y = 5.0 * (x[:, 0] > 0) + rng.normal(size=800) * np.where(noisy, 1.5, 0.05)
+    y = 3 * np.abs(x).sum(axis=1) + rng.normal(size=800) * np.where(noisy, 1.5, 0.05)
     model = TreeModel(space, clusters=True, resample=True, target="y")
     model.learn([Source(space.batch({"x": x, "noisy": noisy, "y": y}), 1.0, own=True)], rng)
     assert model.state()["resampler"]["critic"] is not None

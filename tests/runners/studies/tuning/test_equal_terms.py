@@ -327,7 +327,7 @@ def test_a_varied_exchange_replaces_the_default_trees(exchange, tmp_path):
     (tmp_path / "rows.csv").write_text("a,b\n1,x\n2,y\n")
     data = {"source": "table", "file": str(tmp_path / "rows.csv")}
     content = {"experiment": {"name": "rows", "topology": {"generator": "ring", "arguments": {"n": 3}}, "data": data}}
-    assert parse_study(content).base()["model"]["kind"] == "trees"
+    assert parse_study(content).base()["model"]["default_kind"] == "trees"
     varied = parse_study(content | {"vary": {"play.exchange": ["data", exchange]}})
     assert varied.base()["model"]["kind"] == "naive-bayes"
 

@@ -30,6 +30,7 @@ from .exchange.rows.move_log import MOST_LOGGED, log_as_array
 from .forecast import Forecast, Work
 from .mailbox import Mailbox, Received
 from .messages import Message
+from .models.checkpoints import checkpoint_of, restore
 from .models.protocol import GenerativeModel, ModelError, Source, State
 from .models.sampling import own_sources
 from .plugins import Plugin
@@ -333,7 +334,7 @@ class Player:
         return {
             **optional,
             **self.exchanger.state(self),
-            "model": self.model.state(),
+            "model": checkpoint_of(self.model, self.data),
             "mailbox": self.mailbox.state(),
             "streams": self.streams.state(unused=unused_streams),
             "moves": self.moves,
@@ -343,7 +344,7 @@ class Player:
 
     def load(self, state: State) -> None:
         """Restores a result of `state()`. The player then continues exactly as the saved player would have."""
-        self.model.load(state["model"])
+        restore(self.model, state["model"], self.data)
         self.mailbox.load(state["mailbox"], [n.space for n in self.senders.values()])
         self.streams.load(state["streams"])
         self.moves = operator.index(state["moves"])

@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, Space
+from ....games.space import Units
 from ....topology import require_name
 from ..classifiers import Inputs, has_numeric_target, not_trained
 from ..protocol import Array, Source, State
@@ -21,7 +22,7 @@ _CHUNK = 4096
 """The number of rows that are predicted at once, which bounds the size of temporary arrays."""
 
 _LARGEST_ARRAY = 256
-"""With a larger array, such as an image, the committee gets principal components."""
+"""Larger arrays are reduced to principal components. So are images, whose single pixels are generated poorly."""
 
 _UNSEEN = 1e-6
 """The probability of a class that no training row has."""
@@ -40,6 +41,7 @@ class Ensemble(ABC):
         self.inputs = Inputs(space, label, lossless=True)
         self._label = label
         self._committee: Committee | None = None
+        self._lowest: float | None = None
         self._axes: Matrix | None = None
         self._factors: Array | None = None
 
@@ -48,14 +50,22 @@ class Ensemble(ABC):
         inputs, targets, weights = self.inputs.fit(sources)
         x = inputs.reshape(len(inputs), -1)
         own = np.concatenate([np.full(len(source.batch), source.own) for source in self.inputs.labelled(sources)])
-        self._axes = principal_axes(x, rng) if any(v.size > _LARGEST_ARRAY for v in self.space) else None
+        is_reduced = any(v.size > _LARGEST_ARRAY or len(v.shape) > 1 for v in self.space)
+        self._axes = principal_axes(x, int(own.sum()) or len(x), rng) if is_reduced else None
         self._committee = Committee.fit(self._reduced(x), targets, weights, self.inputs.classes, rng)
         self._factors = self._output_factors(targets, weights, own)
+        self._lowest = _zero_below(targets, self.space[self.inputs.label].units or Units())
 
     def state(self) -> State:
         """Returns the fitted parameters."""
         committee = None if self._committee is None else asdict(self._committee)
-        return {"inputs": self.inputs.state(), "committee": committee, "factors": self._factors, "axes": self._axes}
+        return {
+            "inputs": self.inputs.state(),
+            "committee": committee,
+            "factors": self._factors,
+            "axes": self._axes,
+            "lowest": self._lowest,
+        }
 
     def load(self, state: State) -> None:
         """Restores a result of `state()`."""
@@ -63,6 +73,7 @@ class Ensemble(ABC):
         self._committee = None if state["committee"] is None else Committee.load(state["committee"])
         self._factors = state["factors"]
         self._axes = state["axes"]
+        self._lowest = state["lowest"]
 
     @abstractmethod
     def losses(self, batch: Batch) -> Array:
@@ -115,7 +126,8 @@ class EnsembleRegressor(Ensemble):
 
     def predict_values(self, batch: Batch) -> Array:
         """Returns the predicted target of each row, `[n]`, on the scale of its variable."""
-        return self._outputs(batch)[:, 0]
+        values = self._outputs(batch)[:, 0]
+        return values if self._lowest is None else np.maximum(values, self._lowest)
 
     def losses(self, batch: Batch) -> Array:
         """Returns the absolute errors, on which a long tail has less effect than on their squares."""
@@ -128,3 +140,9 @@ class EnsembleRegressor(Ensemble):
 def ensemble_for(space: Space, label: str | None) -> type[Ensemble]:
     """Returns the class of the ensemble that predicts this variable."""
     return EnsembleRegressor if has_numeric_target(space, label) else EnsembleClassifier
+
+
+def _zero_below(targets: NDArray[Any], units: Units) -> float | None:
+    """Returns the value that stands for 0 in the user's unit, if no target lies below it, as with counts and prices."""
+    zero = -units.mean / units.deviation
+    return zero if targets.min() >= zero - 1e-9 * abs(zero) else None

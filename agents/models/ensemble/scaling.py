@@ -12,7 +12,7 @@ from .members import Matrix
 _FARTHEST = 100
 """Values are clipped at this multiple of the typical distance from the median, as a code such as 99999 would be."""
 
-_COMPONENTS, _COMPONENT_ROWS = 128, 2000
+_FEWEST_COMPONENTS, _COMPONENTS, _COMPONENT_ROWS = 16, 128, 2000
 
 _SKEWED = 2.0
 """The skewness from which a column has a long tail."""
@@ -63,13 +63,16 @@ class Scaling:
         return np.asarray((np.arcsinh(self.linear(x)) - self.mean) / self.deviation, np.float32, order="C")
 
 
-def principal_axes(x: Matrix, rng: np.random.Generator) -> Matrix:
-    """Returns the projection onto the first principal components of the standardised columns, `[d, components]`."""
+def principal_axes(x: Matrix, real: int, rng: np.random.Generator) -> Matrix:
+    """Returns the projection onto the first principal components of the standardised columns, `[d, components]`.
+
+    Their number follows that of the `real` rows, because generated rows repeat the noise of few real ones.
+    """
     from sklearn.utils.extmath import randomized_svd
 
     sample = x[rng.permutation(len(x))[:_COMPONENT_ROWS]]
     spread = sample.std(axis=0)
     spread += 0.1 * (np.median(spread[spread > 0]) if spread.any() else 1.0)  # A rarely lit pixel must not dominate.
-    count = int(np.clip(len(sample) // 3, 1, _COMPONENTS))
+    count = int(np.clip(real // 3, _FEWEST_COMPONENTS, _COMPONENTS))
     _, _, axes = randomized_svd((sample - sample.mean(axis=0)) / spread, count, random_state=int(rng.integers(2**31)))
     return np.asarray((axes / spread).T, np.float32, order="C")

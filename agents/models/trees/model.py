@@ -1,9 +1,8 @@
 """`TreeModel`, the default model for tables."""
 
 import copy
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
-from functools import partial
 from typing import Any, get_args
 
 import numpy as np
@@ -23,7 +22,7 @@ from .class_prior import Prior, prior_ratios
 from .clustering import MOSTLY
 from .fitting import fit_chain
 from .release import fewest_rows, private_rows
-from .resampling import PrivateFit, Resampler
+from .resampling import PostponedFit, PrivateFit, Resampler
 from .training_rows import WeightedRows, counted_row, effective_row, joined
 
 _FITTED_ROWS, _FITTED_PER_PRIVATE = 4000, 8
@@ -117,7 +116,7 @@ class TreeModel:
         self.accountant = ReleaseAccountant(privacy) if privacy is not None and privacy.finite else None
         self.rows_needed = 0 if self.accountant is None else fewest_rows(len(self._grid.fields), self.accountant.budget)
         self._chain: Chain | None = None
-        self._pending: Callable[[], Chain] | None = None  # the postponed fit that replaces `_chain`
+        self._pending: PostponedFit | None = None  # the postponed fit that replaces `_chain`
         self._resampler: Resampler | None = None
         self._private_fit: PrivateFit | None = None
         self._seed: int | None = None
@@ -208,7 +207,24 @@ class TreeModel:
         With a privacy budget, the state also has the synthetic rows that were sampled from the noisy marginals and that
         replace the private rows.
         """
-        state: dict[str, Any] = {"chain": None if self._chain is None else self._fitted.state()}
+        return self._state_with({"chain": None if self._chain is None else self._fitted.state()})
+
+    def _state_given(self, private: Sequence[Batch]) -> State:
+        """Returns the state without carrying out a postponed fit, for a player that can supply its rows again."""
+        pending = self._pending
+        if pending is None or not pending.own.equals(replace(pending.own, cells=self._grid.cells(private))):
+            return self.state()
+        postponed = {"weights": pending.own.weights.copy(), "unit": pending.unit, "seed": pending.seed}
+        return self._state_with({"chain": None, "postponed": postponed})
+
+    def _load_given(self, state: State, private: Sequence[Batch]) -> None:
+        """Restores a result of `_state_given` exactly."""
+        self.load(state)
+        if self._pending is not None:
+            own = WeightedRows(self._grid.cells(private), self._pending.own.weights)
+            self._pending = self._pending._replace(own=own)
+
+    def _state_with(self, state: dict[str, Any]) -> State:
         if self._resamples:
             state["resampler"] = None if self._resampler is None else self._with_critic(self._resampler).state()
             state["seed"] = self._seed
@@ -220,13 +236,21 @@ class TreeModel:
         return {**state, "privacy": {**self.accountant.state(), "released": released}}
 
     def load(self, state: State) -> None:
-        """Restores the model from a result of `state()`."""
+        """Restores the model from a result of `state()`.
+
+        A player's checkpoint may hold a postponed fit. Rows of the model of its private rows then stand for these.
+        """
         state = copy.deepcopy(state)
         self._chain = None if state["chain"] is None else Chain.load(state["chain"])
         self._pending = None
         self._private_fit = None
         self._resampler = None if state.get("resampler") is None else Resampler.load(self._grid, state["resampler"])
         self._seed = state.get("seed")
+        if self._resampler is not None and (postponed := state.get("postponed")):
+            self._chain = self._resampler.private
+            weights, seed = postponed["weights"], postponed["seed"]
+            stand_ins = inference.sample(self._chain, self._rules, len(weights), np.random.default_rng(seed))
+            self._pending = PostponedFit(WeightedRows(stand_ins, weights), postponed["unit"], seed)
         self._prior_ratios = state.get("prior_ratios")
         if self.accountant is not None:
             self.accountant.load(state["privacy"])
@@ -237,8 +261,10 @@ class TreeModel:
     def _fitted(self) -> Chain:
         """The model of all training rows."""
         if (pending := self._pending) is not None:
+            assert self._resampler is not None
+            received = self._resampler.received.thinned(max(_FITTED_ROWS, _FITTED_PER_PRIVATE * len(pending.own)))
             with limited_threads(1):  # The result must not depend on which caller needs it first.
-                self._chain = pending()
+                self._chain = self._fit(pending.own, received, pending.unit, self._resampler.private, pending.seed)
             self._pending = None
         if self._chain is None:
             raise not_learned("TreeModel")
@@ -270,10 +296,7 @@ class TreeModel:
         private = self._private_fit.chain
         self._resampler = Resampler(private, float(own.weights.sum()), received, None)
         self._chain = private
-        self._pending = None
-        if received:
-            thinned = received.thinned(max(_FITTED_ROWS, _FITTED_PER_PRIVATE * len(own)))
-            self._pending = partial(self._fit, own, thinned, unit, private, seed)
+        self._pending = PostponedFit(own, unit, seed) if received else None
 
     def _with_critic(self, resampler: Resampler) -> Resampler:
         """A restored model has no private fit, but its resampler has the critic already."""

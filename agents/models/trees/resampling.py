@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cached_property
-from typing import Any, final
+from typing import Any, NamedTuple, final
 
 import numpy as np
 
@@ -100,3 +100,11 @@ class PrivateFit:
         with limited_threads(1):  # The result must not depend on which caller needs it first.
             generated = inference.sample(self.chain, DeclaredRules(self.grid.fields), _JUDGED_ROWS, rng)
             return Critic.fit(self.grid.batch(cells.select(usable)), self.grid.batch(generated), self.target, rng)
+
+
+class PostponedFit(NamedTuple):
+    """What the fit of the whole mixture needs beside a `Resampler`. `unit` is the weight of one private row."""
+
+    own: WeightedRows
+    unit: float
+    seed: int

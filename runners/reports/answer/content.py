@@ -47,7 +47,7 @@ class Answer:
         """The opening sentence, which states the first comparison, or else the status.
 
         The `constant_note` comes next, because the terminal may cut the end. The RMSE follows R², and the AUC follows
-        accuracy if it shows gains or losses that accuracy misses.
+        accuracy if it shows gains or losses that accuracy misses. Losses on the players' own rows come last.
         """
         if not self.comparisons:
             return self.status
@@ -59,6 +59,8 @@ class Answer:
                 sentences.append(f"By AUC, however: {_result_phrase(other)}.")
             elif other.metric == "rmse" and other.rows == first.rows:
                 sentences.append(f"Mean RMSE: {_values_phrase(other)}.")
+            elif other.rows == "held_out" != first.rows and len(other.lost) > len(first.lost):
+                sentences.append(f"On their own rows, {len(other.lost):,} lost.")
         return " ".join(filter(None, sentences))
 
     @property

@@ -260,7 +260,10 @@ def _by_variables(rows: Rows) -> Iterator[tuple[Any, Batch]]:
     batch, gaps = batch_with_gaps(parts)
     present = np.ones((len(batch), len(parts)), bool) if gaps is None else ~gaps
     if empty := [names[k] for k in np.flatnonzero(~present.any(axis=1))]:
-        raise ValueError(f"{first_names(empty, 6)} has no value of {', '.join(batch.space.names)}; remove empty rows")
+        raise ValueError(
+            f"{first_names(empty, 6)} has no value of {', '.join(batch.space.names)}; remove empty rows "
+            "(a header is not counted as a row)"
+        )
     for pattern in np.unique(present, axis=0):
         alike = np.flatnonzero((present == pattern).all(axis=1))
         space = Space(tuple(v for v, held in zip(batch.space, pattern, strict=True) if held))

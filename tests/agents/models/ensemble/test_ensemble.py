@@ -91,3 +91,10 @@ def test_images_are_reduced_to_principal_components():
     model = fitted(rows.select(slice(150)))
     assert model.state()["axes"].shape == (400, 50)
     assert model.losses(rows.select(slice(150, None))).mean() < 2 / 20  # twice the error of the mean pixel
+
+
+@pytest.mark.parametrize("shift", [0, -1])
+def test_predictions_are_negative_only_if_targets_are(shift):
+    x = np.linspace(0, 5, 30)[:, None]
+    predicted = fitted(rows_of(x, x[:, 0] + shift)).predict_values(rows_of(x - 2, x[:, 0]))
+    assert (predicted.min() < 0) == (shift < 0)

@@ -4,6 +4,7 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import Source, TreeModel
+from nashgossip.agents.models.checkpoints import checkpoint_of, restore
 from nashgossip.games import Space, SpaceError, Variable
 
 SPACE = Space((Variable("x", "real", (5,)), Variable("y", "categorical", categories=2)))
@@ -59,6 +60,17 @@ def test_neither_a_checkpoint_nor_a_measurement_changes_later_rows():
         model.learn([Source(OWN, 0.5, own=True), Source(SECOND, 0.5, own=False)], np.random.default_rng(2))
     np.testing.assert_array_equal(message(untouched)["x"], message(restored)["x"])
     np.testing.assert_array_equal(untouched.log_density(OWN), restored.log_density(OWN))
+
+
+def test_the_checkpoint_of_a_player_postpones_the_fit_and_restores_it_exactly():
+    model, restored, without_rows = fitted(SOURCES), fitted([]), fitted([])
+    state = checkpoint_of(model, [OWN])
+    assert state["chain"] is None
+    assert checkpoint_of(fitted(SOURCES), [SECOND])["chain"] is not None
+    restore(restored, state, [OWN])
+    np.testing.assert_array_equal(model.log_density(SECOND), restored.log_density(SECOND))
+    without_rows.load(state)
+    assert shared(without_rows.generate(100, np.random.default_rng(0)), FIRST) == 0
 
 
 def test_the_critic_sharpens_a_threshold_and_keeps_the_class_shares():

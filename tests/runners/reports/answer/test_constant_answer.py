@@ -106,3 +106,11 @@ def test_numeric_target_is_reported_in_its_unit_and_without_classes(tmp_path):
     page = write_report(run).read_text("utf-8")
     text = re.sub(r"<[^>]*>", " ", page[page.index("<main") : page.index("Settings and versions")])
     assert re.findall(r"\bclass(?:es)?\b|accuracy|e\+0", text + str(run), re.IGNORECASE) == []
+
+
+@pytest.mark.parametrize("verdict", ["lost", "gained"])
+def test_the_headline_counts_the_players_that_lose_on_their_own_rows(verdict):
+    scores = [PlayerScore("a", "alone", rows, "r2", 0.5) for rows in ("test", "held_out")]
+    scores.append(PlayerScore("a", "played", "test", "r2", 0.9, verdict="gained"))
+    scores.append(PlayerScore("a", "played", "held_out", "r2", 0.1, verdict=verdict))
+    assert ("own rows, 1 lost" in Answer(main_comparisons(scores, None), "", {}).lead) == (verdict == "lost")

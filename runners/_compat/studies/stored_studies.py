@@ -28,14 +28,15 @@ def as_begun(base: dict[str, Any], stored: Mapping[str, Any]) -> dict[str, Any]:
         base: the experiment as it is defined now, with all keys written out.
         stored: the experiment in the directory of the study, in the same form.
     """
-    if DataRule.DERIVED_TABLE_MODELS not in stored["data"]["reading_rules"]:
+    has_first_rules = stored["data"]["options"].get("rules_version") == 1
+    if has_first_rules or DataRule.DERIVED_TABLE_MODELS not in stored["data"]["reading_rules"]:
         base = {**base, "model": _with_named_models(base["model"], stored["model"])}
     data = {**base["data"], "holdout_gaps": base["data"]["holdout_gaps"] and stored["data"]["holdout_gaps"]}
     if data["declared"] is None:
         data["declared"] = stored["data"]["declared"]
     if data["blind"] is None and predates_blind_splits(stored["data"]):
         data["blind"] = stored["data"]["blind"]
-    if stored["data"]["options"].get("rules_version") == 1:  # it also keeps its reading rules and its default model
+    if has_first_rules:  # it also keeps its reading rules and its default model
         data["options"] = {"rules_version": 1, **data["options"]}
         if (base["model"].get("kind"), stored["model"].get("kind")) == ("trees", "naive-bayes"):
             base = {**base, "model": {**base["model"], "kind": "naive-bayes"}}

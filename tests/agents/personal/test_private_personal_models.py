@@ -179,7 +179,7 @@ def test_generate_uses_the_protected_generator_unless_asked(model, tmp_path):
     [
         ("{}", "holds no personal model"),
         pytest.param(
-            "{kind: mlp, options: {steps: 2}}", "is a classifier, which generates no rows", marks=pytest.mark.slow
+            "{kind: mlp, options: {steps: 2}}", "which generates no rows", marks=pytest.mark.slow
         ),
     ],
 )

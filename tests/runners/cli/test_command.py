@@ -50,6 +50,8 @@ KEYS = [
     "total_variation",
     "accuracy",
     "auc",
+    "r2",
+    "rmse",
     "gain",
     "nash_gap_estimate",
     "privacy",

@@ -205,7 +205,7 @@ def test_the_first_trial_of_a_built_in_study_plays(name: str, require_data: Call
     steps = [f"model.options.{name}=2" for name in ("warmup", "steps") if name in options]
     if base["model"]["options"].get("model") == "tiny":  # its first use would train it for minutes
         steps += ["model.options.model={model_type: gpt2, n_embd: 16, n_layer: 1, n_head: 2}", "data.options.rows=100"]
-    if base["model"]["personal"]["kind"] == "cnn":
+    if base["model"]["personal"].get("kind") == "cnn":
         steps += ["model.personal.options.steps=2", "data.train_rows=200"]
     quick = ("play.moves=2", "play.samples=20", "play.measure=0", "play.measurements=2", *steps)
     found = play_trial(base, replace(first, settings=(*first.settings, *quick)), {}, curves=False)

@@ -23,17 +23,19 @@ recorded:
     - 'the detector AUC goes from {detector(1)} to {detector(20)}, and the TSTR AUC from {tstr(1)} to {tstr(20)}'
     - 'one has an AUC of {membership_auc_first(20)}'
   default-tables:
-    - '| **defaults** | {100 * accuracy_mean("adult", "defaults")} | {100 * accuracy_mean("census", "defaults")} | {100 * accuracy_mean("digits", "defaults")} |'
-    - '| `prior: fitted`, `effect_scale: 1` | {100 * accuracy_mean("adult", "plain trees")} | {100 * accuracy_mean("census", "plain trees")} | {100 * accuracy_mean("digits", "plain trees")} |'
-    - '| membership AUC of the defaults, first message | {membership_auc_first("adult", "defaults")} | {membership_auc_first("census", "defaults")} | {membership_auc_first("digits", "defaults")} |'
-    - 'the derived options cost {100 * (gain_accuracy("adult", "plain trees") - gain_accuracy("adult", "defaults"))} points on Adult and {100 * (gain_accuracy("digits", "plain trees") - gain_accuracy("digits", "defaults"))} on digits'
-  default-tables-by-hand:
-    - '| 8 moves of 500 rows, low self-weight | {100 * accuracy_mean("adult", "more moves")} | {100 * accuracy_mean("census", "more moves")} | {100 * accuracy_mean("digits", "more moves")} |'
-    - '| 3 moves of 4,000 rows, `leaf: 5` | {100 * accuracy_mean("adult", "more rows")} | {100 * accuracy_mean("census", "more rows")} | {100 * accuracy_mean("digits", "more rows")} |'
-    - '| `leaf: 40` | {100 * accuracy_mean("adult", "larger leaves")} | {100 * accuracy_mean("census", "larger leaves")} | {100 * accuracy_mean("digits", "larger leaves")} |'
-    - '| personal gradient boosting | {100 * accuracy_mean("adult", "boosting")} | {100 * accuracy_mean("census", "boosting")} | {100 * accuracy_mean("digits", "boosting")} |'
-    - '| personal logistic regression | {100 * accuracy_mean("adult", "linear")} | {100 * accuracy_mean("census", "linear")} | {100 * accuracy_mean("digits", "linear")} |'
-    - '| balanced `naive-bayes`, or the mixture for digits | {100 * accuracy_mean("adult", "balanced")} | {100 * accuracy_mean("census", "balanced")} | {100 * accuracy_mean("digits", "balanced")} |'
+    - '| Letter Recognition | {sklearn_alone("letters")} | {game("letters")} | {sklearn_pooled("letters")} | {membership_auc_first("letters")} |'
+    - '| Spambase | {sklearn_alone("spam")} | {game("spam")} | {sklearn_pooled("spam")} | {membership_auc_first("spam")} |'
+    - '| phonemes (ELENA) | {sklearn_alone("phonemes")} | {game("phonemes")} | {sklearn_pooled("phonemes")} | {membership_auc_first("phonemes")} |'
+    - '| white Wine Quality | {sklearn_alone("wine")} | {game("wine")} | {sklearn_pooled("wine")} | {membership_auc_first("wine")} |'
+    - '| crashes (NASS CDS), AUC | {sklearn_alone("crashes")} | {game("crashes")} | {sklearn_pooled("crashes")} | {membership_auc_first("crashes")} |'
+    - '| Adult | {sklearn_alone("adult")} | {game("adult")} | {sklearn_pooled("adult")} | {membership_auc_first("adult")} |'
+    - '| power plant, R² | {sklearn_alone("power-plant")} | {game("power-plant")} | {sklearn_pooled("power-plant")} | {membership_auc_first("power-plant")} |'
+    - '| concrete, R² | {sklearn_alone("concrete")} | {game("concrete")} | {sklearn_pooled("concrete")} | {membership_auc_first("concrete")} |'
+    - '| wages (CPS 1988), R² | {sklearn_alone("wages")} | {game("wages")} | {sklearn_pooled("wages")} | {membership_auc_first("wages")} |'
+    - 'the exchange costs {-own_gain("adult")} points on Adult and {-own_gain("wine")} on the wines'
+  real-sites:
+    - 'hospitals, it costs {-own_gain("heart")} points'
+    - 'wages, it costs {-own_gain("wages")} points'
 timings:
   python benchmarks/timing/tables.py: 0.8 6.4
-constants: 0.1 0.3 0.5 3.7 10 30 60 80
+constants: 0.1 0.3 0.5 0.7 3.7 10 30 60 80

@@ -25,6 +25,9 @@ from .release import fewest_rows, private_rows
 from .resampling import PostponedFit, PrivateFit, Resampler
 from .training_rows import WeightedRows, counted_row, effective_row, joined
 
+_DISTINCT = 0.95
+"""If this share of the private rows is distinct, equal received rows are taken for copies of one row."""
+
 _FITTED_ROWS, _FITTED_PER_PRIVATE = 4000, 8
 """With `resample`, the model of all rows takes this many received rows, or this many per private row if more."""
 
@@ -262,7 +265,11 @@ class TreeModel:
         """The model of all training rows."""
         if (pending := self._pending) is not None:
             assert self._resampler is not None
-            received = self._resampler.received.thinned(max(_FITTED_ROWS, _FITTED_PER_PRIVATE * len(pending.own)))
+            received = self._resampler.received
+            # A row that arrives along several paths would look like a frequent one. Some tables do repeat their rows.
+            if len(pending.own.distinct()) >= _DISTINCT * len(pending.own):
+                received = received.distinct()
+            received = received.thinned(max(_FITTED_ROWS, _FITTED_PER_PRIVATE * len(pending.own)))
             with limited_threads(1):  # The result must not depend on which caller needs it first.
                 self._chain = self._fit(pending.own, received, pending.unit, self._resampler.private, pending.seed)
             self._pending = None

@@ -38,6 +38,13 @@ class WeightedRows:
         """Returns whether both have the same cells and weights."""
         return all(map(np.array_equal, (*self.cells, self.weights), (*other.cells, other.weights)))
 
+    def distinct(self) -> "WeightedRows":
+        """Returns each row once, in the order of first occurrence, with the total weight of its copies."""
+        firsts: dict[bytes, int] = {}
+        first_of = [firsts.setdefault(row.tobytes(), k) for k, row in enumerate(np.hstack(self.cells))]
+        rows = list(firsts.values())
+        return WeightedRows(self.cells.select(rows), np.bincount(first_of, self.weights)[rows].astype(np.float64))
+
     def thinned(self, most: int) -> "WeightedRows":
         """Returns at most this many evenly spaced rows, with the same total weight."""
         if len(self) <= most:

@@ -178,9 +178,7 @@ def test_generate_uses_the_protected_generator_unless_asked(model, tmp_path):
     ("personal", "message"),
     [
         ("{}", "holds no personal model"),
-        pytest.param(
-            "{kind: mlp, options: {steps: 2}}", "which generates no rows", marks=pytest.mark.slow
-        ),
+        pytest.param("{kind: mlp, options: {steps: 2}}", "which generates no rows", marks=pytest.mark.slow),
     ],
 )
 def test_generate_refuses_a_personal_model_that_cannot_generate(personal, message, tmp_path):

@@ -47,6 +47,11 @@ def test_generate_draws_new_rows_of_the_whole_mixture():
     assert abs((new["x"][:, 0] > 10).mean() - 0.8) < 4 * np.sqrt(0.8 * 0.2 / 2000)
 
 
+def test_a_row_that_arrives_along_several_paths_is_not_learned_by_heart():
+    model = fitted([SOURCES[0], *[Source(FIRST, 0.2, own=False)] * 4])
+    assert shared(model.generate(500, np.random.default_rng(1)), FIRST) == 0
+
+
 def test_rows_that_lack_a_variable_are_not_passed_on():
     unlabelled = Source(FIRST.restrict(Space((SPACE["x"],))), 0.8, own=False)
     assert shared(message(fitted([SOURCES[0], unlabelled])), FIRST) == 0

@@ -10,9 +10,9 @@ from numpy.typing import NDArray
 from ....games.data.preprocessing.schemas.grid import EMPTY, PRESENT, UNKNOWN, Cells
 from ....games.messages.stratified import stratify_by
 from ..protocol import Array
-from .clusters import ClusteredRows, Clusters
+from .clustered.clusters import ClusteredRows, Clusters
+from .clustered.copula import Copula
 from .coding import Codes, Coding
-from .copula import Copula
 from .curves import Curve
 from .link import Link
 from .logistic import Logistic

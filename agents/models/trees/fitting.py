@@ -13,7 +13,7 @@ from ....games.data.preprocessing.schemas.grid import UNKNOWN, Cells, Field
 from ....games.data.preprocessing.schemas.rules import find_rules
 from ..protocol import Array
 from .chain import Chain, encode
-from .clustering import Clustering, copula_roles, suits_clusters
+from .clustered.clustering import Clustering, copula_roles, suits_clusters
 from .coding import Coding, fit_codings
 from .link import Link, calibrated
 from .logistic import Logistic

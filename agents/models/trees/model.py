@@ -19,7 +19,7 @@ from ..protocol import Array, Source, State, limited_threads, not_learned, requi
 from . import inference
 from .chain import Chain
 from .class_prior import Prior, prior_ratios
-from .clustering import MOSTLY
+from .clustered.clustering import MOSTLY
 from .fitting import fit_chain
 from .release import fewest_rows, private_rows
 from .resampling import PostponedFit, PrivateFit, Resampler

@@ -8,7 +8,7 @@ import pytest
 from scipy.stats import multivariate_normal
 
 from nashgossip.agents import Source, TreeModel, check_model
-from nashgossip.agents.models.trees.copula import Copula
+from nashgossip.agents.models.trees.clustered.copula import Copula
 from nashgossip.games import Dataset, Space, Variable
 
 

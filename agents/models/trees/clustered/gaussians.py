@@ -5,11 +5,11 @@ from collections.abc import Sequence
 import numpy as np
 from scipy.special import ndtr, ndtri
 
-from ..protocol import Array
-from .coding import Codes
+from ...protocol import Array
+from ..coding import Codes
+from ..marginal import Marginal
+from ..pairs import Coded
 from .copula import LEVELS, Copula
-from .marginal import Marginal
-from .pairs import Coded
 
 _COVARIANCE_PRIOR = 2.0
 """The pseudo-count that shrinks a cluster's covariance towards the pooled one.

@@ -8,11 +8,11 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.special import softmax
 
-from ....games.data.preprocessing.schemas.grid import UNKNOWN, Cells
-from ..protocol import Array
-from .coding import Codes, Coding
+from .....games.data.preprocessing.schemas.grid import UNKNOWN, Cells
+from ...protocol import Array
+from ..coding import Codes, Coding
+from ..link import Link
 from .copula import Copula, LatentRows
-from .link import Link
 
 _DEFENSIVE = 0.02
 """The share of the prior in the proposal of clusters. It bounds the importance weights if the posterior is inexact."""

@@ -6,13 +6,13 @@ from typing import final
 import numpy as np
 from scipy import sparse
 
-from ....games.data.preprocessing.schemas.rules import Rule
-from ..protocol import Array
+from .....games.data.preprocessing.schemas.rules import Rule
+from ...protocol import Array
+from ..coding import Codes
+from ..link import Link
+from ..pairs import Coded
 from .clusters import Clusters
-from .coding import Codes
 from .gaussians import fit_copula, latent_scores, one_hot
-from .link import Link
-from .pairs import Coded
 from .partition import partition
 
 MOSTLY = 0.6

@@ -2,8 +2,8 @@
 
 import numpy as np
 
-from ..protocol import Array
-from .coding import Codes
+from ...protocol import Array
+from ..coding import Codes
 
 _ITERATIONS = 2
 """The steps of two-means in a split. With so few, repeated partitions differ, and their mixture is smooth."""

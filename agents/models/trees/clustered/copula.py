@@ -14,9 +14,9 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.special import ndtr, ndtri
 
-from ..protocol import Array
-from .coding import Codes
-from .marginal import Marginal
+from ...protocol import Array
+from ..coding import Codes
+from ..marginal import Marginal
 
 LEVELS = np.linspace(-4.0, 4.0, 81)
 """The normal scores at which the quantiles of each latent variable are stored."""

@@ -1,0 +1,1 @@
+"""The clusters of the table model, and their local Gaussians."""

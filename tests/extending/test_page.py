@@ -17,20 +17,27 @@ from ..ray_runs import wait_until
 
 ROOT = Path(__file__).parents[2]
 EXAMPLES = ROOT / "examples" / "extensions"
-SCRIPTS = sorted(EXAMPLES.glob("*.py"))
-DOCSTRINGS = "\n".join(ast.get_docstring(ast.parse(file.read_text("utf-8"))) for file in SCRIPTS)
-# tests/runners/bench/test_bench.py runs the entry to the benchmark.
-COMMANDS = [
-    shlex.split(line) for line in re.findall(r"^ *nashgossip ((?:run|study) .*)", DOCSTRINGS.replace("\\\n", ""), re.M)
-]
 METHODS = ("oldest", "anneal", "traces", "spread")
+
+
+def files_of(examples):
+    return {file.name: file.read_text("utf-8") for file in sorted(examples.glob("*.*"))}
+
+
+def commands_of(examples):
+    """Returns the runs and studies of the docstrings. tests/runners/bench/test_bench.py runs the benchmark's entry."""
+    scripts = [code for name, code in files_of(examples).items() if name.endswith(".py")]
+    text = "\n".join(ast.get_docstring(ast.parse(code)) for code in scripts).replace("\\\n", "")
+    return [shlex.split(line) for line in re.findall(r"^ *nashgossip ((?:run|study) .*)", text, re.M)]
+
+
+COMMANDS = commands_of(EXAMPLES)
+RELEASED = [one for one in sorted(ROOT.glob("tests/releases/*/extensions")) if files_of(one) != files_of(EXAMPLES)]
 
 
 @pytest.fixture
 def folder(tmp_path):
-    for file in (*SCRIPTS, *EXAMPLES.glob("*.yaml")):
-        shutil.copy(file, tmp_path)
-    return tmp_path
+    return shutil.copytree(EXAMPLES, tmp_path, dirs_exist_ok=True)
 
 
 def start(folder, *arguments):
@@ -47,7 +54,7 @@ def summary(folder, *arguments):
 
 def test_the_reference_links_to_every_script():
     page = (ROOT / "docs" / "reference" / "methods.md").read_text("utf-8")
-    assert set(re.findall(r"examples/extensions/(\w+\.py)", page)) == {file.name for file in SCRIPTS}
+    assert set(re.findall(r"examples/extensions/(\w+\.py)", page)) == {file.name for file in EXAMPLES.glob("*.py")}
 
 
 @pytest.mark.slow
@@ -64,10 +71,13 @@ def test_command_runs(name, folder):
 
 
 @pytest.mark.exhaustive
-def test_commands_run(folder):
-    assert len(COMMANDS) == 8
-    for command in COMMANDS:
-        assert summary(folder, *command)
+@pytest.mark.parametrize("examples", [EXAMPLES, *RELEASED], ids=lambda examples: examples.parent.name)
+def test_commands_run(examples, tmp_path):
+    shutil.copytree(examples, tmp_path, dirs_exist_ok=True)
+    commands = commands_of(examples)
+    assert len(commands) >= 8
+    for command in commands:
+        assert summary(tmp_path, *command)
 
 
 @pytest.mark.exhaustive

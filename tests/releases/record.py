@@ -1,8 +1,8 @@
 """Records what a version promises, so that later ones keep it: `make release NAME=0.2.0`.
 
 It writes the folder NAME beside this file: `surface.json` (names, arguments, members, commands, keys), `pages/`
-(the code of README and docs/), `examples/`, `experiments/`, `studies/` and `runs.tar.xz` (what runs, studies and audits
-store). The tests of this folder hold every later version against all of it.
+(the code of README and docs/), `examples/`, `extensions/`, `experiments/`, `studies/` and `runs.tar.xz` (what runs,
+studies and audits store). The tests of this folder hold every later version against all of it.
 """
 
 import argparse
@@ -29,6 +29,7 @@ def record_programs(checkout, folder):
             (folder / "pages" / name).write_text(code, "utf-8")
     for kind, source in (
         ("examples", "examples/*.py"),
+        ("extensions", "examples/extensions/*.*"),
         ("experiments", "runners/experiments/**/*.yaml"),
         ("studies", "runners/studies/**/*.yaml"),
     ):

@@ -1,8 +1,8 @@
 """The pages and examples of released versions still run: their code, as it was shown to users."""
 
+import importlib
 import re
 import runpy
-import shlex
 import sys
 import warnings
 from pathlib import Path
@@ -11,15 +11,21 @@ from types import ModuleType
 import pytest
 
 from nashgossip.runners import experiment_names, load_experiment, load_study, study_names
-from nashgossip.runners.cli.main import app
+
+from ..manual.inputs import write_houses, write_patients
+from ..manual.pages import run_command, shell_lines
 
 HERE = Path(__file__).parent
 ROOT = HERE.parents[1]
 
-SAVED = r"# ([\w-]+\.yaml)\n"
+SAVED = r"# ([\w-]+\.(?:yaml|py))\n"
 """First line of a block that the reader is to save as a file."""
 
+WITH_COMMANDS = {"guides-personal-models.md", "tutorial.md", "tutorials-first-game.md"}
+"""Pages whose programs read what their commands write."""
+
 SLOW = {
+    *WITH_COMMANDS,
     "asynchronous_convergence.py",
     "audit.md",
     "models.md",
@@ -28,7 +34,7 @@ SLOW = {
     "personal-models.md",
     "polymnist.md",
     "studies.md",
-    "tutorial.md",
+    "tutorials-first-study.md",
 }
 """Those that take more than a few seconds."""
 
@@ -41,12 +47,14 @@ def blocks(file):
     text = file.read_text("utf-8")
     if file.suffix == ".py":
         return (("python", text),)
-    commands = ("sh",) if file.name == "tutorial.md" else ()  # its programs read what its commands write
+    commands = ("sh",) if file.name in WITH_COMMANDS else ()
     found = re.findall(r"^```(\w+)\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
     return tuple(
         (language, code)
         for language, code in found
-        if language in commands or (language == "python" and ">>>" not in code) or re.match(SAVED, code)
+        if language in commands
+        or (language == "python" and ">>>" not in code)
+        or (language == "yaml" and re.match(SAVED, code))
     )
 
 
@@ -79,6 +87,8 @@ def somewhere(tmp_path, monkeypatch):
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", DeprecationWarning)
         yield
+    for file in tmp_path.glob("*.py"):  # Another page may save a module of the same name.
+        sys.modules.pop(file.stem, None)
 
 
 @pytest.mark.slow_after(1)
@@ -86,14 +96,19 @@ def somewhere(tmp_path, monkeypatch):
 def test_a_page_runs_from_top_to_bottom(page, tmp_path, monkeypatch):
     monkeypatch.setitem(sys.modules, "page", ModuleType("page"))  # Like those of a script, its classes can be named.
     space = vars(sys.modules["page"])
+    monkeypatch.syspath_prepend(tmp_path)
+    write_patients()
+    write_houses()
     for language, code in blocks(page):
+        if language != "sh" and (name := re.match(SAVED, code)):
+            (tmp_path / name[1]).write_text(code, "utf-8")
+            importlib.invalidate_caches()
         if language == "python":
             exec(compile(code, page.name, "exec"), space)
         elif language == "sh":
-            for line in re.findall(r"^nashgossip (.*?)(?: #.*)?$", code, re.MULTILINE):
-                app(shlex.split(line), standalone_mode=False)
-        elif name := re.match(SAVED, code):
-            (tmp_path / name.group(1)).write_text(code, "utf-8")
+            for line in shell_lines(code):
+                if line.startswith("nashgossip "):
+                    run_command(line)
 
 
 @pytest.mark.slow_after(1)

@@ -42,7 +42,7 @@ the distribution with a probability below 0.05. For the AUC, 6 is the minimum of
 """
 
 _ROUNDING = 1e-9
-"""Two log-densities or squared errors count as equal if their relative difference is below this tolerance."""
+"""Two scores, log-densities or squared errors count as equal if their relative difference is below this tolerance."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,8 +82,10 @@ class Gain:
     def value(self) -> float:
         """The gain, `played` − `alone`, or `alone` − `played` for the RMSE, so that a positive gain is always better.
 
-        It is infinite if one of the two models gives a row the probability 0.
+        It is infinite if one of the two models gives a row the probability 0, and 0 if the two differ only by rounding.
         """
+        if math.isfinite(self.played) and math.isclose(self.played, self.alone, rel_tol=_ROUNDING):
+            return 0.0
         return self.alone - self.played if self.metric == "rmse" else self.played - self.alone
 
     @property

@@ -18,6 +18,11 @@ def two_gaussians(share, means):
     return ExponentialFamilyModel(FAMILY, mean=np.r_[shares, shares * means])
 
 
+def test_a_rounding_error_is_neither_a_gain_nor_a_loss():
+    gain = Gain("test", "auc", played=0.3, alone=0.1 + 0.2, error=0.0, count=100)
+    assert (gain.value, gain.verdict) == (0, "unclear")
+
+
 def test_a_class_conditional_family_classifies_by_bayes_rule():
     x = np.linspace(-3, 3, 7)[:, None]
     joint = np.array([0.7, 0.3]) * stats.norm.pdf(x, [-1.0, 2.0])

@@ -14,7 +14,7 @@ from nashgossip.runners.evaluation.columns import PLAYER_COLUMNS, RUN_COLUMNS
 from nashgossip.runners.runs.records import PLAYER_SCHEMA, read_records
 from nashgossip.runners.studies.columns.column_checks import measure_columns
 from nashgossip.runners.studies.columns.declarations import DECLARED
-from nashgossip.runners.studies.columns.measures import TRIAL_MEASURES
+from nashgossip.runners.studies.columns.measures.catalogue import TRIAL_MEASURES
 
 WITH_A_NEW_COUNTER = """
 import contextlib, json, sys

@@ -25,6 +25,8 @@ def under_rules(spec: DataSpec, rules: DataRules) -> DataSpec:
     for rule, fields in _PREPROCESSING_WITHOUT.items():
         if rule not in rules:
             preprocessing = replace(preprocessing, **fields)
+    if any(one.rules is not None and DataRule.NUMERIC_TARGETS not in one.rules for one in spec.sources):
+        preprocessing = replace(preprocessing, task="classification")
     if DataRule.KNOWN_TEST_COLUMNS not in rules and preprocessing.separate:
         preprocessing = replace(preprocessing, known_test_columns=False)
 

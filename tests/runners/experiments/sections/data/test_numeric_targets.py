@@ -146,6 +146,12 @@ def test_a_python_caller_is_told_of_an_assumed_regression(caplog):
     assert "regression of 'rent' is assumed" in caplog.text
 
 
+def test_old_parsing_rules_give_classes_and_claim_no_regression():
+    data = saved("table", "rows", prices(40).round()) | {"options": {"rules_version": 3}}
+    found = prepared(data)
+    assert (found.datasets[0].label, found.spec.preprocessing.task) == ("price", "classification")
+
+
 def test_a_stored_run_keeps_its_classes():
     rules = [str(rule) for rule in DataRule if rule is not DataRule.NUMERIC_TARGETS]
     data = saved("table", "rows", prices(40).round()) | {"reading_rules": rules}

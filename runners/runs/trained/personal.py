@@ -1,6 +1,6 @@
 """Storing the trained personal models of a run, and loading them."""
 
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Hashable, Mapping
 from dataclasses import asdict
 from functools import partial
 from typing import Any
@@ -36,21 +36,24 @@ def load_personal(run: Stored | Outcome, player: Hashable) -> Any:
     Arguments:
         run: a `Run`, its directory, its URL, or the outcome of `play`. The module of a user's model must be trusted;
             see `topology.trust`.
-        player: the name of the player.
+        player: the name of the player in the graph, or of its site.
 
     Raises:
         ValueError: the run holds no trained personal model of this player.
     """
     if isinstance(run, Outcome):
         trained = {str(name): name for name in run.personal_states}
+        specs = {} if run.examiner is None else run.examiner.game.specs
+        player = _name_in_graph(player, {str(name): spec.owner for name, spec in specs.items()})
         _require_trained(player, list(trained), "this outcome")
-        assert run.examiner is not None
-        spec, state = run.examiner.game.specs[trained[str(player)]], run.personal_states[trained[str(player)]]
+        spec, state = specs[trained[str(player)]], run.personal_states[trained[str(player)]]
         new_model: Callable[[], Any] = partial(personal_model_of, spec, 0)
     else:
         stored = Run.existing(run)
         store = CheckpointStore(stored.folder, PERSONAL_MODELS)
         tree = store.load(0) if store.numbers() else {"names": [], "players": {}}
+        if store.numbers():
+            player = _name_in_graph(player, {one["player"]: one.get("owner") for one in stored.players or ()})
         try:
             names, trained = tree["names"], tree["players"]
             if str(player) in trained:
@@ -103,6 +106,13 @@ def keep_personal(run: RunPath, game: Game | FleetGame, last: Observation) -> No
         space, label = personal_variables(game.specs[player])
         players[str(player)] = {"space": [asdict(variable) for variable in space], "label": label, "state": state}
     CheckpointStore(run, PERSONAL_MODELS, kept=1).save({"names": [*map(str, game.players)], "players": players}, 0)
+
+
+def _name_in_graph(player: Hashable, sites: Mapping[str, str | None]) -> Hashable:
+    """Returns the player that has this name, or else the player whose site has it."""
+    if str(player) in sites:
+        return player
+    return next((name for name, site in sites.items() if site == str(player)), player)
 
 
 def _require_trained(player: Hashable, trained: list[str], where: str) -> None:

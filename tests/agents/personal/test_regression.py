@@ -1,5 +1,6 @@
 """Personal models of a numeric target, and their scores."""
 
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -75,6 +76,14 @@ def test_scores_and_gains_agree_with_scikit_learn() -> None:
     for metric in ("r2", "rmse"):
         assert summary["gain"]["test"][metric]["played"] == pytest.approx(summary[metric]["mean"])
         assert summary["gain"]["test"][metric]["gained"] == ["0", "1"]
+
+
+def test_a_personal_model_is_found_by_the_name_of_its_site() -> None:
+    game = two_towns(Personal(Ridge(), label="price"))
+    specs = {k: replace(game.specs[k], owner=site) for k, site in enumerate(["east", "west"])}
+    outcome = play(Game(game.graph, specs), moves=1)
+    by_site, first, second = (load_personal(outcome, name).estimator.coef_.tolist() for name in ("west", 0, 1))
+    assert by_site == second != first
 
 
 def test_without_test_rows_the_scores_are_those_on_all_held_out_rows() -> None:

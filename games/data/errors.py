@@ -128,7 +128,7 @@ def numbered(words: Sequence[str], most: int = 6) -> str:
 def counted(count: int, thing: str, plural: str | None = None) -> str:
     """Returns a count with its noun, in the plural unless the count is 1.
 
-    >>> counted(1, "class", "classes"), counted(2, "class", "classes"), counted(1200, "gap")
-    ('1 class', '2 classes', '1,200 gaps')
+    >>> counted(1, "class", "classes"), counted(2, "class", "classes"), counted(1200, "row")
+    ('1 class', '2 classes', '1,200 rows')
     """
     return f"1 {thing}" if count == 1 else f"{count:,} {plural or thing + 's'}"

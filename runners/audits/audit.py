@@ -310,7 +310,7 @@ def _untested(game: Game, kept: Sequence[PublishedBatch], units: Sequence["_Unit
             reasons[player] = "the game holds only a summary of the rows; use audit_run"
         elif not others:
             reasons[player] = (
-                "no held-out rows; set data.holdout above 0 and, for rows with gaps, data.holdout_gaps=true"
+                "no held-out rows; set data.holdout above 0 and, for incomplete rows, data.holdout_gaps=true"
             )
         elif min(members if unit is None else len(unit.members), others) < FEWEST_ROWS:
             rows = "complete training rows" if members < spec.rows else "training rows"
@@ -320,7 +320,7 @@ def _untested(game: Game, kept: Sequence[PublishedBatch], units: Sequence["_Unit
         elif unit is None:
             reasons[player] = "the messages have no variable in common with the private rows"
         elif members < spec.rows:
-            reasons[player] = "rows with gaps were not attacked, as none was held out; set data.holdout_gaps=true"
+            reasons[player] = "incomplete rows were not attacked, as none was held out; set data.holdout_gaps=true"
     return reasons
 
 

@@ -148,7 +148,9 @@ def _view_data(experiment: Experiment) -> DataView:
     notes = _remarks(datasets, data_notes(prepared)) + _test_notes(experiment, players, prepared)
     if any(source.kind == "table" for source in prepared.spec.sources):
         for kind in unavailable_kinds(experiment):
-            notes += (f"The model {kind} is not trusted or not installed, and may read codes and gaps differently.",)
+            notes += (
+                f"The model {kind} is not trusted or not installed, and may read codes and missing values differently.",
+            )
     inferred = dict.fromkeys(one.subject for part in prepared.parts.values() for one in part.inferred)
     return DataView(
         datasets,

@@ -85,8 +85,8 @@ def _test_rows(experiment: Experiment, dataset: Dataset) -> Batch | tuple[Batch,
     require_name("data.test_groups:", name, [v.name for v in rows.space if v.kind == "categorical" and not v.shape])
     if dataset.gaps is not None and dataset.gaps[chosen].any():
         raise ExperimentError(
-            f"data.test_groups needs complete test rows, but {dataset.gaps[chosen].any(axis=1).sum()} have gaps; "
-            "leave it out, or name the columns with gaps in data.drop"
+            f"data.test_groups needs complete test rows, but {dataset.gaps[chosen].any(axis=1).sum()} have missing "
+            "values; leave it out, or name the incomplete columns in data.drop"
         )
     others = Space(tuple(v for v in rows.space if v.name != name))
     return tuple(rows.select(np.flatnonzero(rows[name] == value)).restrict(others) for value in np.unique(rows[name]))

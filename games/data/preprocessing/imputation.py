@@ -15,7 +15,6 @@ from numpy.typing import NDArray
 
 from ...space import Batch
 from ..dataset import Dataset, values_of
-from ..errors import counted
 from ..spec import Preprocessing
 from ..values import Values, batch_with_gaps
 
@@ -109,4 +108,4 @@ def _note(part: Values, mask: NDArray[np.bool_]) -> str:
     """Describes an array by its observed cells. The loader's note covers only the complete rows."""
     observed = part.values[~part.missing][~mask[~part.missing]]
     note = f"{part.variable.name}: real values, {observed.mean():.4g} ± {observed.std():.3g}"
-    return f"{note}, {counted(int(part.missing.sum()), 'gap')}" if part.missing.any() else note
+    return f"{note}, {part.missing.sum():,} missing" if part.missing.any() else note

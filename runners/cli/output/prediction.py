@@ -29,7 +29,7 @@ def prediction_parts(figures: Mapping[str, Any], graph: Any, changes: Sequence[C
     if changes:
         yield _changes_table(changes)
         yield ""
-    counts = f"{counted(figures['players'], 'player')}, {counted(figures['edges'], 'edge')}"
+    counts = f"{counted(figures['players'], 'player')}, {counted(figures['edges'], 'directed edge')}"
     yield f"{counts}, spectral radius {figures['spectral_radius']:.3g}"
     if graph is not None:
         yield _topology_table(graph)

@@ -266,7 +266,7 @@ def _comparable(game: Game, rows: TableRows) -> tuple[TableRows, list[str]]:
     complete = [(sample.cells.states == PRESENT).all(axis=1) for sample in samples]
     if complete[1].all() and not complete[0].all() and not any(spec.holdout_with_gaps for spec in specs):
         samples = [sample.select(kept) for sample, kept in zip(samples, complete, strict=True)]
-        notes.append("Only complete rows were held out, so detector, TSTR and closeness leave out rows with gaps.")
+        notes.append("Only complete rows were held out, so detector, TSTR and closeness leave out the others.")
     places = np.flatnonzero(known)
     columns, fields = tuple(rows.columns[k] for k in places), tuple(rows.fields[k] for k in places)
     training, held_out, generated = samples

@@ -61,7 +61,7 @@ class Answer:
         sentences += [self.constant_note, self.missing]
         for other in self.comparisons[1:]:
             if other.metric == "auc" and _adds_verdict(other, first):
-                sentences.append(f"By AUC, however: {_result_phrase(other)}.")
+                sentences.append(f"By AUC: {_result_phrase(other)}.")
             elif other.metric == "rmse" and other.rows == first.rows:
                 sentences.append(f"Mean RMSE: {_values_phrase(other)}.")
             elif other.rows == "held_out" != first.rows and len(other.lost) > len(first.lost):

@@ -78,7 +78,7 @@ def _scored_rows(player: Mapping[str, Any], rows: Rows) -> list[int]:
 
 
 def _cost(summary: Mapping[str, Any], clock: Clock) -> str:
-    text = f"{summary['moves']:,} moves and {_traffic(summary)} in {summary['seconds']:.1f} s"
+    text = f"{summary['moves']:,} moves of all players and {_traffic(summary)} in {summary['seconds']:.1f} s"
     if summary["simulated_time"] is not None:
         text += f"; simulated: {clock.duration(summary['simulated_time'])}"
     return text

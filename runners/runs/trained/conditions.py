@@ -46,7 +46,7 @@ def condition_of(given: Mapping[str, Any], columns: Sequence[Column], spaces: Se
             raise GenerationError(f"{name} names the players; choose one with --player instead")
         if text in ("", *column.gap_texts):
             if column.gap_variable not in variables:
-                raise GenerationError(f"the models have seen no gap in {name}; give a value")
+                raise GenerationError(f"the models have seen no missing value in {name}; give a value")
             values[str(column.gap_variable)] = EMPTY + ("", *column.gap_texts).index(text)
         else:
             values[column.variable] = _value(column, variables[column.variable], text)

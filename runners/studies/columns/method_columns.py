@@ -19,7 +19,7 @@ METHOD_METRICS = (
     Declaration(GENERATOR, "generator", kind=str | None),
     Declaration(PREDICTOR, "predictor", kind=str | None),
     Declaration(MESSAGES, "messages", kind=str),
-    Declaration(MOVES, "moves", kind=Count, limits=NON_NEGATIVE),
+    Declaration(MOVES, "planned moves", kind=Count, limits=NON_NEGATIVE),
 )
 """The declarations of the `method_columns`."""
 

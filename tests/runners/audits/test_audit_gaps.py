@@ -181,7 +181,7 @@ def test_a_run_stored_without_the_key_keeps_its_training_rows(plan, tmp_path):
     assert {f.player for f in found.players} == {0}
     nearest = found.players[0].attacks["nearest"]
     assert nearest.members + nearest.others == 50  # the complete rows
-    assert found.untested[0] == "rows with gaps were not attacked, as none was held out; set data.holdout_gaps=true"
+    assert found.untested[0] == "incomplete rows were not attacked, as none was held out; set data.holdout_gaps=true"
     assert found.untested[1].startswith("no held-out rows")
     assert found.verdict.startswith("partly tested: ")
 

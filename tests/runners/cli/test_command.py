@@ -229,7 +229,7 @@ def test_topology_of_a_graph_file(desk: Path) -> None:
     nx.write_graphml(attach_alpha(generate_graph("star", n=5), 0.6), desk / "weighted.graphml")
     bare, weighted = call("topology", "bare.graphml"), call("topology", "weighted.graphml", "--json")
     assert (bare.exit_code, weighted.exit_code) == (0, 0)
-    assert "4 players, 8 edges, spectral radius 0.7" in bare.stdout
+    assert "4 players, 8 directed edges, spectral radius 0.7" in bare.stdout
     assert "the graph has no alpha: each player gives equal weight to all its neighbours" in bare.stderr
     figures = json.loads(weighted.stdout)
     assert figures["spectral_radius"] == pytest.approx(0.4)

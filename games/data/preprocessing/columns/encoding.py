@@ -183,4 +183,4 @@ def _meaning(column: Column, present: NDArray[np.float64]) -> str:
 def _gap_note(gaps: int, strange: Mapping[str, int]) -> str:
     """Returns a phrase for a column's note. The phrase counts missing values and lists the texts read as missing."""
     cells = abridged([f"{count} with {cell[:20]!r}" for cell, count in Counter(strange).most_common()], 3)
-    return f", {gaps} gap{'s' * (gaps > 1)}{cells and f' ({cells})'}" if gaps else ""
+    return f", {gaps} missing{cells and f' ({cells})'}" if gaps else ""

@@ -118,7 +118,7 @@ class _Parser:
             if not self._skip("missing"):
                 return Check(column.name, "not in" if negated else "in", (self._value(column),))
             if column.name not in self._with_gaps:
-                raise self._error(f"tests whether {column.name} is missing, which it never is; declare it with gaps")
+                raise self._error(f"tests whether {column.name} is missing, which it never is; give it `gaps: true`")
             return Check(column.name, "present" if negated else "missing")
         if self._tokens and self._tokens[0] in _COMPARISONS:
             return self._comparison(column, self._tokens.pop(0))

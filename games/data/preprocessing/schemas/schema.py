@@ -80,7 +80,7 @@ class DeclaredColumn:
             changes.append(f"{clipped:,} outside its bounds, clipped")
         if self.fill is None:
             if outside := int((invalid & filled).sum()):
-                changes.append(f"{outside:,} outside the schema, read as gaps")
+                changes.append(f"{outside:,} outside the schema, read as missing")
         elif invalid.any():
             numbers = np.where(invalid, self.fill, numbers)
             shown = column.cells(self._scaled(np.array([self.fill])).astype(int if column.kind != "real" else float))[0]
@@ -178,7 +178,7 @@ def _declared(name: str, entry: Any, public: bool) -> DeclaredColumn:
     column = replace(column, note=f"{name}: {meaning}, as declared")
     if _truth(f"gaps of {where}", entry.get("gaps", False)):
         if "fill" in entry:
-            raise DatasetOptionError(f"{where} has gaps and a fill, expected one of them; leave one out")
+            raise DatasetOptionError(f"{where} has both `gaps` and `fill`, expected one of them; leave one out")
         return DeclaredColumn(column)
     if "fill" not in entry:
         return DeclaredColumn(column, float(column.numbers([0.0])[0]))

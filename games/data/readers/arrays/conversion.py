@@ -378,7 +378,7 @@ def _note(variable: Variable, values: NDArray[Any], words: tuple[str, ...] | Non
             what += PIXEL_ADVICE
     else:
         what = "0 or 1" if variable.kind == "binary" else f"classes 0 to {values.max()}"
-    lack = f", {counted(int(missing.sum()), 'gap')}" if missing.any() else ""
+    lack = f", {missing.sum():,} missing" if missing.any() else ""
     return f"{variable.name}: {what}{lack}"
 
 

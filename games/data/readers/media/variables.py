@@ -9,7 +9,6 @@ from numpy.typing import NDArray
 
 from ....space import Pixels, Variable, is_text
 from ...dataset import Dataset, values_of
-from ...errors import counted
 from ...preprocessing.encoders.encoder import Encoder, EncoderError, load_encoder
 from ...values import Values, batch_with_gaps
 from ..texts import decode_texts, encode_texts, text_variable
@@ -56,7 +55,7 @@ def converted(
     missing = np.zeros(len(array), bool) if missing is None else missing
     if missing.any():
         array = Pixels(_padded(array.levels, missing)) if isinstance(array, Pixels) else _padded(array, missing)
-        note += f", {counted(int(missing.sum()), 'gap')}"
+        note += f", {missing.sum():,} missing"
     identities = {} if encoder is None else {name: encoder.identity}
     return Converted(Values(variable, array, missing), f"{name}: {note}", identities)
 

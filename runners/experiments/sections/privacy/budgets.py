@@ -111,8 +111,8 @@ def _require_whole_rows(experiment: Experiment) -> None:
     for name, declared in Schema.of(experiment.data.schema).columns.items():
         if declared.fill is None and declared.column.variable is not None and name not in experiment.data.drop:
             raise ExperimentError(
-                f"data.schema allows gaps in {name!r}, but the family {experiment.model.family} needs complete rows; "
-                "declare a fill in place of gaps, or set model.kind=dependency-network"
+                f"data.schema allows missing values in {name!r}, but the family {experiment.model.family} needs "
+                "complete rows; declare `fill` in place of `gaps`, or set model.kind=dependency-network"
             )
 
 

@@ -36,7 +36,7 @@ def _of_empty_rows(spec: PlayerSpec, part: Part) -> Iterator[str]:
     if optional and all(v.name in optional | removed for v in variables):
         yield (
             "ε does not cover the number of rows that are empty throughout, which players skip; declare one column "
-            "without gaps in data.schema, or save the labels of arrays as integers."
+            "without `gaps` in data.schema, or save the labels of arrays as integers."
         )
 
 

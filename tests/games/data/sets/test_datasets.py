@@ -604,8 +604,8 @@ def test_npz_texts_are_classes_by_name_and_empty_ones_are_none(tmp_path: Path, k
     assert found.gaps is not None
     assert found.gaps[:, 0].tolist() == [False, True, False, False]
     assert found.notes == (
-        "site: 3 categories (None as 0, bath as 1, york as 2), 1 gap",
-        "x: real values, 2 ± 0.816, 1 gap",
+        "site: 3 categories (None as 0, bath as 1, york as 2), 1 missing",
+        "x: real values, 2 ± 0.816, 1 missing",
     )
     assert found.columns[0].cells(found.batch["site"], found.gaps[:, 0]) == ["york", None, "bath", "None"]
 

@@ -114,7 +114,7 @@ def test_lead_adds_the_auc_if_accuracy_misses_a_difference(verdict):
         PlayerScore("a", "alone", "test", "auc", 0.6),
     ]
     _, added = Answer(main_comparisons(scores, None), "", {}).lead.split("no clear difference.", 1)
-    sentence = f" By AUC, however: 0.900 with the exchange, 0.600 alone; the player {verdict}."
+    sentence = f" By AUC: 0.900 with the exchange, 0.600 alone; the player {verdict}."
     assert added == ("" if verdict == "unclear" else sentence)
 
 

@@ -36,7 +36,7 @@ def test_first_screen_gives_the_answer(browser, tmp_path, experiment, opening, t
     assert page.eval_on_selector("#answer .scroll", "box => box.scrollWidth <= box.clientWidth")
     text = " ".join(page.inner_text("#answer").split())
     assert re.match(rf"{opening}: [\d.]+ [%a-z ]+ with the exchange, [\d.]+ (% )?alone", text)
-    assert re.search(r"cost \d+ moves and \d+ messages \([\d.]+ [kM]B\) in [\d.]+ s", text)
+    assert re.search(r"cost \d+ moves of all players and \d+ messages \([\d.]+ [kM]B\) in [\d.]+ s", text)
     assert page.locator("#scores .site circle.played").count() == 3
     assert f"theory {theory}" in text
     assert all(panel.locator("path").count() for panel in page.locator(".panels svg:visible").all())

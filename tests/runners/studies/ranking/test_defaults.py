@@ -103,7 +103,7 @@ def test_a_comparison_names_the_methods_and_warns_its_caller(table, tmp_path, ca
 def test_a_study_states_a_shared_method_once_and_warns_of_unequal_defaults(table, tmp_path, caplog):
     content = {"experiment": table, "seeds": 1}
     found = study(content | {"vary": {"alpha.self_weight": [0.3, 0.6]}, "set": SHORT}, out=tmp_path / "equal", jobs=1)
-    assert "generator: trees; predictor: ensemble; messages: 200 rows; moves: 1" in printed(found)
+    assert "generator: trees; predictor: ensemble; messages: 200 rows; planned moves: 1" in printed(found)
     assert found.notes == ()
     models = {"vary": {"model.kind": ["trees", "naive-bayes"]}, "set": {"play.moves": 1, "play.baseline": False}}
     (note,) = study(content | models, out=tmp_path / "unequal", jobs=1).notes

@@ -85,7 +85,7 @@ def test_a_rule_is_broken_only_where_its_tests_are_decided(rule, rows):
         ("came < 5", "expected a date such as 2024-01-31"),
         ("status < 2", "compares status, whose categories are not numbers"),
         ("age < came", "compares age with came, expected two numbers or two dates"),
-        ("age is missing", "tests whether age is missing, which it never is; declare it with gaps"),
+        ("age is missing", "tests whether age is missing, which it never is; give it `gaps: true`"),
         ("age > 99", "no row can keep all rules"),
         ("if age >= 0 then status is child and status is single", "no row can keep all rules"),
     ],

@@ -64,7 +64,7 @@ def test_cells_outside_the_schema_are_clipped_filled_or_gaps_and_counted():
     assert data.table()["weight"].tolist() == ["200.0 kg", "70.0 kg", "70.0 kg"]
     assert data.notes[-3:] == (
         "cells of illness: 3 empty or outside the schema, replaced by 'flu'",
-        "cells of ward: 1 outside the schema, read as gaps",
+        "cells of ward: 1 outside the schema, read as missing",
         "cells of weight: 1 outside its bounds, clipped; 2 empty or outside the schema, replaced by '70.0 kg'",
     )
     assert data.overview().set_index("column")["gaps"]["ward"] == 2
@@ -122,7 +122,7 @@ REAL = {"kind": "real", "bounds": [0, 1], "decimals": 1}
         ({**REAL, "format": "{0.real} kg"}, "the place of the number beside its unit"),
         ({**REAL, "decimals": 1.5}, "a whole number from 0 to 16"),
         ({**REAL, "gaps": "some"}, "expected true or false"),
-        ({**REAL, "gaps": True, "fill": 0}, "has gaps and a fill"),
+        ({**REAL, "gaps": True, "fill": 0}, "has both `gaps` and `fill`"),
         ({**REAL, "fill": 2}, "one of its declared values"),
         ({**COLUMNS["illness"], "fill": "gout"}, "one of its declared values"),
         ({"kind": "categorical", "categories": ["a", "a"]}, "different texts or numbers"),

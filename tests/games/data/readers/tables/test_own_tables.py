@@ -125,7 +125,7 @@ def test_cells_that_are_no_numbers_are_gaps_among_numbers_and_words_among_words(
     rows = pd.DataFrame({"depth": [str(x) if x else "?" for x in depth], "state": ["None", "NA", "null"] * 10 + [""]})
     found = Dataset.of(rows)
     assert found.gaps.sum(axis=0).tolist() == [1, 1]
-    assert found.notes[0].endswith("1 gap (1 with '?')")
+    assert found.notes[0].endswith("1 missing (1 with '?')")
     assert found.columns[1].words == ("NA", "None", "null")
 
 

@@ -44,7 +44,7 @@ def test_columns_become_variables_by_the_rule_and_the_rule_is_told() -> None:
     assert found.gaps.sum(axis=0).tolist() == [30, 30, 0, 0, 0, 0]
     there = found.batch["fever"][~found.gaps[:, 1]]
     assert (there.mean(), there.std()) == pytest.approx((0, 1))
-    assert found.notes[0] == "illness: 3 categories (cold as 0, flu as 1, none as 2), 30 gaps"
+    assert found.notes[0] == "illness: 3 categories (cold as 0, flu as 1, none as 2), 30 missing"
     assert Dataset.of(ROWS, kinds={"ward": "count"}).batch.space["ward"].kind == "count"
 
 

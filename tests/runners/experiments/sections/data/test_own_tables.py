@@ -79,7 +79,7 @@ def test_rows_with_gaps_are_tested_and_those_without_a_class_are_not(trees: Path
 
 def test_groups_of_test_rows_take_no_gap_for_a_value(trees: Path) -> None:
     data = {"file": str(trees), "label": "kind", "test_share": 0.5, "test_groups": "wood"}
-    with pytest.raises(ExperimentError, match=r"data.test_groups needs complete test rows, but \d+ have gaps"):
+    with pytest.raises(ExperimentError, match=r"data.test_groups needs complete test rows, but \d+ have missing"):
         build_measurements(plan(data, "a", "b"), ["a", "b"])
     groups = build_measurements(plan({**data, "drop": ["height"]}, "a", "b"), ["a", "b"]).test_of("a")
     assert [group.space.names for group in groups] == [("kind", "girth")] * 3

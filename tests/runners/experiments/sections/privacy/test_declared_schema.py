@@ -170,7 +170,10 @@ def test_only_a_table_without_a_schema_is_drafted(arguments, message):
         (["schema=t.csv"], "data.schema: the schema is"),
         (["schema={columns: {drug: {kind: log}}}"], "data.schema: column 'drug' in the schema has no bounds"),
         (["schema=schema.yaml", "data.source=digits"], "but a schema declares a table"),
-        (["schema={columns: {events: {kind: binary, gaps: true}}}"], "allows gaps in 'events', but the family"),
+        (
+            ["schema={columns: {events: {kind: binary, gaps: true}}}"],
+            "allows missing values in 'events', but the family",
+        ),
     ],
 )
 def test_an_unusable_schema_is_refused_with_its_key(settings, message):

@@ -274,14 +274,17 @@ MODULES: dict[str, str] = {
     "runners.studies.differences": "runners.studies.ranking.differences",
     "runners.studies.directory": "runners._compat.studies.mislabelled_trials",
     "runners.studies.figures": "runners.studies.plots.captions",
-    "runners.studies.generated_rows": "runners.studies.columns.generated_rows",
+    "runners.studies.generated_rows": "runners.studies.columns.measures.generated_rows",
     "runners.studies.idle_gpus": "runners.studies.playing.idle_gpus",
     "runners.studies.inputs": "runners.studies.definition.inputs",
     "runners.studies.intervals": "runners.studies.plots.intervals",
     "runners.studies.key_labels": "runners.studies.columns.key_labels",
     "runners.studies.mean_curves": "runners.studies.plots.mean_curves",
     "runners.studies.measures": (
-        "runners.studies.columns.measures runners.studies.columns.curves runners.studies.columns.titles "
+        "runners.studies.columns.measures.catalogue runners.studies.columns.measures.declaration "
+        "runners.studies.columns.measures.section runners.studies.columns.measures.played "
+        "runners.studies.columns.measures.scores runners.studies.columns.measures.leak "
+        "runners.studies.columns.curves runners.studies.columns.titles "
         "runners.studies.columns.run_columns runners.studies.columns.column_checks"
     ),
     "runners.studies.metric_references": "runners.studies.columns.metric_references",

@@ -18,7 +18,7 @@ from ..storage.paths import RunPath
 from .columns.alone import with_alone_columns
 from .columns.clock_columns import clocks_of, incomparable_columns
 from .columns.column_checks import measure_columns, require_columns
-from .columns.measures import built_in_measures
+from .columns.measures.section import built_in_measures
 from .columns.metric_references import column_name
 from .columns.notes import as_sentence, column_notes
 from .columns.setup_columns import SPECTRAL_GAP

@@ -6,7 +6,7 @@ from typing import Any
 
 from ..experiments.files.overrides import put_key
 from ..plain_values import flat
-from .columns.measures import built_in_measures
+from .columns.measures.section import built_in_measures
 from .columns.setup_columns import SPECTRAL_GAP
 from .results import Study, successful_trials
 

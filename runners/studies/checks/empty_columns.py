@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 from ..columns.column_checks import measure_columns, with_known_means
 from ..columns.declarations import is_prediction
-from ..columns.measures import measures_at
+from ..columns.measures.section import measures_at
 from ..definition.study_file import StudyFile
 from ..planning.trials import Trial
 from ..ranking.budgets import WITHIN, budgeted, budgets_of, curve_behind

@@ -9,7 +9,7 @@ from ...experiments.experiment import ExperimentError
 from ...experiments.files.inputs import SEARCH
 from ...experiments.files.loading import experiment_of
 from ..columns.column_checks import figure_problems, require_objective
-from ..columns.measures import require_measures
+from ..columns.measures.section import require_measures
 from ..definition.experiment_settings import Setting, experiment_settings
 from ..definition.inputs import study_search
 from ..definition.overwrites import full_key

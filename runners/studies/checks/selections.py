@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from ..columns.measures import measure_selections
+from ..columns.measures.section import measure_selections
 from ..definition.selection import Selection, value_name
 from ..definition.study_file import StudyError, StudyFile
 

@@ -6,7 +6,7 @@ from typing import final
 from ....topology._support.ignored import warn_ignored
 from ...experiments.conditions import warnings_of
 from ..columns.column_checks import require_objective
-from ..columns.measures import user_metrics
+from ..columns.measures.section import user_metrics
 from ..columns.metrics import load_metric
 from ..definition.overwrites import applying_order, overwrite_warnings
 from ..directory import REVIEW

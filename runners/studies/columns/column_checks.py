@@ -10,7 +10,9 @@ from ..ranking.budgets import BEST_OF, WITHIN, budgeted, budgets_of
 from ..ranking.objective import Objective
 from .alone import ALONE_METRICS, SCORE_ROWS
 from .curves import CURVE_COLUMNS, MEASURED_CURVES
-from .measures import PLAYER_NUMBERS, TRIAL_MEASURES, built_in_measures, user_metrics
+from .measures.catalogue import TRIAL_MEASURES
+from .measures.scores import PLAYER_NUMBERS
+from .measures.section import built_in_measures, user_metrics
 from .method_columns import GENERATOR, MESSAGES, METHOD_METRICS, PREDICTOR
 from .metric_references import column_name
 from .metrics import clashing_column

@@ -6,7 +6,8 @@ from ....agents.metrics.declaration import UNBOUNDED, Declaration, Limits
 from ..ranking.budgets import BEST_OF, WITHIN
 from .alone import ALONE_METRICS
 from .curves import CURVE_METRICS
-from .measures import PLAYER_NUMBERS, TRIAL_MEASURES
+from .measures.catalogue import TRIAL_MEASURES
+from .measures.scores import PLAYER_NUMBERS
 from .method_columns import METHOD_METRICS
 from .run_columns import TRIAL_METRICS
 

@@ -16,7 +16,7 @@ from ...experiments.experiment import Experiment, ExperimentError
 from ...experiments.files.loading import experiment_of
 from ...experiments.files.overrides import given_by, override_text
 from ...storage.credentials import without_credentials
-from ..columns.measures import require_measures
+from ..columns.measures.section import require_measures
 from ..definition.overwrites import applying_order
 from ..definition.study_file import MOST_TRIALS, StudyError, StudyFile
 from ..ranking.budgets import Budget, budgets_of

@@ -29,15 +29,10 @@ from ...plain_values import finite
 from ...storage.credentials import without_credentials
 from ..columns.column_checks import CONTEXT_COLUMNS, measure_columns
 from ..columns.curves import PREDICTED_CURVES, RECORDED_CURVES, TRAINING_TIME, curve_of
-from ..columns.measures import (
-    KEPT_MESSAGES,
-    TRIAL_MEASURES,
-    Played,
-    built_in_measures,
-    measured,
-    measures_at,
-    user_metrics,
-)
+from ..columns.measures.catalogue import TRIAL_MEASURES
+from ..columns.measures.leak import KEPT_MESSAGES
+from ..columns.measures.played import Played
+from ..columns.measures.section import built_in_measures, measured, measures_at, user_metrics
 from ..columns.metrics import StudyMetricError, metric_columns
 from ..columns.training_time import training_times, untrained_personal
 from ..directory import (

@@ -18,7 +18,8 @@ from ...plain_values import finite
 from ...storage.credentials import without_credentials
 from ...storage.paths import RunPath
 from ..columns.column_checks import measure_columns
-from ..columns.measures import TRIAL_MEASURES, built_in_measures, measures_at
+from ..columns.measures.catalogue import TRIAL_MEASURES
+from ..columns.measures.section import built_in_measures, measures_at
 from ..definition.study_file import StudyFile, dump_study, load_study, parse_study
 from ..directory import (
     METRIC_CODE,

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from ..._compat.studies.study_code import upgrade_digests
 from ...storage.paths import RunPath
-from ..columns.measures import user_metrics
+from ..columns.measures.section import user_metrics
 from ..columns.metrics import loaded_metrics
 from ..definition.study_file import StudyError
 from ..directory import (

@@ -15,8 +15,9 @@ from nashgossip.runners.experiments.files.loading import experiment_of, load_exp
 from nashgossip.runners.studies import StudyError
 from nashgossip.runners.studies.columns.column_checks import require_figures, require_objective, table_columns
 from nashgossip.runners.studies.columns.curves import CURVE_COLUMNS
-from nashgossip.runners.studies.columns.generated_rows import compare_rows
-from nashgossip.runners.studies.columns.measures import TRIAL_MEASURES, require_measures
+from nashgossip.runners.studies.columns.measures.catalogue import TRIAL_MEASURES
+from nashgossip.runners.studies.columns.measures.generated_rows import compare_rows
+from nashgossip.runners.studies.columns.measures.section import require_measures
 from nashgossip.runners.studies.definition.study_file import dump_study, parse_study
 from nashgossip.runners.studies.planning.trials import Trial, plan_trials
 from nashgossip.runners.studies.playing.single_trial import play_trial

@@ -13,7 +13,7 @@ from nashgossip.runners.experiments.files.overrides import _keys
 from nashgossip.runners.studies import StudyError, draw_figure
 from nashgossip.runners.studies.columns.declarations import is_prediction
 from nashgossip.runners.studies.columns.key_labels import _LABELS
-from nashgossip.runners.studies.columns.measures import TRIAL_MEASURES
+from nashgossip.runners.studies.columns.measures.catalogue import TRIAL_MEASURES
 from nashgossip.runners.studies.columns.titles import axis_title
 from nashgossip.runners.studies.definition.study_file import parse_study
 from nashgossip.runners.studies.plots.captions import caption_of

@@ -28,7 +28,8 @@ from nashgossip.runners.experiments.remote_rows import answer_here
 from nashgossip.runners.experiments.sections.privacy.budgets import with_new_noise
 from nashgossip.runners.reports.run_page import happened
 from nashgossip.runners.runs.records import PLAYER_SCHEMA
-from nashgossip.runners.studies.columns.measures import Played, measured
+from nashgossip.runners.studies.columns.measures.played import Played
+from nashgossip.runners.studies.columns.measures.section import measured
 
 from .....small_runs import run, small
 from ....cli.pictures import no_pictures as no_pictures

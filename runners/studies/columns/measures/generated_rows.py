@@ -5,9 +5,9 @@ from collections.abc import Hashable, Mapping
 import numpy as np
 from numpy.typing import NDArray
 
-from ....agents.weighting.guard import features
-from ....games import Batch, Game, Space
-from .curves import mean_or_none
+from .....agents.weighting.guard import features
+from .....games import Batch, Game, Space
+from ..curves import mean_or_none
 
 _TAIL = 0.005
 """The range of the generated values excludes this fraction of the values in each tail."""

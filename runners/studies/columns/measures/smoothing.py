@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from ....games import PlayerSpec
+from .....games import PlayerSpec
 
 _FOLDS = 10
 _PSEUDO_COUNTS = np.geomspace(0.125, 512, 25)

@@ -1,0 +1,47 @@
+"""How a built-in measure declares the columns that it fills.
+
+A measure is a function decorated with `@fills(...)`, and has an entry in `catalogue.py`. If it compares a trial with
+theory, it receives a `Played` object, because an `Outcome` holds neither the game nor the mean parameters from the last
+quarter of the run.
+"""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Any, TypeAlias
+
+from .....agents.metrics.declaration import Declaration
+
+Figures: TypeAlias = dict[str, Any]
+"""A mapping from column names to values, with None for a missing value."""
+
+
+@dataclass(frozen=True)
+class TrialMeasure:
+    """A built-in measure, which computes one or more columns of a study's table from a finished trial.
+
+    Arguments:
+        declared: the columns that the measure fills. They are known before any trial is played.
+        read: a function that returns the values of these columns, as a sequence or as a mapping by name. It takes the
+            measure's options as keyword arguments.
+        needs_game: whether `read` takes a `Played`. If false, `read` takes the `Outcome`, as a user-defined metric
+            does.
+    """
+
+    declared: tuple[Declaration, ...]
+    read: Callable[..., Sequence[Any] | Figures]
+    needs_game: bool
+
+    @property
+    def columns(self) -> tuple[str, ...]:
+        """The names of the columns."""
+        return tuple(metric.name for metric in self.declared)
+
+
+def fills(*columns: Declaration, needs_game: bool = True) -> Callable[[Callable[..., Any]], TrialMeasure]:
+    """Returns a decorator that turns a function into a built-in measure that fills the given columns."""
+    return lambda read: TrialMeasure(columns, read, needs_game)
+
+
+def prediction_column(name: str, measured: str, **options: Any) -> Declaration:
+    """Declares the column that holds theory's prediction of the column `measured`, whose axis label it shares."""
+    return Declaration(name, f"prediction of {measured}", predicts=measured, **options)

@@ -1,0 +1,108 @@
+"""Measures of the players' scores on test rows and held-out rows."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any
+
+import numpy as np
+
+from .....agents.metrics.declaration import FRACTION, NON_NEGATIVE, Count, Declaration, Number
+from .....agents.metrics.measures import HELD_OUT
+from ....evaluation.columns import PLAYER_COLUMNS, Column, aggregated_players, player_columns
+from ....evaluation.outcome import Outcome, PlayerOutcome
+from ....evaluation.quality.honest_scores import honest, honest_measurements
+from ..curves import BITS_PER_BYTE, BITS_TOGETHER, mean_or_none
+from .declaration import Figures, fills
+from .played import Played
+from .smoothing import smoothed_log_likelihood
+
+PLAYER_NUMBERS: dict[str, Column[PlayerOutcome]] = {c.name: c for c in PLAYER_COLUMNS if c.kind in (Number, Count)} | {
+    c.name: replace(c, kind=Number, read=lambda p: p.regret_estimate and p.regret_estimate.gain)
+    for c in PLAYER_COLUMNS
+    if c.name == "regret_estimate"
+}
+"""The built-in metrics that the measure `players` reads from each player."""
+
+
+_GROUPS = 10
+"""The maximum number of groups of test rows that get an accuracy column."""
+
+
+def _mean_over_players(metric: Declaration) -> Declaration:
+    predicts = metric.predicts and f"mean_{metric.predicts}"
+    return replace(metric.aggregated("mean"), name=f"mean_{metric.name}", short=metric.short, predicts=predicts)
+
+
+@fills(
+    Declaration("bits_untouched", "test loss before training", unit="bits per byte", limits=NON_NEGATIVE),
+    Declaration("bits_at_first", "test loss after private training", unit="bits per byte", limits=NON_NEGATIVE),
+    BITS_PER_BYTE,
+    BITS_TOGETHER,
+    HELD_OUT,
+    needs_game=False,
+)
+def measure_reading(outcome: Outcome) -> Sequence[Any]:
+    """Returns how well text models predict the test texts, in bits per byte, at three stages of the run.
+
+    The stages are before any training, after training on the private texts, and at the end. `bits_together` is the
+    final value for the ensemble of all players.
+
+    `held_out` is the mean log-density of the players' held-out rows. This log-density is suitable for choosing
+    settings.
+    """
+    measurements = honest_measurements(outcome)
+    first = measurements[0]
+    last = measurements[-1]
+    untouched = mean_or_none(s.untouched for s in first.scores if s is not None)
+    return untouched, first.bits_per_byte, last.bits_per_byte, last.bits_together, mean_or_none(last.held_out)
+
+
+@fills(
+    *(
+        Declaration(f"accuracy_group_{k}", f"accuracy on test group {k}", limits=FRACTION, percent=True)
+        for k in range(_GROUPS)
+    ),
+    needs_game=False,
+)
+def measure_groups(outcome: Outcome) -> Sequence[Any]:
+    """Returns the accuracy on each group of test rows (`data.test_groups`), averaged over the honest players."""
+    accuracies = [p.scores.by_part for p in honest(outcome.players) if p.scores is not None and p.scores.by_part]
+    means = np.mean(accuracies, axis=0)[:_GROUPS].tolist() if accuracies else []
+    return [*means, *[None] * (_GROUPS - len(means))]
+
+
+@fills(
+    Declaration("gain_over_smoothed", "mean gain over training alone with tuned smoothing", unit="nats per row"),
+    Declaration("gain_of_smoothing", "mean gain of tuned smoothing in training alone", unit="nats per row"),
+)
+def measure_smoothing(played: Played) -> Sequence[Any]:
+    """Splits the mean gain on held-out rows in two: what is left over a well-regularised baseline, and the rest.
+
+    That baseline trains alone, without noise, and chooses its smoothing by cross-validation.
+    """
+    game, over, of = played.require_players(), [], []
+    for one in honest(played.outcome.players):
+        gain = None if one.gains is None else one.gains.get("log_likelihood", "held_out")
+        if gain is not None and (smoothed := smoothed_log_likelihood(game.specs[one.player])) is not None:
+            over.append(gain.played - smoothed)
+            of.append(smoothed - gain.alone)
+    return mean_or_none(over), mean_or_none(of)
+
+
+@fills(*map(_mean_over_players, PLAYER_NUMBERS.values()))
+def measure_players(played: Played, *, single: bool = False) -> Figures:
+    """Averages each per-player metric (the numbers in a run's `players.json`) over the players that are present.
+
+    Means of scores and gains leave out the attackers. If `single` is true, the result also has a column for each metric
+    of each player.
+    """
+    played.require_players()
+    row: Figures = {}
+    own = {column.name: column for column in player_columns(played.outcome.players)[len(PLAYER_COLUMNS) :]}
+    present = [player for player in played.outcome.players if player.present]
+    for name, column in (PLAYER_NUMBERS | own).items():
+        each = {str(p.player): column.read(p) for p in present}
+        row[f"mean_{name}"] = mean_or_none(map(column.read, aggregated_players(name, present)))
+        if single and any(value is not None for value in each.values()):
+            row |= {f"{name}_{player}": value for player, value in each.items()}
+    return row

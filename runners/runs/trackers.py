@@ -310,7 +310,8 @@ class MlflowObserver:
     record, rounded to a whole number.
 
     MLflow's telemetry is switched off (MLFLOW_DISABLE_TELEMETRY), and its deprecated file store is allowed
-    (MLFLOW_ALLOW_FILE_STORE), unless these environment variables are already set.
+    (MLFLOW_ALLOW_FILE_STORE), unless these environment variables are already set. With the full MLflow package,
+    `MLFLOW_ALLOW_FILE_STORE=true mlflow ui --backend-store-uri RUN/mlruns` shows the local store.
 
     Arguments:
         plan: the experiment. Its settings become parameters, cut to 6,000 characters each, and `observe.mlflow` names
@@ -464,7 +465,7 @@ class PlayerMetrics:
     """Exports metrics of a run and of its players as Ray gauges, with the tags `run` and `player`.
 
     Missing and non-finite values are not set. Ray exports gauges every few seconds, at the Prometheus endpoint of the
-    node on which this process runs.
+    node on which this process runs. Ray adds the prefix `ray_`, as in `ray_nashgossip_regret_nats`.
 
     Arguments:
         run: the name of the run, which is the value of the tag `run`.

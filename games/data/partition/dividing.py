@@ -26,7 +26,8 @@ def split_dataset(
 ) -> list[Shard]:
     """Splits a data set among the players, and each player's part into training rows and held-out rows.
 
-    The quintiles of a numeric target take the place of classes.
+    The quintiles of a numeric target take the place of classes. A split that reads the labels gives rows without a
+    label or a target to no player.
 
     Arguments:
         players: the number of players.

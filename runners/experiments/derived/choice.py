@@ -110,6 +110,9 @@ class DerivedSettings:
 def derive_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable, PlayerSpec]) -> DerivedSettings:
     """Chooses the settings that an experiment leaves out.
 
+    The keys of `play` and `gossip` are derived only if all models have the tag `few_exchanges`, the engine is built
+    in, and players do not merge parameters. `data.distil` and DP-SGD keep the general defaults too.
+
     Arguments:
         graph: the graph with its weights α.
         specs: the players, built with the general defaults. They may have summaries in place of their rows.

@@ -54,6 +54,9 @@ def load_experiment(
     A relative path of an input is looked up in the working directory, and then in the folder of the YAML file. The
     order is reversed for a file that `nashgossip run PATH` wrote. A warning reports different files in the two places.
 
+    A file may use dotted keys, such as `play.moves`. If `settings` choose another engine, the keys of the file that
+    this engine does not use, such as `play.rate` and `cluster`, are dropped.
+
     Arguments:
         source: a name from `experiment_names()`, the path or URL of a YAML file, a dictionary as for
             `run_experiment`, or an `Experiment`.

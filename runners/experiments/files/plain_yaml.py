@@ -52,7 +52,8 @@ def read_yaml(text: str, *, key: str = "", stored: bool = False) -> Any:
 
     Scalars follow YAML 1.2: `1e-3` is a number, while `12:30`, `010`, `NO` and dates are strings. Mapping keys, and the
     values under keys such as `edges`, are treated as names. A name is kept as written, so `1.10` does not become 1.1.
-    The only exception is an integer name, which becomes a number.
+    The only exception is an integer name, which becomes a number. In free-form sections, such as `options` and
+    `arguments`, unquoted `yes`, `no`, `on` and `off` are booleans.
 
     Arguments:
         text: at most 16 MiB of text, with at most 1,000,000 values after aliases are expanded.

@@ -13,6 +13,9 @@ def integer_classes(datasets: Sequence[Dataset], tests: Iterable[Dataset], spec:
 
     `tests` is iterated only if the result is not empty. There is no result if the specification has classes.
 
+    Predictions and generated files show the labels. An option that takes the number of a class instead takes its
+    position in this list, counted from 0.
+
     Raises:
         DataSpecError: a label is negative, and the classes are not listed and may not be taken from the rows.
     """

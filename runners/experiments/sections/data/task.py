@@ -20,7 +20,11 @@ _KINDS: Mapping[Task, str] = {"classification": "categorical", "regression": "re
 
 
 def inferred_targets(experiment: Experiment) -> InferredTargets:
-    """Returns the labels that may become numeric targets, so that an experiment that classifies continues to do so."""
+    """Returns the labels that may become numeric targets, so that an experiment that classifies continues to do so.
+
+    A scikit-learn regressor takes all likely amounts. Otherwise, a model or a split that needs classes allows none.
+    Another personal model of the user's, or a privacy budget, allows only fractions and at least 100 distinct integers.
+    """
     if DataRule.NUMERIC_TARGETS not in experiment.data.rules or experiment.data.sources.isdisjoint(OWN_FILES):
         return "likely"  # Nothing is inferred, so no model needs to be loaded.
     model = experiment.model

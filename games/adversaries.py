@@ -278,7 +278,8 @@ class Screen:
     Arguments:
         level: the significance level, in [0.001, 1). If a neighbour has the same distribution as the receiver, at most
             this fraction of its messages is rejected on average.
-        limit: the largest energy coefficient (normalised energy distance) that is always accepted, in [0, 1).
+        limit: the largest energy coefficient (normalised energy distance) that is always accepted, in [0, 1). For
+            comparison, two normal distributions whose means are one standard deviation apart have the coefficient 0.19.
     """
 
     level: float = 0.01

@@ -1,4 +1,7 @@
-"""The counts, means and variances of labelled rows, on which players agree before they train one network."""
+"""The counts, means and variances of labelled rows, on which players agree before they train one network.
+
+The agreement costs no bytes, and attacks do not alter it, which favours the methods that exchange parameters.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -29,6 +29,9 @@ class PushSum:
     The sender keeps the totals in double precision. A message rounds them to the precision of the model, and the next
     message makes up for that error too.
 
+    Nothing is sent to a player that the simulated network has taken offline. Weight still drains to a failed link or a
+    silent player, which raises the learning rate of the other players up to fourfold.
+
     Sources: Assran et al., *Stochastic Gradient Push for Distributed Deep Learning*, 2019; Hadjicostis, Vaidya &
     Domínguez-García, *Robust Distributed Average Consensus via Exchange of Running Sums*, 2016.
     """

@@ -33,7 +33,8 @@ class Entry:
     """A method that a user submits to the benchmark as a Python file.
 
     Its settings also apply to Byzantine players. Its model needs a normalised `log_density` over all of a player's
-    variables for the density tasks, and `complete` and `class_probabilities` for `modalities`.
+    variables for the density tasks, and `complete` and `class_probabilities` for `modalities`. The tasks `poisoning`
+    and `slow-ring` score the generators, so a personal model does not change their results.
 
     Arguments:
         name: the name of the file without `.py`.

@@ -10,7 +10,11 @@ from ..experiments.files.plain_yaml import read_yaml
 from ..experiments.sections.section import Section
 
 VERSIONS = (1, 2, 3)
-"""The versions of the suite that can be played, with the newest last."""
+"""The versions of the suite that can be played, with the newest last.
+
+Rounding on another machine can change the recorded results. The task `adult` of version 1 was recorded on an incomplete
+copy of the table, so the full table does not reproduce its results.
+"""
 
 ALONE, GAME, BASELINE = "alone", "game", "baseline"
 """The methods that are compared seed by seed. Version 1 has only the first of these names."""

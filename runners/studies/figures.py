@@ -51,7 +51,8 @@ def draw_figure(
 ) -> Picture | None:
     """Draws a figure of a study with matplotlib.
 
-    The label of the axes, `ax.get_label()`, is set to a caption that includes the figure's notes.
+    The label of the axes, `ax.get_label()`, is set to a caption that includes the figure's notes. Linear axes may show
+    per cent or multiples of bytes. Only their ticks are converted, so values that you add are fractions or bytes.
 
     Arguments:
         found: a `Study`, or its directory or URL.

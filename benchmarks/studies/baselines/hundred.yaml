@@ -1,3 +1,5 @@
+# The game and flooding each chose among three generators on validation rows, and the relay uses that of the game.
+# The memory of flooding holds only a small part of all generators, which lowers both its accuracy and its leak.
 name: hundred
 description: Among 100 players, do further exchanges keep paying, and how far does membership information travel?
 experiment: data-or-parameters

@@ -1,3 +1,6 @@
+# For all methods, the simulated time leaves out the training before the first message. In rounds, it includes one last
+# transfer that is not used. If rows or generators are sent, only the scored players train a classifier, so a round is
+# shorter while both of them are offline.
 name: data-or-parameters
 description: On the same network, with the same time and bytes, when does exchanging data beat exchanging parameters?
 experiment: data-or-parameters

@@ -1,3 +1,5 @@
+# The constants of the privacy mechanism were chosen with `scored: validation`, on the first 50,000 training images of
+# both data sets. ε does not cover this choice, and the constants may suit other data less well.
 name: private-images
 description: How accurate is a CNN that learns only from differentially private images?
 experiment: private-images

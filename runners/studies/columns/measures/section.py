@@ -64,7 +64,10 @@ def measure_selections(measures: Mapping[str, Any]) -> dict[str, Selection]:
 
 
 def measures_at(measures: Mapping[str, Any], values: Mapping[str, Any]) -> dict[str, Any]:
-    """Returns the entries of a study's section `measure` that apply to the point with these varied values."""
+    """Returns the entries of a study's section `measure` that apply to the point with these varied values.
+
+    A tuning trial has values only for the keys in `tune.for`, so a `where` that names another key never selects it.
+    """
     selections = measure_selections(measures)
     return {name: entry for name, entry in measures.items() if selects(selections.get(name, {}), values)}
 

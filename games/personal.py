@@ -48,6 +48,7 @@ class Personal:
         kind: `same` for a new model like the player's generator but without its privacy budget, `cnn` for the network
             of NIID-Bench, `mlp` for one hidden layer of `width` units, a `torch.nn.Module` that returns one logit per
             class, a scikit-learn classifier, or a generative model. `ensemble` is the default predictor of tables.
+            For a numeric target, a network returns one value, and an estimator must be a regressor.
             A class or function is called, and an object is copied. Parameters with the names `classes`, `shape`,
             `space`, `label` and `seed` are filled in, unless `options` has them.
         options: keyword arguments of the class or function. The remaining options configure training: `steps`, `batch`,

@@ -79,7 +79,7 @@ class Experiment(Section):
     )
     privacy: PrivacySection = key(
         PrivacySection(),
-        "[Differential privacy](../guides/privacy.md) budgets. `privacy.players` overrides them by player.",
+        "[Differential privacy](../guides/privacy.md) budgets. An entry of `privacy.players` replaces the budget.",
     )
     play: PlaySection = PlaySection()
     cluster: ClusterSection = key(

@@ -42,7 +42,7 @@ class OnePrivacySection(Section):
 class PrivacySection(OnePrivacySection):
     """The privacy budget of all players. `players` overrides it for individual players."""
 
-    players: dict[str, OnePrivacySection] = key({}, "Overrides by player.")
+    players: dict[str, OnePrivacySection] = key({}, "Budgets by player; an entry without `epsilon` means no privacy.")
     secret: bool = key(
         False,
         "Whether the noise comes from the operating system instead of `seed`.",

@@ -57,7 +57,7 @@ figures:
   default-tables:
     - 'costs {-own_gain("adult"):.1} points on Adult and {-own_gain("wine"):.1} on the wines'
   real-sites:
-    - '{-own_gain("heart"):.1±} for hospitals, {-own_gain("wages"):.1±} for regions'
+    - '{own_gain("heart"):+.1±} for hospitals, {own_gain("wages"):+.1±} for regions'
   tables-quality:
     - 'trees {100 * trees_in_training("adult"):.1} % and {100 * trees_in_held_out("adult"):.1} %'
     - 'CART {100 * cart_in_training("adult"):.1} % and {100 * cart_in_held_out("adult"):.1} %'

@@ -14,7 +14,7 @@ budget: {seconds: 20 s, bytes: 60 MB}
 objective: max:accuracy_mean
 tune:  # Nothing is tuned on MNIST.
   for: [method, regime]
-  reuse: {regime: {ring: base, churn: base, iid: mild-skew, large-model: slow-links}}
+  reuse: {regime: {churn: base, iid: mild-skew, large-model: slow-links}}
   set: {scored: validation}
   seeds: [100]
   candidates:

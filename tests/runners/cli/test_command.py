@@ -198,7 +198,7 @@ def test_list_begins_with_first_steps_and_fits_the_terminal(monkeypatch: pytest.
 def test_topology_of_an_experiment(desk: Path) -> None:
     result = call("topology", "ring")
     assert result.exit_code == 0, result.output
-    for words in ("10 players, 20 edges", "spectral radius 0.7", "sources", "as here, on rounds"):
+    for words in ("10 players, 20 directed edges", "spectral radius 0.7", "sources", "as here, on rounds"):
         assert words in result.stdout
     assert left_behind(desk) == []
 

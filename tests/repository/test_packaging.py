@@ -30,6 +30,13 @@ def files_below(folder: Path) -> dict[str, bytes]:
     }
 
 
+def test_every_package_is_listed_for_the_wheel():
+    listed = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["tool"]["setuptools"]["packages"]
+    folders = {file.parent.relative_to(ROOT) for folder in FOLDERS for file in (ROOT / folder).rglob("*.py")}
+    packages = {".".join(("nashgossip", *folder.parts)) for folder in folders - {Path("runners/top")}}
+    assert set(listed) == {"nashgossip", *packages}
+
+
 @pytest.fixture(scope="module")
 def wheel(tmp_path_factory):
     """The wheel, built by way of the source distribution, so that this one too is known to be complete."""

@@ -1,6 +1,6 @@
 """Published claims: what is expected, and what the measurement says of it."""
 
-from html import escape
+from html import unescape
 from pathlib import Path
 from typing import Any
 
@@ -90,7 +90,7 @@ def test_the_small_claims_hold(name: str, tmp_path: Path) -> None:
     page = render_study(found)
     assert "The claim" in page
     assert found.file.claim is not None
-    assert escape(found.file.claim.source) in page
+    assert found.file.claim.source in unescape(page)
 
 
 def test_the_command_lists_claims_and_refuses_others() -> None:

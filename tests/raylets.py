@@ -8,6 +8,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import Any
+from unittest import mock
 
 import pytest
 import ray
@@ -155,9 +156,11 @@ class Raylets:
                 else {"gcs_address": self.address, "redis_address": self._nodes[self._head].redis_address}
             ),
         )
-        node = start_with_retries(
-            lambda: ray_node.Node(settings(), head=head, shutdown_at_exit=False, spawn_reaper=True)
-        )
+        # A raylet ends if its agent needs more than 15 s to start. The minimal agent imports far fewer libraries.
+        with mock.patch("ray._private.utils.get_dashboard_dependency_error", ImportError):
+            node = start_with_retries(
+                lambda: ray_node.Node(settings(), head=head, shutdown_at_exit=False, spawn_reaper=True)
+            )
         self._nodes[str(node.node_id)] = node
         return str(node.node_id)
 

@@ -18,6 +18,9 @@ from nashgossip.runners.engines.cluster.ray_internals import without_telemetry
 with without_telemetry():
     main()
 """
+MINIMAL_AGENT = "from ray._private import utils; utils.get_dashboard_dependency_error = ImportError"
+"""A raylet ends if its agent needs more than 15 s to start. The minimal agent imports far fewer libraries."""
+
 SETTINGS = {
     "RAY_AUTH_MODE": "token",
     "RAY_AUTH_TOKEN": "6b" * 32,  # nobody else has a way to these hosts
@@ -145,6 +148,6 @@ class ThreeHosts:
             if host == 1:
                 place = ["--head", "--port=6379", "--include-dashboard=false", f"--temp-dir={self.disk}"]
             size = [f"--num-cpus={self._cpus}", f"--object-store-memory={self._store}", "--disable-usage-stats"]
-            start = [sys.executable, "-c", RAY_COMMAND, "start", f"--node-ip-address={address}"]
+            start = [sys.executable, "-c", MINIMAL_AGENT + RAY_COMMAND, "start", f"--node-ip-address={address}"]
             status, said = self.told(host, *start, *place, *size)
             assert status == 0, f"Ray did not start on host {host}: {said}"

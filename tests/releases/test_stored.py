@@ -167,6 +167,12 @@ def test_black_boxes_go_on(name, stored, tmp_path):
         np.testing.assert_allclose(*last, rtol=1e-6)
 
 
+def test_a_graph_of_arrays_plays_with_the_noise_version_that_releases_stored(tmp_path):
+    settings = ["topology.arguments.n=20", "play.moves=2", "privacy.noise_version=2"]
+    code, said = invoke("run", "fleet", *(f"--set={one}" for one in settings), "--out", tmp_path / "run")
+    assert (code, len(read_run(tmp_path / "run").run)) == (0, 3), said
+
+
 class Killed(BaseException):
     """Stands for the end of the process at a certain write."""
 

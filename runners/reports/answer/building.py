@@ -34,7 +34,7 @@ def answer_of_run(run: Run) -> Answer:
     scores = _counted_scores(run.players or (), run.measurements, read_scores(run))
     totals = {**run.summary, "undelivered": _undelivered(run)}
     comparisons = main_comparisons(scores, run.experiment.cares_about)
-    grouped = run.experiment.data.group is not None
+    grouped = run.experiment.data.group is not None and run.experiment.data.where == "driver"
     return Answer(
         comparisons,
         _status(run.headline, run.summary["gain"], scores, titles_in(run.players or ())),

@@ -32,7 +32,7 @@ def final_facts(
     """Returns the facts of a finished run by title.
 
     `agreement` is the key `theory` of its diagnosis, and `players` are the rows of `players.json` that the means cover.
-    `grouped` is whether the experiment has `data.group`, so that its gains count groups and not rows.
+    `grouped` is whether its gains count groups and not rows, which needs `data.group` and the rows in the driver.
     """
     metrics = summary.get("metrics") or {}
     gain_notes = [summary["gain"]["note"], *_few_rows_notes(players, _GROUP_NAMES if grouped else _ROW_NAMES)]

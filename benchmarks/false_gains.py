@@ -13,7 +13,7 @@ from functools import partial
 import numpy as np
 from numpy.typing import NDArray
 
-from nashgossip.agents.metrics.gains import Gain, _class_gains, _likelihood_gain
+from nashgossip.agents.metrics.gains import Gain, _class_gains, _Classified, _likelihood_gain
 
 ROWS = (2, 3, 5, 7, 10, 15, 20, 30, 40, 50)
 
@@ -29,8 +29,9 @@ def guessing(metric: str, rng: np.random.Generator, n: int) -> Gain | None:
     """Returns the gain between two classifiers that independently guess one of two equally frequent classes."""
     classes = (rng.random(n) < 0.5).astype(np.int64)
     scores = rng.normal(size=(2, n))
-    played, alone = 1 / (1 + np.exp(np.stack([scores, -scores], axis=2)))
-    return next((gain for gain in _class_gains("held_out", classes, played, alone) if gain.metric == metric), None)
+    probabilities = 1 / (1 + np.exp(np.stack([scores, -scores], axis=2)))
+    played, alone = (_Classified(classes, one, one.argmax(axis=1)) for one in probabilities)
+    return next((gain for gain in _class_gains("held_out", played, alone) if gain.metric == metric), None)
 
 
 CASES: dict[str, Draw] = {

@@ -1,5 +1,8 @@
 """Paired comparisons of two models, against independent computations."""
 
+import runpy
+from pathlib import Path
+
 import numpy as np
 import pytest
 from scipy import stats
@@ -179,3 +182,17 @@ def test_the_label_of_a_model_overrides_that_of_the_data(kind):
     space = Space(tuple(Variable(name, "categorical", categories=2) for name in "ab"))
     spec = PlayerSpec(model=lambda: kind(space, label="b"), label="a")
     assert class_variable(spec.model(), spec) == "b"
+
+
+@pytest.mark.parametrize(
+    ("case", "lowest", "highest"),
+    [
+        ("log-likelihood, normal", 0.0, 0.05),
+        ("accuracy, guessing", 0.0, 0.05),
+        ("AUC, guessing", 0.0, 0.05),
+        ("true gain of one standard deviation", 0.85, 1.0),
+    ],
+)
+def test_simulated_players_rarely_get_a_false_verdict_and_mostly_a_true_one(case, lowest, highest):
+    script = runpy.run_path(str(Path(__file__).parents[3] / "benchmarks" / "false_gains.py"))
+    assert lowest <= script["verdict_rate"](script["CASES"][case], rows=20, players=200) <= highest

@@ -46,6 +46,7 @@ figures:
     - 'D-PSGD reaches {100 * accuracy_mean("fashion", "base", "d-psgd"):.1} with {bytes("fashion", "base", "d-psgd") / 1e6:.0} MB'
   hundred:
     - 'p at most {paired_p(membership_auc_1_hop("flooding"), np.full(3, 0.5)):.3}'
+    - 'no mean AUC exceeds {max([np.mean(auc(m)) for auc in (membership_auc_2_hops, membership_auc_3_hops, membership_auc_4_hops) for m in ("short-game", "game", "relay", "flooding")]):.2}'
   ablation:
     - 'averaging {accuracy_mean("averaging"):.3}'
   audit-ppca:
@@ -55,5 +56,5 @@ figures:
 timings:
   python benchmarks/timing/curve.py: 1.15
   python benchmarks/timing/fedavg_peer.py --seeds 1: 54 63
-constants: 0.1 0.5 1.5 0.15 0.2 0.02
+constants: 0.1 0.5 1.5 0.15 0.2
 checked_tables: ['| task | quality | alone |']  # tests/runners/bench/test_recorded.py

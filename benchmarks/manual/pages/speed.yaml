@@ -53,7 +53,7 @@ timings:
   python benchmarks/timing/virtual.py: 3,060 0.24 8.7
   python benchmarks/timing/virtual.py growth: 12
   python benchmarks/timing/fleet.py: 603 4.3
-  python benchmarks/timing/cluster.py costs: 72 23 0.41 2.0 9 34
+  python benchmarks/timing/cluster.py costs: 73 23 0.46 2.0 11 36
   python benchmarks/timing/peers.py: 18 12 24 10 32 64
   python benchmarks/timing/default_games.py: 1.8 187 914 1.1 182 532 17 29 0.7 4.4 10 82 56 75 49
   python benchmarks/timing/simulated_time.py: 1.47 1.70 1.16 2.08 313 3.2

@@ -163,6 +163,8 @@ class Reparametrised(Plain):
     def adjust(self):
         prune.l1_unstructured(self.body[1], "weight", 0.5)
         parametrizations.spectral_norm(self.head)
+        # With the first weights, rounding decides whether the power iteration has converged and so looks constant.
+        nn.init.normal_(self.head.parametrizations.weight.original)
 
 
 class Recurrent(Plain):

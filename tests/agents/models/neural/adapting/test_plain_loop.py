@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 import torch
 from torch.nn.functional import cross_entropy
+from torch.nn.utils.parametrizations import spectral_norm
 
 from nashgossip.agents import LowRankMixtureModel, Source, blueprints
 from nashgossip.agents.models.sampling import allocate
@@ -189,6 +190,23 @@ def test_a_buffer_that_changes_late_is_reported():
 
     with pytest.warns(UserWarning, match="training changed the buffer ones, which is not exchanged"):
         blueprints(game_of(Late, "d-psgd"), 0)[0].build().open()
+
+
+def test_a_converged_spectral_norm_is_reported_and_stays_with_its_player():
+    class Gated(networks.Plain):
+        def adjust(self):
+            self.gate = spectral_norm(torch.nn.Linear(8, 1))  # With one output, a single iteration converges.
+
+        def scores(self, x):
+            hidden = self.body(x)
+            return self.head(hidden * self.gate(hidden).sigmoid())
+
+    with pytest.warns(UserWarning, match=r"training changed the buffer gate\..*_v, which is not exchanged"):
+        *_, last = rounds(game_of(Gated, Exchange("fedavg", steps=2)), seed=0, moves=1, keep_states=True)
+    first, second = (last.states[k]["exchange"]["network"]["network"] for k in range(2))
+    prefix = "gate.parametrizations.weight."
+    np.testing.assert_equal(first[prefix + "original"], second[prefix + "original"])
+    assert not np.array_equal(first[prefix + "0._v"], second[prefix + "0._v"])
 
 
 def test_a_sparse_buffer_is_a_constant():

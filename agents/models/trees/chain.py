@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass
+from functools import cached_property
 from typing import Any, NamedTuple, final
 
 import numpy as np
@@ -17,6 +18,7 @@ from .curves import Curve
 from .link import Link
 from .logistic import Logistic
 from .marginal import Marginal
+from .orders import OrderRules
 from .tree import Tree
 
 _NEGLIGIBLE = 1e-12
@@ -32,8 +34,8 @@ class Drawn(NamedTuple):
     Arguments:
         cells: the complete rows.
         log_weights: `[n]`, the logarithm of each row's importance weight.
-        possible: a mask, `[n]`, of the valid rows. A valid row satisfies all constraints that the model learned, and
-            its given cells have a positive probability.
+        possible: a mask, `[n]`, of the valid rows. A valid row has only combinations of codes that the model allows,
+            and its given cells have a positive probability. The caller checks the `order_rules`.
     """
 
     cells: Cells
@@ -138,10 +140,12 @@ class Chain:
                 inside = np.where(amount, np.clip(values[:, j], coding.summary[0], coding.summary[2]), values[:, j])
                 possible &= (inside == values[:, j]) | (kinds != PRESENT)
                 values[:, j] = inside
-        for first, second in self.orders:
-            both = (states[:, first] == PRESENT) & (states[:, second] == PRESENT)
-            possible &= ~both | (values[:, first] <= values[:, second])
         return Drawn(Cells(values, states), log_weights, possible)
+
+    @cached_property
+    def order_rules(self) -> OrderRules:
+        """The `orders`, arranged for checks and repairs."""
+        return OrderRules(self.orders)
 
     def class_probabilities(self, cells: Cells, prior_ratios: Array | None = None) -> Array:
         """Returns the probability of each class for each row, `[n, classes]`.

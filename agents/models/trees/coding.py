@@ -172,6 +172,11 @@ def fit_codings(
     curves = fit_curves(fields, cells, amounts, rules, exact | banded, real)
     bases = {j: base for j, (base, _) in curves.items()}
 
+    rules_of: list[list[Rule]] = [[] for _ in fields]
+    for rule in rules:
+        rules_of[rule.first].append(rule)
+        rules_of[rule.second].append(rule)
+
     codings = []
     for j, field in enumerate(fields):
         known, rows = bool((cells.states[:, j] != UNKNOWN).any()), amounts[:, j]
@@ -179,7 +184,7 @@ def fit_codings(
             codings.append(Coding(field.categories, sentinels[j], field.gap_states, known=known))
             continue
         x, w = (values[rows, j], weights[rows]) if rows.any() else (np.array(summaries[j][1:2]), np.ones(1))
-        base = -1 if j in exact or j in banded else _base(j, fields, values, amounts, summaries, rules)
+        base = -1 if j in exact or j in banded else _base(j, fields, values, amounts, summaries, rules_of[j])
         base, curve = curves.get(j, (-1 if derives_from(base, j, bases) else base, None))
         if curve is not None:
             inputs = np.where(amounts[:, base], cells.values[:, base], summaries[base][1])
@@ -188,7 +193,7 @@ def fit_codings(
         elif base >= 0:
             bases[j] = base
             x = x - np.where(amounts[rows, base], values[rows, base], summaries[base][1])
-        cuts = [_band_starts(values, present, *rule[1:3]) for rule in rules if rule[:2] == ("bands", j)]
+        cuts = [_band_starts(values, present, *rule[1:3]) for rule in rules_of[j] if rule[:2] == ("bands", j)]
         cuts += [declared.cuts(j)] if base < 0 else []
         marginal = Marginal.fit(
             x,

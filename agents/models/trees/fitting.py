@@ -129,11 +129,13 @@ def _drawing_order(codings: Sequence[Coding], strength: Sequence[Mapping[int, fl
     order: dict[int, None] = {}
 
     def place(column: int) -> None:
-        if codings[column].base >= 0:
-            place(codings[column].base)
-        if column not in order:
-            order[column] = None
-            for other, value in strength[column].items():
+        unplaced = []
+        while column >= 0 and column not in order:
+            unplaced.append(column)
+            column = codings[column].base
+        for j in reversed(unplaced):
+            order[j] = None
+            for other, value in strength[j].items():
                 heapq.heappush(queue, (-value, other))
 
     queue: list[tuple[float, int]] = []

@@ -11,6 +11,9 @@ from .chain import Chain, Drawn
 _ATTEMPTS = 50
 """The maximum number of times that a row is resampled if it violates a rule. After that, the row is repaired."""
 
+_FEWEST_ORDERED, _JUDGED_ROWS = 0.25, 50
+"""If less than this share of at least so many rows keeps the order rules, rows are repaired instead of resampled."""
+
 _CHUNK_CELLS = 400_000
 """The number of cells that are drawn at once."""
 
@@ -39,14 +42,19 @@ def sample(chain: Chain, rules: DeclaredRules, n: int, rng: np.random.Generator)
     """Samples n rows from the model. Rows that violate a learned or declared rule are sampled again."""
     cells = _unknown(n, len(chain.codings))
     pending = np.arange(n)
+    tried = 0
+    ordered = 0
     for _ in range(_ATTEMPTS):
-        drawn = _checked(chain, rules, chain.draw(_unknown(len(pending), len(chain.codings)), rng))
+        drawn = chain.draw(_unknown(len(pending), len(chain.codings)), rng)
+        tried += len(pending)
+        ordered += int(chain.order_rules.hold(drawn.cells).sum())
+        if tried >= _JUDGED_ROWS and ordered < _FEWEST_ORDERED * tried:
+            drawn = drawn._replace(cells=chain.order_rules.repaired(drawn.cells))
+        drawn = _checked(chain, rules, drawn)
         cells.values[pending], cells.states[pending] = drawn.cells
         if not len(pending := pending[~drawn.possible]):
-            break
-    for first, second in [*chain.orders] * len(chain.orders) if len(pending) else ():
-        both = pending[(cells.states[pending][:, [first, second]] == PRESENT).all(axis=1)]
-        cells.values[both, second] = np.maximum(cells.values[both, second], cells.values[both, first])
+            return cells
+    cells.values[pending] = chain.order_rules.repaired(cells.select(pending)).values
     return cells
 
 
@@ -129,7 +137,8 @@ def log_density(chain: Chain, cells: Cells) -> Array:
 
 
 def _checked(chain: Chain, rules: DeclaredRules, drawn: Drawn) -> Drawn:
-    """Marks the drawn rows that break a declared rule as impossible. Columns that were never seen do not count."""
+    """Marks the rows that break an order rule or a declared one as impossible. Columns never seen do not count."""
+    drawn = drawn._replace(possible=drawn.possible & chain.order_rules.hold(drawn.cells))
     if not rules:
         return drawn
     unseen = [j for j, coding in enumerate(chain.codings) if not coding.known]

@@ -154,9 +154,10 @@ def _dependency(
 
     The rows must be sorted by a. Among rows with equal values of a, the real rows must come first.
     """
-    if len(a) < 2:
-        return None
     counts = np.bincount(b)
+    # Neither kind of rule allows so many values. This spares wide tables of measurements the full test.
+    if len(a) < 2 or (real.all() and np.count_nonzero(counts) > max(_MOST_BANDS, len(b) / 2)):
+        return None
     values, surprise = np.count_nonzero(counts), -np.log(((counts / len(b)) ** 2).sum())
     new = np.r_[True, a[1:] != a[:-1]]
     group = np.cumsum(new) - 1

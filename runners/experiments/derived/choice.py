@@ -20,6 +20,7 @@ from .evaluation import evaluation_rows
 from .messages import LONG_RUN_ROWS, can_balance, message_encoding, message_rows
 from .model_options import model_options, personal_options
 from .moves import moves_needed, paying_reach
+from .notice import disclosure_notes
 from .predictor import Predictor, derived_predictor, ensemble_options
 from .reach import Reach
 
@@ -49,11 +50,11 @@ class DerivedSettings:
     left_out: frozenset[str] = field(default=frozenset(), compare=False)
 
     def notes(self) -> list[str]:
-        """Returns a list with the line that reports the settings in the syntax of `--set`, if there are any."""
+        """Returns the lines that report the settings in the syntax of `--set`, and their cost in privacy."""
         settings = self.assignments()
         if not settings:
             return []
-        return [f"derived settings: {', '.join(settings)}"]
+        return [f"derived settings: {', '.join(settings)}", *disclosure_notes(settings)]
 
     def assignments(self) -> list[str]:
         """Returns each setting as `key=value`."""

@@ -4,6 +4,7 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any, TypeAlias
 
 from ...evaluation.quality.gain_summary import METRICS, ROWS
+from ...experiments.derived.notice import disclosure_notes
 from ..ranking.budgets import BEST_OF, WITHIN, curve_behind
 from .alone import SCORE_ROWS, WITHOUT_BASELINE, alone_column
 from .clock_columns import RATES
@@ -100,14 +101,15 @@ def rows_of_gains(columns: Collection[str], trials: _Trials) -> list[str]:
 
 
 def derived_notes(trials: _Trials) -> list[str]:
-    """Returns a list with a note on the settings that the trials derived, if there are any."""
+    """Returns the notes on the settings that the trials derived."""
     settings = {trial.get(DERIVED_SETTINGS) for trial in trials}
+    assignments = [set(text.split(", ")) if text else set() for text in settings]
+    notes = [f"derived settings: {text}" for text in settings if text]
     if len(settings) > 1:
-        assignments = [set(text.split(", ")) if text else set() for text in settings]
         differing = set.union(*assignments) - set.intersection(*assignments)
         keys = ", ".join(sorted({one.partition("=")[0] for one in differing}))
-        return [f"derived settings differ between trials ({keys}); see {DERIVED_SETTINGS} in table.parquet"]
-    return [f"derived settings: {text}" for text in settings if text]
+        notes = [f"derived settings differ between trials ({keys}); see {DERIVED_SETTINGS} in table.parquet"]
+    return [*notes, *disclosure_notes(set().union(*assignments))]
 
 
 def as_sentence(note: str) -> str:

@@ -10,6 +10,7 @@ from typer.testing import CliRunner
 from nashgossip.runners import build_game, load_experiment, run_experiment, study
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.derived import notice
+from nashgossip.runners.studies.columns.notes import DERIVED_SETTINGS, derived_notes
 
 from ...cli.pictures import no_pictures as no_pictures
 
@@ -67,3 +68,25 @@ def test_a_study_logs_once_and_its_command_only_prints(caplog, tmp_path):
     study("s", jobs=1)
     [message] = notices(caplog)
     assert "play.moves" in message
+
+
+@pytest.mark.parametrize(
+    ("model", "is_told"),
+    [
+        ({}, True),
+        ({"options": {"clusters": False}}, True),
+        ({"kind": "trees"}, False),
+        ({"kind": "naive-bayes"}, False),
+    ],
+)
+def test_a_table_without_a_model_logs_that_messages_reveal_more(caplog, tmp_path, model, is_told):
+    values = np.random.default_rng(0).normal(size=60)
+    (tmp_path / "t.csv").write_text("x,y\n" + "".join(f"{x:.3f},{'ab'[k % 2]}\n" for k, x in enumerate(values)))
+    build_game(load_experiment(PAIR | {"data": {"source": "table", "file": "t.csv", "label": "y"}, "model": model}))
+    assert sum("reveal more" in line and "model.kind=trees" in line for line in caplog.messages) == is_told
+
+
+def test_a_study_notes_the_larger_leak_if_any_trial_has_it():
+    trials = [{DERIVED_SETTINGS: "play.moves=3"}, {DERIVED_SETTINGS: "play.moves=3, model.options.clusters=true"}]
+    assert "reveal more" in derived_notes(trials)[-1]
+    assert "reveal more" not in derived_notes(trials[:1])[-1]

@@ -56,10 +56,11 @@ class TreeModel:
 
     With `clusters`, up to four random partitions divide each class into small clusters. A row first draws a cluster,
     which gives its label and adjusts the probabilities of its categories. Up to 80 of its numbers come from the
-    cluster's Gaussian, and are mapped to the quantiles of their columns. A small class gets a noisy mean and nearly the
-    pooled covariance, because its exact moments would identify its rows. Clusters are used if at least half of the
-    features are numeric and most rows have their label, and also for fewer than 2,000 rows without a class.
-    Log-densities are then estimates.
+    cluster's Gaussian, are shifted by the effects of its categories, and are mapped to the quantiles of their columns.
+    Clusters grow with the number of numeric columns, so the classes of a wide table with few rows stay undivided. A
+    small class gets a noisy mean and nearly the pooled covariance, because its exact moments would identify its rows.
+    Clusters are used if at least half of the features are numeric and most rows have their label, and also for fewer
+    than 2,000 rows without a class. Log-densities are then estimates.
 
     Every refit loses detail, so with `resample` the private rows are fitted only once. A generator also blurs sharp
     relations, such as a threshold. If a predictor of at least 80 private rows has a clearly larger error on generated
@@ -82,7 +83,7 @@ class TreeModel:
         label: the name of the class variable, or None if there is no class. The variable must be scalar and
             categorical.
         leaf: the minimum size of a leaf of a tree, as an equivalent number of private rows. Larger values reveal less
-            about single rows. A cluster has at least 0.7 times as many rows.
+            about single rows. A cluster has at least 0.7 times as many rows, and more in a wide table with few classes.
         prior: the class prior of `class_probabilities` once labelled rows have been received. `fitted` is the class
             shares of all training rows, `received` is those of the received rows, and `equal` treats all known classes
             alike. Generated rows and densities do not depend on it.

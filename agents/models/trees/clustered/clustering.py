@@ -12,7 +12,8 @@ from ..coding import Codes
 from ..link import Link
 from ..pairs import Coded
 from .clusters import Clusters
-from .gaussians import fit_copula, latent_scores, one_hot
+from .effects import category_effects
+from .gaussians import fit_copula, latent_scores
 from .partition import partition
 
 MOSTLY = 0.6
@@ -27,11 +28,17 @@ _PARTITIONS, _USUAL_CLUSTERS, _USUAL_VALUES = 4, 200, 200_000
 _CLUSTER_SIZE = 0.7
 """The smallest cluster, relative to the smallest leaf of a tree."""
 
+_SIZE_PER_COLUMN, _FREE_COLUMNS = 0.2, 4
+"""In a wide table with two classes, that size is this much for each numeric column beyond the first few."""
+
 _FEW_ROWS = 2000
 """With fewer rows, pruned trees miss most of the small effects that categories have on numbers."""
 
 _FINEST = 400
 """The inverse of the smallest share of the rows to which a class is divided."""
+
+_MOST_CATEGORIES = 300
+"""The largest number of categories that count in the distance between rows."""
 
 _CLASS_PRIOR, _CLUSTER_PRIOR = 1.0, 3.0
 """The pseudo-counts that shrink the factors of a class towards 1, and those of a cluster towards its class's."""
@@ -113,14 +120,14 @@ class Clustering:
             values = values[rows]
             self._classes = data.codes[:, label]
         self._data = data
-        self._inputs = inputs
         self._numeric = numeric
         self._label = label
         self._scores = latent_scores(data, values, numeric, self._classes, rng)
-        points = np.hstack([self._scores, one_hot(data, inputs)[0]])
-        leaf = max(_CLUSTER_SIZE * leaf, data.weights.sum() / _FINEST) * (
-            1 - 1e-9
-        )  # Sums of equal weights are inexact.
+        self._effects = category_effects(data, self._scores, self._classes, inputs)
+        points = np.hstack([self._scores - self._effects.shifts, _indicators(data, inputs)])
+        classes = data.codings[label].values if label >= 0 else 0
+        leaf = max(_cluster_size(len(numeric), classes) * leaf, data.weights.sum() / _FINEST)
+        leaf *= 1 - 1e-9  # Sums of equal weights are inexact.
         self._members: list[Codes] = []
         for _ in range(_PARTITIONS):
             if len(self._members) < min(_USUAL_CLUSTERS, _USUAL_VALUES / len(numeric) ** 2):
@@ -163,8 +170,28 @@ class Clustering:
     def clusters(self, rng: np.random.Generator) -> Clusters:
         """Returns the shares and the Gaussians of the clusters."""
         masses = self._by_cluster.sum(axis=1)
-        copula = fit_copula(self._data, self._scores, self._classes, self._inputs, self._numeric, self._members, rng)
+        copula = fit_copula(self._data, self._scores, self._classes, self._effects, self._numeric, self._members, rng)
         return Clusters(masses / masses.sum(), copula)
+
+
+def _cluster_size(columns: int, classes: int) -> float:
+    """Returns the size of the smallest cluster, relative to the smallest leaf of a tree.
+
+    The covariance of a cluster with fewer rows than columns gives these rows away. Such detail helps the receivers only
+    if they must separate many classes. All classes of the task count, including those that the player lacks.
+    """
+    for_two_classes = _SIZE_PER_COLUMN * (columns - _FREE_COLUMNS)
+    return max(_CLUSTER_SIZE, for_two_classes * float(np.sqrt(2 / max(classes, 2))))
+
+
+def _indicators(data: Coded, columns: Sequence[int]) -> Array:
+    """Returns the indicators of those categories of the columns that vary most, `[n, categories]`."""
+    variances = {}
+    for j in columns:
+        shares = np.bincount(data.codes[:, j], data.weights) / data.weights.sum()
+        variances |= {(j, code): share * (1 - share) for code, share in enumerate(shares) if share > 0}
+    chosen = sorted(variances, key=lambda category: -variances[category])[:_MOST_CATEGORIES]
+    return np.asarray(data.codes[:, [j for j, _ in chosen]] == [code for _, code in chosen], np.float64)
 
 
 def _normalised(p: Array) -> Array:

@@ -10,6 +10,7 @@ from ..coding import Codes
 from ..marginal import Marginal
 from ..pairs import Coded
 from .copula import LEVELS, Copula
+from .effects import Effects, group_means
 
 _COVARIANCE_PRIOR = 2.0
 """The pseudo-count that shrinks a cluster's covariance towards the pooled one.
@@ -22,12 +23,6 @@ _SMALL_CLASS_PRIOR = 0.4
 
 _MEAN_NOISE = 0.75
 """The noise of the mean of a class that has no more rows than columns, in standard errors."""
-
-_EFFECT_PRIOR = 3.0
-"""The pseudo-count that shrinks the effect of a category towards 0."""
-
-_MOST_CATEGORIES = 300
-"""The largest number of categories that have an effect. The most frequent ones are chosen."""
 
 _SKEWED = 3.0
 """The skewness from which a column is replaced by its normal scores. A less skewed one is blended with them."""
@@ -45,12 +40,12 @@ def fit_copula(
     data: Coded,
     scores: Array,
     classes: Codes,
-    inputs: Sequence[int],
+    effects: Effects,
     columns: Sequence[int],
     members: Sequence[Codes],
     rng: np.random.Generator,
 ) -> Copula:
-    """Fits a Gaussian to the `scores` of the `members` of each cluster, with common effects of the `inputs`."""
+    """Fits a Gaussian to the `scores` of the `members` of each cluster, apart from the common `effects`."""
     rows = np.concatenate(members)
     sizes = np.array([len(one) for one in members])
     starts = np.cumsum(sizes) - sizes
@@ -58,20 +53,10 @@ def fit_copula(
     weights = data.weights[rows, None]
     masses = np.add.reduceat(weights, starts)
     partitions = len(rows) / len(scores)
-
-    def means_of(values: Array) -> Array:
-        return np.asarray(np.add.reduceat(weights * values[rows], starts) / masses)
-
-    def deviations_of(values: Array) -> Array:
-        return np.asarray(np.sqrt(weights) * (values[rows] - means_of(values)[clusters]))
-
-    indicators, lookups = one_hot(data, inputs)
-    design = deviations_of(indicators)
-    ridge = _EFFECT_PRIOR * partitions * np.eye(design.shape[1])
-    effects = np.linalg.solve(design.T @ design + ridge, design.T @ deviations_of(scores))
-    shifts = indicators @ effects
-    means = means_of(scores - shifts)
-    scatters = np.stack([part.T @ part for part in np.split(deviations_of(scores - shifts), starts[1:])])
+    residuals = (scores - effects.shifts)[rows]
+    means = group_means(residuals, clusters, data.weights[rows])
+    centred = np.sqrt(weights) * (residuals - means[clusters])
+    scatters = np.stack([part.T @ part for part in np.split(centred, starts[1:])])
     freedom = (masses.sum() - (np.add.reduceat(weights**2, starts) / masses).sum()) / partitions
     pooled = _pooled_covariance(scatters.sum(axis=0) / partitions, freedom)
     class_of = classes[rows[starts]]
@@ -86,11 +71,11 @@ def fit_copula(
     quantiles = np.empty((len(columns), len(LEVELS)))
     for position, j in enumerate(columns):
         deviations = np.sqrt(covariances[clusters[drawn], position, position])
-        z = means[clusters[drawn], position] + shifts[rows[drawn], position] + deviations * noise
+        z = means[clusters[drawn], position] + effects.shifts[rows[drawn], position] + deviations * noise
         z = np.sort(z[data.codes[rows[drawn], j] < data.codings[j].values])
         quantiles[position] = np.interp(ndtr(LEVELS), np.linspace(0, 1, len(z)), z)
     roots = np.linalg.cholesky(covariances).astype(np.float32)
-    return Copula(list(columns), means, roots, list(inputs), [lookup @ effects for lookup in lookups], quantiles)
+    return Copula(list(columns), means, roots, effects.inputs, effects.tables, quantiles)
 
 
 def latent_scores(
@@ -106,28 +91,10 @@ def latent_scores(
     return _imputed(scores, classes, rng) if np.isnan(scores).any() else scores
 
 
-def one_hot(data: Coded, columns: Sequence[int]) -> tuple[Array, list[Array]]:
-    """Returns centred indicators of frequent categories for each row, and for each code of each column."""
-    shares = [np.bincount(data.codes[:, j], data.weights, len(data.codings[j])) / data.weights.sum() for j in columns]
-    every = np.concatenate([[], *shares])
-    chosen = np.argsort(-every * (1 - every), kind="stable")[: min(_MOST_CATEGORIES, np.count_nonzero(every))]
-    indicators = np.zeros((len(data.codes), len(chosen)))
-    lookups = []
-    start = 0
-    for j, of_column in zip(columns, shares, strict=True):
-        hot = (start + np.arange(len(of_column)))[:, None] == chosen
-        lookups.append(hot - of_column @ hot)
-        used = hot.any(axis=0)
-        indicators[:, used] = lookups[-1][:, used][data.codes[:, j]]
-        start += len(of_column)
-    return indicators, lookups
-
-
 def _class_noise(scores: Array, classes: Codes, weights: Array, rng: np.random.Generator) -> Array:
     """Returns a random shift of each class, `[classes, d]`, because the exact mean of few rows identifies them."""
     masses = np.bincount(classes, weights).clip(1)
-    means = np.zeros((len(masses), scores.shape[1]))
-    np.add.at(means, classes, scores * (weights / masses[classes])[:, None])
+    means = group_means(scores, classes, weights)
     residuals = (scores - means[classes]) * np.sqrt(weights / weights.sum())[:, None]
     variances = np.minimum(1.0, scores.shape[1] / masses) / masses
     draws = rng.standard_normal((len(masses), len(scores))) @ residuals

@@ -31,6 +31,7 @@ from ..runs.leaks.first_messages import first_messages, measures_leak
 from ..runs.run import Run
 from ..runs.trained.preprocessors import game_with_rows
 from ..storage.stored import Stored
+from .calibrated_distance import calibrated_distance, reference_messages
 from .findings import (
     ATTACKS,
     FEWEST_ROWS,
@@ -50,12 +51,14 @@ from .least_squares import least_squares
 from .mixture_ratio import mixture_ratio, uses_mixture
 from .projected_least_squares import projected_least_squares
 from .row_attacks import (
+    MOST_ROWS,
     density_ratio,
     distances,
     likelihood_ratio,
     mahalanobis,
     nearest,
     reconstruction,
+    thinned_rows,
 )
 from .row_encoder import RowEncoder
 from .table_attacks import Matrix, attack_table, is_table
@@ -63,11 +66,8 @@ from .table_attacks import Matrix, attack_table, is_table
 _FARTHEST = 3
 """The default maximum distance in the graph between an attacker and its target."""
 
-_MOST_ROWS, _MOST_VARIED = 4_000, 40_000
-"""The largest numbers of published rows that an attack uses.
-
-`_MOST_ROWS` applies to distances and densities, and `_MOST_VARIED` applies to covariances.
-"""
+_MOST_VARIED = 40_000
+"""The largest number of published rows from which covariances are computed."""
 
 _QUICK_ROWS = 200
 """The largest number of held-out rows of a player that `membership_auc` scores."""
@@ -339,6 +339,8 @@ class _Unit:
     members: MaskedRows
     others: MaskedRows
     encoder: RowEncoder
+    reference: Sequence[Batch]
+    """Messages of players other than the victim and the publishers."""
     scores: dict[str, RowScores] = field(default_factory=dict)
     """The membership scores of the training rows and the held-out rows, by attack name. Each attack adds its entry."""
 
@@ -363,14 +365,16 @@ class _Unit:
 def _units(
     game: Game, kept: Sequence[PublishedBatch], victims: Sequence[Victim], notes: list[str], farthest: int
 ) -> list[_Unit]:
-    by_sender = _by_sender(kept)
+    by_sender = batches_by_sender(kept)
     graph = message_graph(game)
+    positions = {player: position for position, player in enumerate(game.players)}
     units = []
     for victim in victims:
         steps = nx.single_source_shortest_path_length(graph, victim.player, cutoff=farthest - 1)
+        senders = sorted((p for p in steps if p in by_sender), key=positions.__getitem__)
         parts, m = (*victim.members, *victim.others), _count(victim.members)
         for distance in range(1, farthest + 1):
-            publishers = tuple(p for p in game.players if steps.get(p) == distance - 1 and by_sender.get(p))
+            publishers = tuple(p for p in senders if steps[p] == distance - 1)
             batches = [b for p in publishers for b in by_sender[p]]
             space = common_space([space_of(parts), *(b.space for b in batches)]) if batches else None
             if space is None:
@@ -378,11 +382,12 @@ def _units(
             rows = MaskedRows.of(parts, space)
             members, others = rows.select(slice(m)), rows.select(slice(m, None))
             encoder = RowEncoder(space, rows.batch, victim.spec.family)
-            units.append(_Unit(victim, distance, publishers, tuple(batches), members, others, encoder))
+            reference = reference_messages(by_sender, {victim.player, *publishers})
+            units.append(_Unit(victim, distance, publishers, tuple(batches), members, others, encoder, reference))
     most = max((sum(map(len, unit.published)) for unit in units), default=0)
-    if most > _MOST_ROWS:
+    if most > MOST_ROWS:
         notes.append(
-            f"An attacker received up to {most:,} published rows. Distances and densities use at most {_MOST_ROWS:,} "
+            f"An attacker received up to {most:,} published rows. Distances and densities use at most {MOST_ROWS:,} "
             f"evenly spaced rows, and covariances at most {_MOST_VARIED:,}; all other statistics use every row."
         )
     return units
@@ -396,7 +401,7 @@ def message_graph(game: Game) -> "nx.DiGraph[Any]":
     return graph
 
 
-def _by_sender(published: Sequence[PublishedBatch]) -> dict[Hashable, list[Batch]]:
+def batches_by_sender(published: Sequence[PublishedBatch]) -> dict[Hashable, list[Batch]]:
     """Groups the published batches by sender."""
     batches: dict[Hashable, list[Batch]] = {}
     for one in published:
@@ -412,13 +417,6 @@ def common_space(spaces: Sequence[Space]) -> Space | None:
     return common
 
 
-def thinned_rows(batch: Batch, most: int = _MOST_ROWS) -> Batch:
-    """Returns at most `most` evenly spaced rows of a batch."""
-    if len(batch) <= most:
-        return batch
-    return batch.select(np.linspace(0, len(batch) - 1, most).astype(np.int64))
-
-
 def _attack(unit: _Unit, rng: np.random.Generator) -> None:
     """Runs the membership inference attacks that need no replays of the run, and stores their scores in `unit`."""
     encoder, rows = unit.encoder, thinned_rows(unit.received())
@@ -426,6 +424,10 @@ def _attack(unit: _Unit, rng: np.random.Generator) -> None:
     spec = unit.victim.spec
     label = label_in(encoder.space, spec)
     unit.scores["nearest"] = nearest(encoder, *sides, rows)
+    if unit.reference:
+        unit.scores["calibrated-distance"] = calibrated_distance(
+            encoder, unit.members, unit.others, rows, unit.reference, MOST_ROWS
+        )
     unit.scores["mahalanobis"] = mahalanobis(encoder, *sides, thinned_rows(unit.received(), _MOST_VARIED), label)
     unit.scores["density-ratio"] = density_ratio(encoder, *sides, rows, rng)
     unit.scores["least-squares"] = least_squares(encoder, *sides, unit.received(), label)
@@ -464,7 +466,7 @@ def _shadow_attack(
     try:
         for number, shadow in enumerate(shadow_games(experiment, game, pools, shadows, seed=seed), 1):
             on_step(number, shadows, f"{number} of {shadows} shadow games")
-            by_sender = _by_sender(shadow.batches)
+            by_sender = batches_by_sender(shadow.batches)
             heard = {unit: tuple(b for p in unit.publishers for b in by_sender.get(p, [])) for unit in attacked}
             with limited_threads(1):
                 statistics.append({unit: _statistics(replace(unit, published=heard[unit])) for unit in attacked})

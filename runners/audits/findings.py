@@ -18,6 +18,7 @@ from .table_attacks import TABLE_ATTACKS, Matrix, TableRisk
 
 ATTACKS = (
     "nearest",
+    "calibrated-distance",
     "mahalanobis",
     "density-ratio",
     "least-squares",
@@ -29,9 +30,10 @@ ATTACKS = (
 
 Only `likelihood-ratio` needs replays of the run (shadow games). `mixture-ratio` runs only on players that generate
 their messages with a low-rank mixture, and `projected-least-squares` only on players with a privacy budget.
+`calibrated-distance` needs the message of a second sender.
 """
 
-_OF_SOME_PLAYERS = ("projected-least-squares", "mixture-ratio")
+_OF_SOME_PLAYERS = ("calibrated-distance", "projected-least-squares", "mixture-ratio")
 
 _GAUSSIAN_RELEASES = (LowRankMixtureModel, NaiveBayesModel, TreeModel)
 """The models that read private rows only through Gaussian mechanisms, which together have the noise multiplier σ."""

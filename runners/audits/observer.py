@@ -19,11 +19,11 @@ from numpy.typing import NDArray
 from ...games import Batch, Game, Space
 from ..engines.published import PublishedBatch
 from ..experiments.experiment import Experiment
-from .audit import Victim, common_space, label_in, message_graph, thinned_rows, victims_of
+from .audit import Victim, common_space, label_in, message_graph, victims_of
 from .findings import FEWEST_ROWS
 from .gaps import MaskedRows, space_of
 from .mixture_ratio import mixture_ratio
-from .row_attacks import classes_of, distances, mahalanobis
+from .row_attacks import classes_of, distances, mahalanobis, thinned_rows
 from .row_encoder import RowEncoder
 from .single_messages import closest_message
 from .table_attacks import Matrix

@@ -11,11 +11,12 @@ from ..engines.published import PublishedBatch, read_published
 from ..experiments.experiment import Experiment
 from ..experiments.sections.audit.obstacles import first_message_obstacle
 from ..storage.paths import RunPath
-from .audit import Victim, common_space, label_in, thinned_rows, victims_of
+from .audit import Victim, batches_by_sender, common_space, label_in, victims_of
+from .calibrated_distance import calibrated_distance, reference_messages
 from .findings import ATTACKS, FEWEST_ROWS, LEVEL, AucTest, RowScores, auc_test
 from .gaps import MaskedRows, space_of
 from .least_squares import least_squares
-from .row_attacks import mahalanobis, nearest
+from .row_attacks import MOST_ROWS, mahalanobis, nearest, thinned_rows
 from .row_encoder import RowEncoder
 from .seriousness import seriousness
 
@@ -23,15 +24,15 @@ _MOST_VALUES = 8_000_000
 """The number of encoded values, of real and sent rows together, after which no further player is attacked."""
 
 _MOST_PLAYERS = 20
-_MOST_ROWS = 2_000
-"""The limits on the attacked players, and on each one's real rows and sent rows."""
+_MOST_REAL_ROWS = 2_000
+"""The limits on the attacked players, and on each one's real rows."""
 
 _NARROW = 200
 """The largest number of encoded values in a row for which covariances are quick to estimate."""
 
 
 def quick_leak(experiment: Experiment, game: Game | FleetGame, folder: RunPath) -> dict[str, Any] | None:
-    """Attacks the first stored message of the players without a privacy budget, in about a second.
+    """Attacks the first stored message of the players without a privacy budget, within seconds.
 
     The work is limited by the size of the data and not by the clock, so the result is reproducible. Players with the
     fewest rows come first, because they leak most. The AUC of a sample of the players therefore tends to be above that
@@ -50,14 +51,15 @@ def quick_leak(experiment: Experiment, game: Game | FleetGame, folder: RunPath) 
         return unmeasured("data.where=players keeps the rows apart")
     if obstacle := first_message_obstacle(experiment):
         return unmeasured(obstacle)
-    kept = [one for one in read_published(folder, game) if one.sender in exposed and len(one.batch)]
-    messages = {one.sender: one for one in reversed(kept)}  # They are sorted by sequence number.
+    kept = [one for one in read_published(folder, game) if len(one.batch)]
+    # The messages are sorted by sequence number.
+    messages = {one.sender: one for one in reversed(kept) if one.sender in exposed}
     if not messages:
         return unmeasured("no message of a player without a budget was delivered")
 
     victims = [one for one in victims_of(experiment, game, []) if one.player in messages and one.spec.conduct is None]
     with limited_threads(1):
-        scores = _attack_players(victims, messages)
+        scores = _attack_players(victims, batches_by_sender(kept))
     results = _pooled_by_attack(list(scores.values()))
     if not results:
         return unmeasured(f"the test needs {FEWEST_ROWS} training rows and {FEWEST_ROWS} held-out rows (data.holdout)")
@@ -75,23 +77,24 @@ def unmeasured(reason: str) -> dict[str, Any]:
 
 
 def _attack_players(
-    victims: Sequence[Victim], messages: Mapping[Hashable, PublishedBatch]
+    victims: Sequence[Victim], messages: Mapping[Hashable, Sequence[Batch]]
 ) -> dict[Hashable, dict[str, RowScores]]:
     """Returns the scores by player and attack, for as many players as the limits allow."""
     scores: dict[Hashable, dict[str, RowScores]] = {}
     values = 0
     for victim in sorted(victims, key=lambda one: one.spec.rows):
-        sent = messages[victim.player].batch
+        sent = messages[victim.player][0]
         parts = (*victim.members, *victim.others)
         space = common_space([space_of(parts), sent.space])
         members = sum(map(len, victim.members))
         if space is None or members < 2:
             continue
-        most = int(np.clip(_MOST_VALUES // (2 * _width(space)), 8 * FEWEST_ROWS, _MOST_ROWS))
+        most = int(np.clip(_MOST_VALUES // (2 * _width(space)), 8 * FEWEST_ROWS, MOST_ROWS))
         sent = thinned_rows(sent, most).restrict(space)
         rows = MaskedRows.of(parts, space)
-        sides = _samples(rows.select(slice(members)), rows.select(slice(members, None)), most)
-        scores[victim.player] = _attack(*sides, sent, label_in(space, victim.spec))
+        sides = _samples(rows.select(slice(members)), rows.select(slice(members, None)), min(most, _MOST_REAL_ROWS))
+        reference = reference_messages(messages, {victim.player})
+        scores[victim.player] = _attack(*sides, sent, label_in(space, victim.spec), reference, most)
         values += (len(sent) + sum(map(len, sides))) * _width(space)
         if values >= _MOST_VALUES or len(scores) == _MOST_PLAYERS:
             break
@@ -120,10 +123,14 @@ def _samples(members: MaskedRows, others: MaskedRows, most: int) -> tuple[Masked
     return members.select(rng.permutation(len(members))[: most - len(others)]), others
 
 
-def _attack(members: MaskedRows, others: MaskedRows, sent: Batch, label: str | None) -> dict[str, RowScores]:
+def _attack(
+    members: MaskedRows, others: MaskedRows, sent: Batch, label: str | None, reference: Sequence[Batch], most: int
+) -> dict[str, RowScores]:
     encoder = RowEncoder(sent.space, Batch.concatenate([members.batch, others.batch]))
     sides = members.imputed(sent, encoder.encode), others.imputed(sent, encoder.encode)
     scores = {"nearest": nearest(encoder, *sides, sent), "least-squares": least_squares(encoder, *sides, sent, label)}
+    if reference:
+        scores["calibrated-distance"] = calibrated_distance(encoder, members, others, sent, reference, most)
     if _width(sent.space) <= _NARROW and len(sent) > 1:
         scores["mahalanobis"] = mahalanobis(encoder, *sides, sent, label)
     return scores
@@ -141,4 +148,5 @@ def _sentence(strongest: AucTest, attacks: int, target: str) -> str:
     auc = f"AUC {strongest.auc:.2f}, where 0.5 is chance"
     if strongest.p * attacks >= LEVEL:  # Bonferroni's correction
         return f"A {attack} found no leak ({auc}), but only --epsilon gives a guarantee."
-    return f"A {attack} found a {seriousness(strongest.auc)} leak of private rows ({auc}); use --epsilon to bound it."
+    leak = f"at least a {seriousness(strongest.auc)} leak of private rows ({auc})"
+    return f"A {attack} found {leak}. Other attacks may find more; use --epsilon to bound it."

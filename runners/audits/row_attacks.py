@@ -15,6 +15,9 @@ from .gaps import MaskedRows, masked
 from .row_encoder import RowEncoder
 from .table_attacks import Matrix
 
+MOST_ROWS = 4_000
+"""The largest number of published rows from which distances and densities are computed."""
+
 _DIMENSIONS = 8
 """The number of principal components in which densities are estimated."""
 
@@ -189,22 +192,32 @@ def copies(rows: Batch | MaskedRows, published: Sequence[Batch]) -> NDArray[np.b
     return equal_to_any(rows.matrix(), np.concatenate([batch.matrix(space.names) for batch in published]))
 
 
-def distances(rows: Matrix, others: Matrix, *, apart: bool = False) -> Matrix:
+def thinned_rows(batch: Batch, most: int = MOST_ROWS) -> Batch:
+    """Returns at most `most` evenly spaced rows of a batch."""
+    if len(batch) <= most:
+        return batch
+    return batch.select(np.linspace(0, len(batch) - 1, most).astype(np.int64))
+
+
+def distances(rows: Matrix, others: Matrix, *, apart: bool = False, neighbours: int = 1) -> Matrix:
     """Returns the Euclidean distance from each row to its nearest neighbour in `others`, `[n]`.
 
     Arguments:
         rows: `[n, d]`.
         others: `[k, d]`, k ≥ 1.
         apart: whether both arrays are the same, in which case no row counts as its own neighbour.
+        neighbours: the number of nearest rows over which the distance is averaged, if `others` has so many.
     """
     halves = np.einsum("kd,kd->k", others, others) / 2
     step = max(1, _BLOCK // max(others.shape))
-    found = np.empty(len(rows))
+    found = np.empty((min(neighbours, len(others)), len(rows)))
     for start in range(0, len(rows), step):
         block = rows[start : start + step]
         remoteness = halves - block @ others.T  # increases with the distance
         if apart:
             np.fill_diagonal(remoteness[:, start:], np.inf)
-        # The product loses digits, so it only selects the neighbour.
-        found[start : start + step] = np.linalg.norm(block - others[remoteness.argmin(axis=1)], axis=1)
-    return found
+        for rank in range(len(found)):
+            closest = remoteness.argmin(axis=1)  # The product loses digits, so it only selects the neighbour.
+            found[rank, start : start + step] = np.linalg.norm(block - others[closest], axis=1)
+            remoteness[np.arange(len(block)), closest] = np.inf
+    return np.asarray(found.mean(axis=0))

@@ -119,7 +119,8 @@ def test_the_page_says_how_many_rows_it_leaves_out(tmp_path, monkeypatch):
 def test_who_ignores_its_rows_is_accused_no_more_often_than_promised(runs: int):
     audits = [audited(path_game(Deaf, 100 + k), k) for k in range(runs)]
     assert all(
-        set(a.together[0].attacks) == {"nearest", "mahalanobis", "density-ratio", "least-squares", "likelihood-ratio"}
+        set(a.together[0].attacks)
+        == {"nearest", "calibrated-distance", "mahalanobis", "density-ratio", "least-squares", "likelihood-ratio"}
         for a in audits
     )
     assert all(a.shadows == 8 and len(a.notes) == 1 for a in audits)

@@ -51,6 +51,21 @@ class Stream:
 
 
 @dataclass(frozen=True, eq=False)
+class RowGroups:
+    """The patient or other group of each of a player's rows. A group has the same number at all players.
+
+    Arguments:
+        training: the groups of the rows in `PlayerSpec.parts`, without canaries, `[m]`.
+        held_out: the groups of the rows in `PlayerSpec.holdout_parts`, `[n]`.
+        kept_share: the fraction of the training groups' rows that `data.train_rows` has kept.
+    """
+
+    training: NDArray[np.int64]
+    held_out: NDArray[np.int64]
+    kept_share: float = 1.0
+
+
+@dataclass(frozen=True, eq=False)
 class PlayerSpec:
     """The model, data and behaviour of one player.
 
@@ -111,6 +126,7 @@ class PlayerSpec:
         release: holds the player's one release if its privacy noise is secret, and is None otherwise. It is set
             automatically. A copy by `dataclasses.replace` shares it, unless the copy has other rows, another model or
             another budget.
+        groups: the groups of the rows, for privacy audits. An experiment with `data.group` sets it.
     """
 
     family: ExponentialFamily | None = None
@@ -142,6 +158,7 @@ class PlayerSpec:
     encoders: Mapping[str, str] = field(default_factory=dict)
     awaits: tuple[str, ...] = ()
     release: Release | None = field(default=None, kw_only=True)
+    groups: RowGroups | None = field(default=None, kw_only=True)
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         vars(self).update({"metrics": {}, "encoders": {}, **state})  # pickles of released versions lack these fields
@@ -494,7 +511,8 @@ def without_rows(spec: PlayerSpec) -> PlayerSpec:
     >>> lean.data, lean.rows, lean.private_mean()
     (None, 2, array([2., 4.]))
     """
-    lean, secret = replace(spec, data=None, holdout=None, holdout_with_gaps=()), spec.private is not None
+    lean = replace(spec, data=None, holdout=None, holdout_with_gaps=(), groups=None)
+    secret = spec.private is not None
     if secret:
         lean = replace(lean, class_shares=None, columns=())
     if not spec.parts:

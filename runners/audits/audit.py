@@ -39,6 +39,7 @@ from .findings import (
     Finding,
     RowScores,
     auc_bound,
+    auc_test,
     budgets_of,
     concluded,
     exposed,
@@ -46,7 +47,8 @@ from .findings import (
     pooled,
     strength,
 )
-from .gaps import MaskedRows, space_of
+from .gaps import Groups, MaskedRows, space_of
+from .groups import by_group, few_of_each_group, numbered
 from .least_squares import least_squares
 from .mixture_ratio import mixture_ratio, uses_mixture
 from .projected_least_squares import projected_least_squares
@@ -89,6 +91,11 @@ _FIRST_MESSAGE = (
 _ONLY_FIRST = (
     "The run kept only each player's first message, which comes from its private rows alone. To audit later messages "
     "and more distant attackers, play with --set audit.batches=20."
+)
+
+_GROUPED = (
+    "The rows have groups (data.group), so all tests count groups. Membership inference uses the mean score of a "
+    "group, and the attacks on tables and the shares of copies use one random row of it."
 )
 
 _BALANCED = (
@@ -193,7 +200,6 @@ def audit_batches(
             "so the parameters leak at least as much."
         )
     units = _units(game, kept, victims_of(experiment, game, notes), notes, max_distance)
-    untested = _untested(game, kept, units)
     if not any(unit.victim.whole for unit in units):
         shadows = 0
     after = f", then {shadows} shadow games" if shadows else ""
@@ -217,9 +223,11 @@ def audit_batches(
         notes.append(_FIRST_MESSAGE)
     if any(spec.stratified for spec in game.specs.values()):
         notes.append(_STRATIFIED)
+    if any(unit.victim.groups is not None for unit in units):
+        notes.append(_GROUPED)
     if any(spec.balanced for spec in game.specs.values()):
         notes.append(_BALANCED)
-    return concluded(experiment, tuple(findings), played, notes, budgets_of(game), untested)
+    return concluded(experiment, tuple(findings), played, notes, budgets_of(game), _untested(game, kept, units))
 
 
 def membership_auc(
@@ -230,13 +238,15 @@ def membership_auc(
     The attacker is `distance` edges away from a player, as in `audit_run`. By default it is a direct receiver.
 
     This is the quick part of an audit. It runs only the attacks that need no replays of the game (shadow games),
-    and uses at most 200 held-out rows of each player. The result is None if no message was kept, or if there are too
-    few rows to attack.
+    and uses at most 200 held-out rows of each player without groups. The result is None if no message was kept, or
+    if there are too few rows to attack.
     """
     victims = [victim for victim in victims_of(experiment, game, []) if victim.spec.conduct is None]
     units = [unit for unit in _units(game, kept, victims, [], distance) if unit.distance == distance]
     for number, unit in enumerate(units):
-        others = unit.others.select(np.random.default_rng(number).permutation(len(unit.others))[:_QUICK_ROWS])
+        others = unit.others
+        if others.groups is None:  # A sample would make the held-out groups smaller than the training groups.
+            others = others.select(np.random.default_rng(number).permutation(len(others))[:_QUICK_ROWS])
         with limited_threads(1):
             # The copy shares its `scores` dictionary with `unit`, which therefore gets the results.
             _attack(replace(unit, others=others), np.random.default_rng(number))
@@ -264,6 +274,14 @@ class Victim:
 
     Only then can a shadow game split the rows anew into training rows and held-out rows.
     """
+    groups: Groups = None
+    """The groups of the training rows, followed by those of the held-out rows."""
+
+    def sides(self, space: Space | None = None) -> tuple[MaskedRows, MaskedRows]:
+        """Returns the training rows and the held-out rows over `space`, with their groups."""
+        rows = replace(MaskedRows.of([*self.members, *self.others], space), groups=self.groups)
+        m = _count(self.members)
+        return rows.select(slice(m)), rows.select(slice(m, None))
 
 
 def victims_of(experiment: Experiment, game: Game, notes: list[str]) -> list[Victim]:
@@ -285,8 +303,28 @@ def victims_of(experiment: Experiment, game: Game, notes: list[str]) -> list[Vic
                 f"The training rows and held-out rows of player {player} have different variables, so the "
                 "likelihood-ratio attack, which needs shadow games, was not run on it."
             )
-        victims.append(Victim(player, spec, members, others, canaries, whole))
+        victim = _with_groups(Victim(player, spec, members, others, canaries, whole), notes)
+        if victim is not None:
+            victims.append(victim)
     return victims
+
+
+def _with_groups(victim: Victim, notes: list[str]) -> Victim | None:
+    """Adds the groups of a victim's rows, if they have any. Returns None with fewer than two held-out groups."""
+    groups = victim.spec.groups
+    if groups is None:
+        return victim
+    if (len(groups.training), len(groups.held_out)) != (_count(victim.members), _count(victim.others)):
+        notes.append(f"The rows of player {victim.player} were replaced, so the tests ignore their groups.")
+        return victim
+    # Held-out groups must lose the same share of rows as the training groups, or their sizes would give them away.
+    rng = np.random.default_rng(0)
+    masks = [rng.random(len(rows)) < groups.kept_share for rows in victim.others]
+    held_out = groups.held_out[np.concatenate(masks)]
+    if len(set(held_out)) < 2:
+        return None
+    others = tuple(rows.select(mask) for rows, mask in zip(victim.others, masks, strict=True) if mask.any())
+    return replace(victim, others=others, groups=np.concatenate([groups.training, held_out]))
 
 
 def _count(parts: Sequence[Batch]) -> int:
@@ -317,6 +355,8 @@ def _untested(game: Game, kept: Sequence[PublishedBatch], units: Sequence["_Unit
             reasons[player] = f"fewer than {FEWEST_ROWS} {rows} or held-out rows, too few for a separate test"
         elif player not in senders:
             reasons[player] = "no message was published and kept"
+        elif spec.groups is not None and (unit is None or auc_test([unit.scores["nearest"]]) is None):
+            reasons[player] = f"fewer than {FEWEST_ROWS} training groups or held-out groups could be attacked"
         elif unit is None:
             reasons[player] = "the messages have no variable in common with the private rows"
         elif members < spec.rows:
@@ -347,6 +387,10 @@ class _Unit:
     def __str__(self) -> str:
         return f"player {self.victim.player} at distance {self.distance}"
 
+    def record(self, attack: str, scores: RowScores) -> None:
+        """Stores an attack's scores of all rows, or their means if the rows have groups."""
+        self.scores[attack] = by_group(scores, self.members.groups, self.others.groups)
+
     def received(self) -> Batch:
         """Returns all published rows that the attacker receives, as one batch.
 
@@ -372,16 +416,15 @@ def _units(
     for victim in victims:
         steps = nx.single_source_shortest_path_length(graph, victim.player, cutoff=farthest - 1)
         senders = sorted((p for p in steps if p in by_sender), key=positions.__getitem__)
-        parts, m = (*victim.members, *victim.others), _count(victim.members)
+        parts = (*victim.members, *victim.others)
         for distance in range(1, farthest + 1):
             publishers = tuple(p for p in senders if steps[p] == distance - 1)
             batches = [b for p in publishers for b in by_sender[p]]
             space = common_space([space_of(parts), *(b.space for b in batches)]) if batches else None
             if space is None:
                 continue
-            rows = MaskedRows.of(parts, space)
-            members, others = rows.select(slice(m)), rows.select(slice(m, None))
-            encoder = RowEncoder(space, rows.batch, victim.spec.family)
+            members, others = victim.sides(space)
+            encoder = RowEncoder(space, Batch.concatenate([members.batch, others.batch]), victim.spec.family)
             reference = reference_messages(by_sender, {victim.player, *publishers})
             units.append(_Unit(victim, distance, publishers, tuple(batches), members, others, encoder, reference))
     most = max((sum(map(len, unit.published)) for unit in units), default=0)
@@ -423,19 +466,18 @@ def _attack(unit: _Unit, rng: np.random.Generator) -> None:
     sides = unit.imputed(rows)
     spec = unit.victim.spec
     label = label_in(encoder.space, spec)
-    unit.scores["nearest"] = nearest(encoder, *sides, rows)
+    varied = thinned_rows(unit.received(), _MOST_VARIED)
+    unit.record("nearest", nearest(encoder, *sides, rows))
     if unit.reference:
-        unit.scores["calibrated-distance"] = calibrated_distance(
-            encoder, unit.members, unit.others, rows, unit.reference, MOST_ROWS
-        )
-    unit.scores["mahalanobis"] = mahalanobis(encoder, *sides, thinned_rows(unit.received(), _MOST_VARIED), label)
-    unit.scores["density-ratio"] = density_ratio(encoder, *sides, rows, rng)
-    unit.scores["least-squares"] = least_squares(encoder, *sides, unit.received(), label)
+        calibrated = calibrated_distance(encoder, unit.members, unit.others, rows, unit.reference, MOST_ROWS)
+        unit.record("calibrated-distance", calibrated)
+    unit.record("mahalanobis", mahalanobis(encoder, *sides, varied, label))
+    unit.scores["density-ratio"] = density_ratio(encoder, *sides, rows, rng, unit.members.groups, unit.others.groups)
+    unit.record("least-squares", least_squares(encoder, *sides, unit.received(), label))
     if spec.private is not None:
-        varied = thinned_rows(unit.received(), _MOST_VARIED)
-        unit.scores["projected-least-squares"] = projected_least_squares(encoder, *sides, varied, label)
-    if uses_mixture(spec) and (scores := mixture_ratio(*sides, thinned_rows(unit.received(), _MOST_VARIED), rng)):
-        unit.scores["mixture-ratio"] = scores
+        unit.record("projected-least-squares", projected_least_squares(encoder, *sides, varied, label))
+    if uses_mixture(spec) and (scores := mixture_ratio(*sides, varied, rng, unit.victim.groups)):
+        unit.record("mixture-ratio", scores)
 
 
 def label_in(space: Space, spec: PlayerSpec) -> str | None:
@@ -461,10 +503,11 @@ def _shadow_attack(
     """
     attacked = [unit for unit in units if unit.victim.whole]
     pools = {unit.victim.player: (unit.victim.members, unit.victim.others) for unit in attacked}
+    groups = {unit.victim.player: unit.victim.groups for unit in attacked}
     learned, statistics = [], []  # one entry per game
     on_step(0, shadows, "shadow games")
     try:
-        for number, shadow in enumerate(shadow_games(experiment, game, pools, shadows, seed=seed), 1):
+        for number, shadow in enumerate(shadow_games(experiment, game, pools, shadows, seed=seed, groups=groups), 1):
             on_step(number, shadows, f"{number} of {shadows} shadow games")
             by_sender = batches_by_sender(shadow.batches)
             heard = {unit: tuple(b for p in unit.publishers for b in by_sender.get(p, [])) for unit in attacked}
@@ -478,7 +521,7 @@ def _shadow_attack(
         for unit in attacked:
             masks = np.stack([by_player[unit.victim.player] for by_player in learned])
             in_shadows = np.stack([by_unit[unit] for by_unit in statistics])
-            unit.scores["likelihood-ratio"] = likelihood_ratio(masks, in_shadows, _statistics(unit), len(unit.members))
+            unit.record("likelihood-ratio", likelihood_ratio(masks, in_shadows, _statistics(unit), len(unit.members)))
     return len(learned)
 
 
@@ -510,15 +553,16 @@ def _finding(unit: _Unit, rng: np.random.Generator) -> Finding:
         on_canaries["nearest"] = nearest(encoder, planted, decoys, rows)
         mean = encoder.mean_statistics(unit.received())
         on_canaries["trace"] = RowScores(encoder.trace(planted, mean), encoder.trace(decoys, mean))
+    members, others = (few_of_each_group(side, 1, rng) for side in (unit.members, unit.others))
     return Finding(
         player=unit.victim.player,
         distance=unit.distance,
         publishers=unit.publishers,
         rows=sum(map(len, unit.published)),
         attacks={a: strength(unit.scores[a]) if a in unit.scores else None for a in listed_attacks(unit.scores)},
-        reconstruction=reconstruction(encoder, unit.members, unit.others, unit.published, rows),
+        reconstruction=reconstruction(encoder, members, others, unit.published, rows),
         canaries=exposed({name: [scores] for name, scores in on_canaries.items()}),
-        tables=attack_table(unit.members, unit.others, unit.received(), rng) if is_table(encoder.space) else {},
+        tables=attack_table(members, others, unit.received(), rng) if is_table(encoder.space) else {},
         bound=auc_bound(unit.victim.spec),
         scores={**unit.scores, **{f"canaries, {name}": scores for name, scores in on_canaries.items()}},
     )
@@ -557,6 +601,7 @@ def shadow_games(
     count: int,
     *,
     seed: int,
+    groups: Mapping[Hashable, Groups] | None = None,
 ) -> Iterator[ShadowGame]:
     """Replays the game several times, each time with a different holdout set of the original size.
 
@@ -571,6 +616,7 @@ def shadow_games(
             batches.
         count: the number of games.
         seed: the seed of the games and of the splits. This seed is independent of the seed of the run.
+        groups: the groups of the rows in each pool. Whole groups are then held out, as many as in the run.
 
     Raises:
         GameError: ten consecutive splits left a player with rows that its model cannot train on.
@@ -583,14 +629,16 @@ def shadow_games(
         player: MaskedRows.of([*members, *others], game.space(player).intersection(space_of([*members, *others])))
         for player, (members, others) in sides.items()
     }
-    times_out = {player: np.zeros(len(rows), dtype=np.int64) for player, rows in whole.items()}
+    numbers = {player: numbered((groups or {}).get(player), len(rows))[0] for player, rows in whole.items()}
+    times_out = {player: np.zeros(own.max() + 1, dtype=np.int64) for player, own in numbers.items()}
     for _ in range(count):
         for attempt in range(1, _TRIES + 1):
             learned = {}
             for player, times in times_out.items():
-                # Hold out the rows that were held out least often so far, and break ties at random.
+                # Hold out the rows or groups that were held out least often so far, and break ties at random.
                 ranks = np.lexsort((rng.random(len(times)), times)).argsort()
-                learned[player] = ranks >= _count(sides[player][1])
+                held_out = np.unique(numbers[player][_count(sides[player][0]) :])
+                learned[player] = ranks[numbers[player]] >= len(held_out)
             try:
                 batches = _play_shadow(experiment, game, whole, learned, int(rng.integers(2**31)))
                 break
@@ -598,7 +646,7 @@ def shadow_games(
                 if attempt == _TRIES:
                     raise
         for player, mask in learned.items():
-            times_out[player] += ~mask
+            times_out[player][np.unique(numbers[player][~mask])] += 1
         yield ShadowGame(learned, batches)
 
 
@@ -618,7 +666,8 @@ def _play_shadow(
     for player, pool in pools.items():
         mask = learned[player]
         chosen = pool.select(np.flatnonzero(mask)).parts()
-        if canaries := specs[player].parts[0].select(slice(int(mask.sum()), None)):
+        if experiment.audit.canaries:
+            canaries = specs[player].parts[0].select(slice(-experiment.audit.canaries, None))
             chosen = MaskedRows.of([*chosen, canaries], pool.batch.space).parts()
         specs[player] = replace(
             specs[player], data=chosen[0] if len(chosen) == 1 else chosen, holdout=None, holdout_with_gaps=()

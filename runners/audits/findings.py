@@ -11,6 +11,7 @@ from scipy.special import ndtr, ndtri
 from ...agents import LowRankMixtureModel, NaiveBayesModel, TreeModel
 from ...games import Game, PlayerSpec
 from ...games.privacy import noise_multiplier
+from ..evaluation.quality.grouped_gains import design_effect
 from ..experiments.experiment import Experiment
 from ..experiments.files.loading import written_content
 from ..multiple_testing import holm
@@ -57,10 +58,12 @@ class RowScores:
     Arguments:
         members: the scores of the player's training rows, `[m]`.
         others: the scores of non-members from the same distribution, `[n]`.
+        groups: the group that each score stands for, `[m + n]`. It is empty if single rows were scored.
     """
 
     members: NDArray[np.float64]
     others: NDArray[np.float64]
+    groups: Sequence[int] = field(default=(), kw_only=True)
 
 
 @dataclass(frozen=True)
@@ -68,7 +71,7 @@ class Strength:
     """The performance of a membership inference attack, with 95 % confidence intervals.
 
     Arguments:
-        members: the number of members (training rows).
+        members: the number of members (training rows, or their groups with `data.group`).
         others: the number of non-members.
         auc: the area under the ROC curve. Random guessing gives 0.5.
         auc_interval: the confidence interval of the AUC. It is DeLong's interval on the logit scale, widened to include
@@ -332,6 +335,8 @@ def _together(distance: int, findings: Sequence[Finding]) -> Finding:
         return [f.scores[attack] for f in findings if attack in f.scores]
 
     risks = {attack: [f.tables[attack] for f in findings if f.tables] for attack in TABLE_ATTACKS}
+    if _overlap(pool("nearest")) > 1:  # Pooled risks need independent players.
+        risks = {}
     bounds = [f.bound for f in findings]
     return Finding(
         player=None,
@@ -416,10 +421,13 @@ def auc_bound(spec: PlayerSpec) -> float | None:
 
     Returns:
         The bound. It is None if the player has no finite privacy budget. It is also None for other models, which train
-        by DP-SGD or have a mechanism of their own.
+        by DP-SGD or have a mechanism of their own, and if a group has several rows, because the audit then compares
+        whole groups.
     """
     budget = spec.private
     if budget is None:
+        return None
+    if spec.groups is not None and design_effect([*spec.groups.training, *spec.groups.held_out]) > 1:
         return None
     if spec.model is not None and not (spec.traits and issubclass(spec.traits.model_class, _GAUSSIAN_RELEASES)):
         return None
@@ -464,7 +472,8 @@ def pooled(groups: Sequence[RowScores]) -> Strength | None:
     if (test := auc_test(groups)) is None:
         return None
     groups = _large_enough(groups)
-    variances = [_area(g)[1] for g in groups]
+    overlap = _overlap(groups)
+    variances = [overlap * _area(g)[1] for g in groups]
     sizes = [(len(g.members), len(g.others)) for g in groups]
     members = np.concatenate([g.members for g in groups])
     others = np.concatenate([g.others for g in groups])
@@ -473,7 +482,7 @@ def pooled(groups: Sequence[RowScores]) -> Strength | None:
         members=len(members),
         others=len(others),
         auc=test.auc,
-        auc_interval=_interval(test.auc, float(np.sum(variances)) / len(groups) ** 2, sizes),
+        auc_interval=_interval(test.auc, float(np.sum(variances)) / len(groups) ** 2, sizes, overlap),
         rates={rate: share for rate, (share, _) in estimates.items()},
         rate_intervals={rate: interval for rate, (_, interval) in estimates.items()},
         p=test.p,
@@ -497,13 +506,18 @@ def auc_test(groups: Sequence[RowScores]) -> AucTest | None:
     auc = float(np.mean([_area(g)[0] for g in groups]))
     sizes = [(len(g.members), len(g.others)) for g in groups]
     null = [(m + n + 1) / (12 * m * n) for m, n in sizes]  # variance of each AUC under random guessing
-    null_spread = float(np.sqrt(np.sum(null)) / len(groups))
+    null_spread = float(np.sqrt(_overlap(groups) * np.sum(null)) / len(groups))
     if len(groups) > 1:
         return AucTest(auc, float(ndtr((0.5 - auc) / null_spread)), null_spread)
     from scipy.stats import mannwhitneyu  # imported late, as it takes a second
 
     p = float(mannwhitneyu(groups[0].members, groups[0].others, alternative="greater").pvalue)
     return AucTest(auc, p, null_spread)
+
+
+def _overlap(players: Sequence[RowScores]) -> float:
+    """Returns the factor on the variance of a pooled AUC if a group has the same score at all players that hold it."""
+    return design_effect(group for scores in players for group in scores.groups)
 
 
 def _large_enough(groups: Sequence[RowScores]) -> list[RowScores]:
@@ -525,7 +539,7 @@ def _share_below(scores: Matrix, sample: Matrix) -> Matrix:
     return np.asarray(counts / len(sample))
 
 
-def _interval(auc: float, variance: float, sizes: Sequence[tuple[int, int]]) -> Interval:
+def _interval(auc: float, variance: float, sizes: Sequence[tuple[int, int]], overlap: float) -> Interval:
     """Returns the 95 % confidence interval of a mean of AUCs, given DeLong's variance and the sizes of the groups.
 
     Source: E. DeLong, D. DeLong and D. Clarke-Pearson, Comparing the Areas under Two or More Correlated Receiver
@@ -542,7 +556,7 @@ def _interval(auc: float, variance: float, sizes: Sequence[tuple[int, int]]) -> 
         spread = sum(
             x * (1 - x) * (1 + ((m + n) / 2 - 1) * ((1 - x) / (2 - x) + x / (1 + x))) / (m * n) for m, n in sizes
         )
-        return abs(auc - x) - _Z * float(np.sqrt(spread)) / len(sizes)
+        return abs(auc - x) - _Z * float(np.sqrt(overlap * spread)) / len(sizes)
 
     inside = min(max(auc, _EDGE), 1 - _EDGE)
     low = 0.0 if auc <= _EDGE else float(brentq(excess, 0.0, inside))

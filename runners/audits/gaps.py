@@ -9,6 +9,8 @@ from numpy.typing import NDArray
 from ...games import Batch, Space
 from ...games.data.partition.private_rows import by_variables
 
+Groups = NDArray[np.int64] | None
+
 _BLOCK = 1 << 21
 """The maximum number of distances that are computed at a time."""
 
@@ -20,10 +22,12 @@ class MaskedRows:
     Arguments:
         batch: the values, with placeholders for missing values.
         present: a mask of the values that are not missing, `[n, variables]`.
+        groups: the patient or other group of each row, `[n]`, or None without groups.
     """
 
     batch: Batch
     present: NDArray[np.bool_]
+    groups: Groups = None
 
     @staticmethod
     def of(parts: Sequence[Batch], space: Space | None = None) -> "MaskedRows":
@@ -51,7 +55,9 @@ class MaskedRows:
 
     def select(self, rows: NDArray[np.int64] | slice) -> "MaskedRows":
         """Returns the rows that an index array or a slice selects."""
-        return MaskedRows(self.batch.select(rows), self.present[rows])
+        return MaskedRows(
+            self.batch.select(rows), self.present[rows], None if self.groups is None else self.groups[rows]
+        )
 
     def parts(self) -> tuple[Batch, ...]:
         """Splits the rows into batches without missing values, with one batch for each set of observed variables.

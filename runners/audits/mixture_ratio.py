@@ -6,19 +6,24 @@ from ...agents import LowRankMixtureModel, Source
 from ...games import Batch, PlayerSpec
 from ...games.model_traits import ModelFactory
 from .findings import RowScores
+from .gaps import Groups
+from .groups import numbered
 from .table_attacks import Matrix
 
 _ROWS_PER_CLUSTER = (75, 400)
 """The capacities of the attacker's models. The attack is strongest near the capacity of the attacked model."""
 
 
-def mixture_ratio(members: Batch, others: Batch, published: Batch, rng: np.random.Generator) -> RowScores | None:
+def mixture_ratio(
+    members: Batch, others: Batch, published: Batch, rng: np.random.Generator, groups: Groups = None
+) -> RowScores | None:
     """Scores each row by log p_S(x) − log p_R(x), summed over low-rank mixtures of two capacities.
 
     p_S is fitted to the published rows. The factors of a cluster lean towards each of its training rows, in directions
     that distances and low-dimensional densities do not resolve. The reference p_R removes the effect of how typical a
     row is. For it, members and non-members are pooled and split at random, and each half is scored by a model of the
     other half. Membership is not used, so the scores are exchangeable if the published rows do not depend on it.
+    `groups` holds the groups of the members and then of the non-members. The split keeps each group together.
 
     Returns:
         The scores, or None if the rows have no variables that a mixture models, or are too few to fit one.
@@ -29,7 +34,9 @@ def mixture_ratio(members: Batch, others: Batch, published: Batch, rng: np.rando
     if not LowRankMixtureModel.supports(published.space):
         return None
     rows = Batch.concatenate([members, others])
-    first, second = np.array_split(rng.permutation(len(rows)), 2)
+    numbers, count = numbered(groups, len(rows))
+    places = rng.permutation(count).argsort()[numbers]
+    first, second = np.split(places.argsort(kind="stable"), [np.count_nonzero(places < count / 2)])
     score = np.zeros(len(rows))
     for capacity in _ROWS_PER_CLUSTER:
         try:

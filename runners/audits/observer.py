@@ -8,7 +8,7 @@ error of an AUC is about 0.015.
 """
 
 from collections.abc import Hashable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from hashlib import blake2b
 from itertools import chain
 
@@ -21,7 +21,8 @@ from ..engines.published import PublishedBatch
 from ..experiments.experiment import Experiment
 from .audit import Victim, common_space, label_in, message_graph, victims_of
 from .findings import FEWEST_ROWS
-from .gaps import MaskedRows, space_of
+from .gaps import Groups, MaskedRows, space_of
+from .groups import few_of_each_group
 from .mixture_ratio import mixture_ratio
 from .row_attacks import classes_of, distances, mahalanobis, thinned_rows
 from .row_encoder import RowEncoder
@@ -107,7 +108,8 @@ class _Candidates:
         samples = []
         for owner, distance in owners.items():
             most = max(FEWEST_ROWS, _MOST_CANDIDATES // int(np.sum(hops == distance)))
-            samples += [_sample(owner.members, most, rng), _sample(owner.others, most, rng)]
+            groups = [side.groups for side in owner.sides()]
+            samples += [_sample(owner.members, groups[0], most, rng), _sample(owner.others, groups[1], most, rng)]
         rows = MaskedRows.of(list(chain.from_iterable(samples)), space)
         sample_numbers = np.repeat(np.arange(len(samples)), [sum(map(len, parts)) for parts in samples])
         owner_numbers, is_held_out = np.divmod(sample_numbers, 2)
@@ -116,8 +118,9 @@ class _Candidates:
         return _Candidates(rows, label, is_held_out == 0, hops[owner_numbers], strata)
 
 
-def _sample(parts: Sequence[Batch], most: int, rng: np.random.Generator) -> tuple[Batch, ...]:
-    rows = MaskedRows.of(parts)
+def _sample(parts: Sequence[Batch], groups: Groups, most: int, rng: np.random.Generator) -> tuple[Batch, ...]:
+    rows = replace(MaskedRows.of(parts), groups=groups)
+    rows = few_of_each_group(rows, 1, rng)  # No group may both choose the attack and measure it.
     return rows.select(rng.permutation(len(rows))[:most]).parts()
 
 

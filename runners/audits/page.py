@@ -161,7 +161,8 @@ def draw_audit(audit: Audit) -> Picture | None:
         areas, ends = np.array([s.auc for _, s in points]), np.array([s.auc_interval for _, s in points])
         x = [distance + offsets[k] for distance, _ in points]
         bars = np.maximum(0.0, [areas - ends[:, 0], ends[:, 1] - areas])
-        panel.errorbar(x, areas, yerr=bars, color=COLOURS[k], marker=MARKS[k], linestyle="none", capsize=3, label=name)
+        colour = COLOURS[k % len(COLOURS)]
+        panel.errorbar(x, areas, yerr=bars, color=colour, marker=MARKS[k], linestyle="none", capsize=3, label=name)
     if bounds := [(f.bound, f.distance - 0.45, f.distance + 0.45) for f in audit.together if f.bound is not None]:
         panel.hlines(*zip(*bounds, strict=True), color=COLOURS[6], linewidth=3, label="AUC bound from ε")
     low, high = panel.get_ylim()
@@ -259,7 +260,7 @@ def _budget_line(budget: Budget) -> str:
     """Returns a line that states a privacy budget and the bound that it implies for the attacks."""
     who = _players_text([str(player) for player in budget.players])
     if budget.auc is None:
-        bound = "no bound on the AUC is computed for models that train by DP-SGD or have a mechanism of their own"
+        bound = "no bound on the AUC is computed for groups of rows, for DP-SGD, or for a model's own mechanism"
     else:
         bound = f"on average, no attack on their rows has an AUC above {budget.auc:.3f}, at any distance"
     return f"budget of {who}: ε = {budget.epsilon:g}, δ = {budget.delta:g}; {bound}"

@@ -15,6 +15,7 @@ from .audit import Victim, batches_by_sender, common_space, label_in, victims_of
 from .calibrated_distance import calibrated_distance, reference_messages
 from .findings import ATTACKS, FEWEST_ROWS, LEVEL, AucTest, RowScores, auc_test
 from .gaps import MaskedRows, space_of
+from .groups import by_group, few_of_each_group, numbered
 from .least_squares import least_squares
 from .row_attacks import MOST_ROWS, mahalanobis, nearest, thinned_rows
 from .row_encoder import RowEncoder
@@ -61,8 +62,11 @@ def quick_leak(experiment: Experiment, game: Game | FleetGame, folder: RunPath) 
     with limited_threads(1):
         scores = _attack_players(victims, batches_by_sender(kept))
     results = _pooled_by_attack(list(scores.values()))
+    what = "rows" if experiment.data.group is None else "groups"
     if not results:
-        return unmeasured(f"the test needs {FEWEST_ROWS} training rows and {FEWEST_ROWS} held-out rows (data.holdout)")
+        return unmeasured(
+            f"the test needs {FEWEST_ROWS} training {what} and {FEWEST_ROWS} held-out {what} (data.holdout)"
+        )
 
     attack = max(results, key=lambda name: results[name].auc)
     target = _target([messages[player] for player in scores], len(exposed))
@@ -91,8 +95,7 @@ def _attack_players(
             continue
         most = int(np.clip(_MOST_VALUES // (2 * _width(space)), 8 * FEWEST_ROWS, MOST_ROWS))
         sent = thinned_rows(sent, most).restrict(space)
-        rows = MaskedRows.of(parts, space)
-        sides = _samples(rows.select(slice(members)), rows.select(slice(members, None)), min(most, _MOST_REAL_ROWS))
+        sides = _samples(victim, space, min(most, _MOST_REAL_ROWS))
         reference = reference_messages(messages, {victim.player})
         scores[victim.player] = _attack(*sides, sent, label_in(space, victim.spec), reference, most)
         values += (len(sent) + sum(map(len, sides))) * _width(space)
@@ -116,9 +119,13 @@ def _width(space: Space) -> int:
     return sum(v.size * ((v.categories or 1) if v.kind == "categorical" else 1) for v in space)
 
 
-def _samples(members: MaskedRows, others: MaskedRows, most: int) -> tuple[MaskedRows, MaskedRows]:
+def _samples(victim: Victim, space: Space, most: int) -> tuple[MaskedRows, MaskedRows]:
     """Returns at most `most` random rows, of which at least a fifth are held out if there are so many."""
     rng = np.random.default_rng(0)
+    members, others = victim.sides(space)
+    if (rows := len(members) + len(others)) > most:  # The groups of both sides must shrink alike.
+        each = max(1, most // numbered(victim.groups, rows)[1])
+        members, others = (few_of_each_group(side, each, rng) for side in (members, others))
     others = others.select(rng.permutation(len(others))[: max(most // 5, most - len(members))])
     return members.select(rng.permutation(len(members))[: most - len(others)]), others
 
@@ -133,7 +140,7 @@ def _attack(
         scores["calibrated-distance"] = calibrated_distance(encoder, members, others, sent, reference, most)
     if _width(sent.space) <= _NARROW and len(sent) > 1:
         scores["mahalanobis"] = mahalanobis(encoder, *sides, sent, label)
-    return scores
+    return {name: by_group(one, members.groups, others.groups) for name, one in scores.items()}
 
 
 def _target(attacked: Sequence[PublishedBatch], players: int) -> str:

@@ -11,7 +11,8 @@ from ..evaluation.quality.copying import equal_to_any
 from .findings import (
     RowScores,
 )
-from .gaps import MaskedRows, masked
+from .gaps import Groups, MaskedRows, masked
+from .groups import by_group, numbered
 from .row_encoder import RowEncoder
 from .table_attacks import Matrix
 
@@ -77,13 +78,20 @@ def classes_of(batch: Batch, label: str | None) -> NDArray[np.int64]:
 
 
 def density_ratio(
-    encoder: RowEncoder, members: Batch, others: Batch, published: Batch, rng: np.random.Generator
+    encoder: RowEncoder,
+    members: Batch,
+    others: Batch,
+    published: Batch,
+    rng: np.random.Generator,
+    member_groups: Groups = None,
+    other_groups: Groups = None,
 ) -> RowScores:
     """Scores each row for membership by its density under the published rows, divided by its population density.
 
     The score is log p̂_S(x) − log p̂_R(x), where S is the published rows and R is a random half of the held-out rows.
     Both densities are kernel density estimates on the first eight principal components of S. The training rows
     (members) are compared only with the other half of the held-out rows, so that no scored row is part of R.
+    If the rows have groups, R consists of whole groups, and the scores are those of groups.
 
     Source: B. van Breugel, H. Sun, Z. Qian and M. van der Schaar, Membership Inference Attacks against Synthetic Data
     through Overfitting Detection (DOMIAS), 2023.
@@ -95,10 +103,12 @@ def density_ratio(
     solver = "covariance_eigh" if synthetic.shape[1] <= 1000 else "randomized"
     axes = PCA(min(_DIMENSIONS, *synthetic.shape), whiten=True, svd_solver=solver, random_state=0).fit(synthetic)
     synthetic, (private, held_out) = axes.transform(synthetic), [axes.transform(r) for r in rows]
-    compared = rng.permutation(len(held_out)) < (len(held_out) + 1) // 2
+    numbers, count = numbered(other_groups, len(others))
+    compared = rng.permutation(count)[numbers] < (count + 1) // 2
     density = KernelDensity(bandwidth="scott").fit(synthetic)
     population = KernelDensity(bandwidth="scott").fit(held_out[~compared])
-    return RowScores(*(density.score_samples(r) - population.score_samples(r) for r in (private, held_out[compared])))
+    scores = RowScores(*(density.score_samples(r) - population.score_samples(r) for r in (private, held_out[compared])))
+    return by_group(scores, member_groups, None if other_groups is None else other_groups[compared])
 
 
 def likelihood_ratio(learned: NDArray[np.bool_], shadows: Matrix, observed: Matrix, members: int) -> RowScores:

@@ -37,9 +37,10 @@ def _leak_text(audit: Audit) -> str:
     if overall is None or not any(reason.partition(" of ")[0] in ATTACKS for reason in reasons):
         return f"Leak of unknown size: it was found by {reasons[0]}, but not by membership inference on training rows."
     level = seriousness(overall[1].auc)
+    unit = "group" if any(one.groups for finding in audit.players for one in finding.scores.values()) else "row"
     text = (
-        f"the strongest attack ranks a training row above a held-out row in {100 * overall[1].auc:.0f} % of all pairs "
-        f"(AUC {overall[1].auc:.2f}, where 0.5 is chance)."
+        f"an attacker can rank a training {unit} above a held-out {unit} in at least {100 * overall[1].auc:.0f} % of "
+        f"all pairs (AUC {overall[1].auc:.2f}, where 0.5 is chance)."
     )
     if (worst := _strongest(audit.players)) is not None:
         finding, result = worst

@@ -21,6 +21,7 @@ from ...games.data.partition.private_rows import (
     holdouts_with_gaps,
     pooled_rows,
     private_rows,
+    row_groups,
 )
 from ...games.data.pipeline import PreparedData
 from ...games.data.reading_rules import DataRule
@@ -80,6 +81,9 @@ def specs_and_data(
     personal = personal_sections(experiment, players)
     for k in wanted:
         player = players[k]
+        if prepared is not None and experiment.data.group is not None:
+            groups = row_groups(parts[k], k, specs[player].variables, prepared.spec)
+            specs[player] = replace(specs[player], groups=groups)
         if player in personal:
             dataset = parts[k].dataset if k in parts else None
             specs[player] = with_personal(experiment, personal[player], k, specs[player], dataset)

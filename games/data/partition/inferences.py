@@ -1,11 +1,11 @@
-"""Records the ways in which one row can move other rows when they are divided."""
+"""Records the ways in which one row can move other rows when they are divided, or is linked to them."""
 
 from collections.abc import Iterator
 from pathlib import Path
 
 from ..dataset import Dataset
 from ..preprocessing.inferences import Inference
-from ..spec import DataSpec, Source
+from ..spec import FOLDER, DataSpec, Source
 from .shards import Shard
 
 BLIND_SPLITS = ("iid", "indices", "quantity")
@@ -35,6 +35,15 @@ def split_inferences(
             "the group of a row, which decides where other rows go, and it holds for one row and not for a whole group",
             "keep one row for each group, and leave data.group out",
         )
+    for name, keys in dataset.row_keys.items():
+        known = keys[keys != ""] if name != how.group else ()
+        if len(set(known)) < len(known):
+            noun = "subfolder" if name == FOLDER else name
+            yield Inference(
+                f"a person or other group with several rows: rows share their {noun}, but ε holds for one row, and "
+                "is at least m times as large for m rows",
+                f"keep one row for each {noun}",
+            )
     file = source.options.get("file")
     if file is not None and Path(str(file)).is_dir() and len(shard.train) < len(dataset):
         yield Inference(

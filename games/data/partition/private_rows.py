@@ -1,17 +1,21 @@
 """The rows that each player trains on and holds out, restricted to the variables of its model."""
 
 from collections.abc import Iterable, Mapping, Sequence
+from hashlib import blake2b
+from itertools import chain, compress
 from typing import TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
 
 from ....topology import require_name
+from ...player_spec import RowGroups
 from ...space import Batch, Space
 from ..errors import DataSpecError
-from ..spec import DataSpec, PlayerData
+from ..spec import DataSpec
 from ..streams import Purpose, spawned_rng
 from .parts import Part
+from .splits import Rows
 
 PrivateRows: TypeAlias = Batch | tuple[Batch, ...]
 
@@ -62,8 +66,32 @@ def holdouts_with_gaps(
         if shard.holdout and (shard.holdout_gaps is not None or (missing and shard.gaps is None)):
             rows = over.batch({name: shard.holdout[name] for name in over.names})
             rng = spawned_rng(spec.seed, Purpose.MISSING, k, 1)
-            result[k] = _with_missing(rows, part.player, rng, _gaps_over(over, part, shard.holdout_gaps))
+            result[k] = by_variables(rows, _present(part, over, len(rows), shard.holdout_gaps, rng))
     return result
+
+
+def row_groups(part: Part, position: int, space: Space, spec: DataSpec) -> RowGroups | None:
+    """Returns the groups of a player's rows in the order of their batches, or None without `data.group`.
+
+    `space` holds the variables of the player's model.
+    """
+    keys = part.dataset.row_keys.get(str(spec.partitioning.group))
+    if keys is None:
+        return None
+    shard = part.shard
+
+    def groups_of(rows: Rows, gaps: NDArray[np.bool_] | None, *stream: int) -> NDArray[np.int64]:
+        rng = spawned_rng(spec.seed, Purpose.MISSING, position, *stream)
+        present = _present(part, _observed_space(part, space), len(rows), gaps, rng)
+        # A row with an empty key is a group of its own.
+        names = (str(keys[rows[k]]) or f"{position}/{rows[k]}" for k in chain(*_by_pattern(present)))
+        return np.frombuffer(b"".join(blake2b(name.encode(), digest_size=8).digest() for name in names), np.int64)
+
+    return RowGroups(
+        training=groups_of(part.training_rows, shard.gaps),
+        held_out=groups_of(part.held_out_rows, shard.holdout_gaps, 1),
+        kept_share=len(shard.train) / (len(np.asarray(shard.indices)) - len(shard.holdout)),
+    )
 
 
 def _observed_space(part: Part, space: Space) -> Space:
@@ -92,7 +120,7 @@ def _training_rows(part: Part, space: Space, rng: np.random.Generator) -> Privat
     grouped_by_gaps = gaps is not None and (gaps.any() or part.dataset.labelled.any())
     if not part.player.missing and not grouped_by_gaps:
         return rows
-    groups = _with_missing(rows, part.player, rng, gaps)
+    groups = by_variables(rows, _present(part, space, len(rows), part.shard.gaps, rng))
     if not groups:
         raise DataSpecError(f"{part.player.missing_key} removes all values from the rows; lower one of its shares")
     return groups[0] if len(groups) == 1 else groups
@@ -128,19 +156,21 @@ def _require_modelled(key: str, names: Iterable[str], player: str, space: Space)
         )
 
 
-def _with_missing(
-    rows: Batch, player: PlayerData, rng: np.random.Generator, gaps: NDArray[np.bool_] | None
-) -> tuple[Batch, ...]:
-    """Removes a share of each variable's values at random, and groups the rows into batches by their variables."""
-    present: NDArray[np.bool_] = np.ones((len(rows), len(rows.space.names)), bool) if gaps is None else ~gaps
+def _present(
+    part: Part, space: Space, n: int, gaps: NDArray[np.bool_] | None, rng: np.random.Generator
+) -> NDArray[np.bool_]:
+    """Returns the mask of the values of n rows, `[n, variables]`, that neither `gaps` nor `data.missing` removes."""
+    player = part.player
+    gaps = _gaps_over(space, part, gaps)
+    present: NDArray[np.bool_] = np.ones((n, len(space.names)), bool) if gaps is None else ~gaps
     for name, share in player.missing.items():
-        if name not in rows.space:
+        if name not in space:
             continue
         if not 0 <= share <= 1:
             raise DataSpecError(f"{player.missing_key}.{name} is {share}, expected a share of the rows between 0 and 1")
-        chosen = rng.permutation(len(rows))[: round(share * len(rows))]
-        present[chosen, rows.space.names.index(name)] = False
-    return by_variables(rows, present)
+        chosen = rng.permutation(n)[: round(share * n)]
+        present[chosen, space.names.index(name)] = False
+    return present
 
 
 def by_variables(rows: Batch, present: NDArray[np.bool_]) -> tuple[Batch, ...]:
@@ -152,14 +182,17 @@ def by_variables(rows: Batch, present: NDArray[np.bool_]) -> tuple[Batch, ...]:
         rows: the rows, with placeholders for missing values.
         present: `[n, variables]`, a mask of the values that are present.
     """
-    kinds, kind_of = np.unique(present, axis=0, return_inverse=True)
-    order = np.argsort(kind_of.reshape(-1), kind="stable")
-    groups = np.split(order, np.cumsum(np.bincount(kind_of.reshape(-1), minlength=len(kinds)))[:-1])
     return tuple(
-        rows.select(group).restrict(Space(tuple(v for v, held in zip(rows.space, kind, strict=True) if held)))
-        for kind, group in zip(kinds[::-1], groups[::-1], strict=True)
-        if kind.any()
+        rows.select(alike).restrict(Space(tuple(compress(rows.space, present[alike[0]]))))
+        for alike in _by_pattern(present)
     )
+
+
+def _by_pattern(present: NDArray[np.bool_]) -> list[Rows]:
+    """Returns the positions of the rows of each batch of `by_variables`."""
+    kind_of = np.unique(present, axis=0, return_inverse=True)[1].reshape(-1)
+    batches = np.split(np.argsort(kind_of, kind="stable"), np.cumsum(np.bincount(kind_of))[:-1])
+    return [alike for alike in reversed(batches) if present[alike].any()]
 
 
 def pooled_rows(spaces: Sequence[Space], data: Sequence[PrivateRows]) -> list[tuple[Batch, ...]]:

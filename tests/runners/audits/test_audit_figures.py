@@ -147,9 +147,7 @@ def test_too_few_rows_say_nothing():
 
 def test_players_are_compared_with_their_own_others_only():
     """RowScores of two players on scales of their own, which tell nothing within either."""
-    high = RowScores(*(s + 100 for s in vars(drawn(0, 300, 20, 10)).values()))
-    low = drawn(0, 20, 300, 11)
-    assert (
-        strength(RowScores(*map(np.concatenate, zip(*(vars(s).values() for s in (high, low)), strict=True)))).auc > 0.9
-    )
+    first, low = drawn(0, 300, 20, 10), drawn(0, 20, 300, 11)
+    high = RowScores(first.members + 100, first.others + 100)
+    assert strength(RowScores(np.r_[high.members, low.members], np.r_[high.others, low.others])).auc > 0.9
     assert pooled([high, low]).p > 0.01

@@ -96,7 +96,7 @@ def test_where_one_has_no_budget_all_together_have_no_bound(tmp_path: Path) -> N
     assert any(line.startswith("budget of player 0: ε = 1, δ = 1e-05; ") for line in audit_lines(found))
     networks = replace(found, budgets=(Budget(2.0, 1e-5, tuple(range(7)), None),))
     told = "budget of players 0, 1, 2, 3, 4 and 2 more: ε = 2, δ = 1e-05; no bound on the AUC is computed for "
-    assert told + "models that train by DP-SGD or have a mechanism of their own" in audit_lines(networks)
+    assert told + "groups of rows, for DP-SGD, or for a model's own mechanism" in audit_lines(networks)
     plain = write_audit(tmp_path, audited("budget=none"))[1].read_text("utf-8")
     assert "AUC bound from ε" not in plain
 

@@ -5,7 +5,9 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from scipy.spatial.distance import cdist
 from scipy.stats import norm
+from sklearn.datasets import load_breast_cancer
 from typer.testing import CliRunner
 
 from nashgossip.games.privacy import noise_multiplier
@@ -55,7 +57,7 @@ def test_run_reports_its_leak_and_can_be_audited():
     leak = read_run("run").summary["leak"]
     assert leak["auc"] > 0.9
     assert leak["players"] == 3
-    assert f"serious leak of private rows (AUC {leak['auc']:.2f}" in leak["sentence"]
+    assert f"at least a serious leak of private rows (AUC {leak['auc']:.2f}" in leak["sentence"]
     assert "--epsilon" in leak["sentence"]
     assert leak["sentence"] in words(played.stdout)
     assert leak["sentence"] in Path("run/report.html").read_text("utf-8")
@@ -137,3 +139,25 @@ def test_private_run_is_audited_with_a_bound(command):
     assert found["budgets"][0]["auc_bound"] == pytest.approx(norm.cdf(1 / noise_multiplier(1.0, 1e-5)))
     assert found["distances"][0]["attacks"]["projected-least-squares"] is not None
     assert "ε = 1" in audited.stderr.splitlines()[1]  # With or without a leak, the advice names the budget.
+
+
+@pytest.mark.parametrize("sites", [2, 3])
+def test_reported_leak_is_that_of_a_receiver_who_compares_the_messages_of_sites(sites):
+    table = load_breast_cancer(as_frame=True).frame.sample(frac=1, random_state=0)
+    table.assign(site=np.resize(list("ABC")[:sites], len(table))).to_csv("t.csv", index=False)
+    short = "--runner rounds --moves 1 --set play.baseline=false --set model.personal.kind=null --set play.measure=0"
+    call(f"run t.csv --label target --player site --out run {short} --set play.samples=1000")
+    game, kept = stored(read_run("run"))
+    names = list(table.columns[:-1])
+
+    def distance(rows, messages):
+        sent = np.vstack([one.batch.matrix(names) for one in messages])
+        return np.sort(cdist(rows.matrix(names), sent))[:, :5].mean(axis=1)
+
+    aucs, variances = [], []
+    for own in kept:
+        spec, rest = game.specs[own.sender], [one for one in kept if one is not own]
+        members, others = (distance(rows, rest) / distance(rows, [own]) for rows in (spec.parts[0], spec.holdout))
+        aucs.append((members[:, None] > others).mean())
+        variances.append((1 / len(members) + 1 / len(others)) / 12)
+    assert read_run("run").summary["leak"]["auc"] > np.mean(aucs) - 2 * np.sqrt(sum(variances)) / sites

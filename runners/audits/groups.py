@@ -1,0 +1,39 @@
+"""Treats the rows of a patient or other group as one candidate of an attack.
+
+With `data.group`, whole groups are held out. Groups are then exchangeable and rows are not, so every split and every
+test must count groups. In this module, `groups` is the group of each row, `[n]`, or None if the rows have no groups.
+"""
+
+import numpy as np
+from numpy.typing import NDArray
+
+from .findings import RowScores
+from .gaps import Groups, MaskedRows
+
+
+def by_group(scores: RowScores, members: Groups, others: Groups) -> RowScores:
+    """Returns the mean score of each group, given the groups of the members and of the non-members."""
+    if members is None or others is None:
+        return scores
+    means, keys = [], []
+    for values, groups in ((scores.members, members), (scores.others, others)):
+        distinct, numbers, sizes = np.unique(groups, return_inverse=True, return_counts=True)
+        means.append(np.bincount(numbers, values) / sizes)
+        keys += distinct.tolist()
+    return RowScores(*means, groups=keys)
+
+
+def numbered(groups: Groups, n: int) -> tuple[NDArray[np.int64], int]:
+    """Returns the number of each row's group, counted from 0, and how many groups the n rows have."""
+    distinct, numbers = np.unique(np.arange(n) if groups is None else groups, return_inverse=True)
+    return numbers, len(distinct)
+
+
+def few_of_each_group(rows: MaskedRows, most: int, rng: np.random.Generator) -> MaskedRows:
+    """Returns at most `most` random rows of each group."""
+    if rows.groups is None:
+        return rows
+    order = np.lexsort((rng.random(len(rows)), rows.groups))
+    groups = rows.groups[order]
+    place_in_group = np.arange(len(rows)) - np.searchsorted(groups, groups)
+    return rows.select(order[place_in_group < most])

@@ -469,12 +469,12 @@ def privacy_caveats(game: Game) -> tuple[str, ...]:
             if spec.personal is not None:
                 sentences.append(
                     "ε does not cover personal models and their scores, which use the private rows without noise; "
-                    "leave them out of a run that you share."
+                    "share the generated rows, and not the run's folder."
                 )
             if spec.metrics:
                 sentences.append(
                     f"the player metrics {', '.join(spec.metrics)} can read private rows, and their values are stored "
-                    "without noise; leave them out of a run that you share"
+                    "without noise; share the generated rows, and not the run's folder"
                 )
     return tuple(dict.fromkeys(sentences))
 

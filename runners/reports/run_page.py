@@ -17,7 +17,6 @@ from numpy.typing import NDArray
 from rich.filesize import decimal
 
 from ...games import Exchange, Gossip
-from ...games.data.spec import OWN_FILES
 from ...games.game import titles_of
 from ...games.personal import ENSEMBLE
 from ...topology._support.characters import escaped
@@ -37,6 +36,7 @@ from ..evaluation.wording import NAT_IN_BITS, REGRET_NOTE, outcome_label, term_n
 from ..experiments.sections.changes.keys import RECURRING_KINDS
 from ..experiments.sections.changes.recurring import shown_graph
 from ..runs.axes import timeline_of
+from ..runs.leaks.caveats import stored_caveats
 from ..runs.length import length_text
 from ..runs.records import evenly_spaced
 from ..runs.run import Run
@@ -260,7 +260,7 @@ def happened(view: Run) -> list[str]:
     if (honesty := honesty_sentence(conducts, s.get("honest_error"))) is not None:
         lines.append(f"{honesty[0].upper()}{honesty[1:]}.")
     if (privacy := privacy_sentence(s.get("privacy", {}), s.get("players", 0))) is not None:
-        lines += [f"{privacy}.", *_privacy_caveats(view, s["privacy"])]
+        lines += [f"{privacy}.", *stored_caveats(view, s["privacy"])]
     if unchecked := (s.get("copied_rows") or {}).get("unchecked"):
         lines.append(f"Generated rows were not checked for copies of the private rows of {names_of(unchecked)}.")
     spent = [(p["player"], p.get("epsilon"), p.get("exhausted")) for p in view.players or ()]
@@ -275,18 +275,6 @@ def happened(view: Run) -> list[str]:
     if view.diagnosis is None:
         lines.append("The run directory contains no diagnosis, so the reasons for the outcome are unknown.")
     return lines
-
-
-def _privacy_caveats(view: Run, privacy: Mapping[str, Any]) -> Sequence[str]:
-    """Returns sentences on the limitations of a run's privacy guarantee ε.
-
-    Earlier releases did not store these sentences, and did not support schemas. If a run of such a release used the
-    user's own files, the result is a standard sentence. It says that ε does not cover the column properties that were
-    taken from the private rows.
-    """
-    if "not_covered" in privacy or view.experiment.data.sources.isdisjoint(OWN_FILES):
-        return list(privacy.get("not_covered", ()))
-    return ["ε does not cover the kinds, categories and scales of the data, which were taken from the private rows."]
 
 
 _MOST_MOMENTS = 5

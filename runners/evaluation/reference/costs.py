@@ -213,7 +213,7 @@ def privacy_sentence(figures: Mapping[str, Any], players: int) -> str | None:
     """
     if figures.get("epsilon_max") is None:
         return None
-    text = f"Privacy spent: ε up to {figures['epsilon_max']:.3g}, δ up to {figures['delta_max']:.3g}"
+    text = f"Privacy spent per row: ε up to {figures['epsilon_max']:.3g}, δ up to {figures['delta_max']:.3g}"
     budgets, exhausted = figures.get("budgets"), figures.get("exhausted_networks")
     if budgets and budgets < players:
         text += f" ({budgets} of {players} players {'has' if budgets == 1 else 'have'} a budget)"

@@ -17,6 +17,7 @@ from ...evaluation.outcome import Outcome
 from ...evaluation.quality.examiner import table_columns
 from ...experiments.sections.data.loading import lexicon_of
 from ...storage.stored import Stored
+from ..leaks.caveats import caveats_on_rows
 from ..records import evenly_spaced
 from ..run import Run
 from .conditions import condition_of, rows_given
@@ -51,7 +52,8 @@ def generate(
     """Generates synthetic rows from the models of a run. The rows contain only the variables that players publish.
 
     Neither the private rows nor their source file are needed. By default the rows come from the generators that
-    played, which stay within their privacy budgets however many rows are generated.
+    played, which stay within their privacy budgets however many rows are generated. `Synthetic.notes` repeats what
+    these budgets do not cover, and the leak that the run has measured.
 
     An output of up to 1,000,000 values is sampled immediately. Larger outputs are sampled lazily, so that
     `Synthetic.write` needs constant memory. The rows are the same in both cases.
@@ -106,14 +108,15 @@ class _Source:
 
 def _source_of(run: Stored | Outcome) -> _Source:
     if not isinstance(run, Outcome):
-        experiment, players, columns, notes = stored_players(Run.existing(run))
+        stored = Run.existing(run)
+        experiment, players, columns, notes = stored_players(stored)
         alphabets = lexicon_of(experiment).alphabets if experiment.data.source == "words" else {}
-        return _Source(players, columns, alphabets, notes)
+        return _Source(players, columns, alphabets, [*notes, *caveats_on_rows(stored)])
     if not run.states or run.examiner is None:
         raise GenerationError("this outcome holds no models; play with keep_states=True, on a runner other than fleet")
     game = run.examiner.game
     players = players_of(game, map(run.states.get, game.players))
-    return _Source(players, table_columns(game), run.examiner.alphabets)
+    return _Source(players, table_columns(game), run.examiner.alphabets, caveats_on_rows(run))
 
 
 def _trained(players: Sequence[StoredPlayer], notes: list[str]) -> list[StoredPlayer]:

@@ -186,7 +186,7 @@ def test_records_without_privacy_have_no_such_columns() -> None:
     assert read_records("run/records", "players").schema.names == PLAYER_SCHEMA.names
 
 
-SPENT = "Privacy spent: ε up to 2, δ up to 1e-05"
+SPENT = "Privacy spent per row: ε up to 2, δ up to 1e-05"
 FAR = "0.01, predicted 0.02 before the noisy releases are projected onto the set of valid mean parameters"
 
 
@@ -229,7 +229,7 @@ def test_a_run_tells_how_many_have_a_budget_and_where_projection_makes_it_cheape
 @pytest.mark.slow
 def test_the_terminal_and_the_report_tell_of_it() -> None:
     result = run("--set", PRIVATE, "--runner", "virtual", "--out", "run")
-    told = "Privacy spent: ε up to 2, δ up to 1e-05; the noise shifts the equilibrium by"
+    told = "Privacy spent per row: ε up to 2, δ up to 1e-05; the noise shifts the equilibrium by"
     assert told in " ".join(result.output.replace("│", " ").split())
     call = CliRunner().invoke(command.app, ["report", "run"], catch_exceptions=False)
     assert call.exit_code == 0

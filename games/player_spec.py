@@ -11,6 +11,7 @@ from ..topology._compat.adapters import warn_old
 from ..topology._support.plugins import Reference, load_plugin
 from .adversaries import RULES, Attack, Defence, Screen, Trust, Verifier
 from .data.preprocessing.columns.columns import Column
+from .data.row_groups import RowGroups
 from .errors import GameError
 from .exchange.moments import LabelledRows
 from .exchange.settings import Exchange
@@ -48,21 +49,6 @@ class Stream:
 
     def __post_init__(self) -> None:
         require_count("rows of a stream are", self.rows)
-
-
-@dataclass(frozen=True, eq=False)
-class RowGroups:
-    """The patient or other group of each of a player's rows. A group has the same number at all players.
-
-    Arguments:
-        training: the groups of the rows in `PlayerSpec.parts`, without canaries, `[m]`.
-        held_out: the groups of the rows in `PlayerSpec.holdout_parts`, `[n]`.
-        kept_share: the fraction of the training groups' rows that `data.train_rows` has kept.
-    """
-
-    training: NDArray[np.int64]
-    held_out: NDArray[np.int64]
-    kept_share: float = 1.0
 
 
 @dataclass(frozen=True, eq=False)

@@ -11,6 +11,7 @@ from ..topology._compat.adapters import warn_old
 from ..topology._support.plugins import Reference, load_plugin
 from .adversaries import RULES, Attack, Defence, Screen, Trust, Verifier
 from .data.preprocessing.columns.columns import Column
+from .data.row_groups import RowGroups
 from .errors import GameError
 from .exchange.moments import LabelledRows
 from .exchange.settings import Exchange
@@ -111,6 +112,7 @@ class PlayerSpec:
         release: holds the player's one release if its privacy noise is secret, and is None otherwise. It is set
             automatically. A copy by `dataclasses.replace` shares it, unless the copy has other rows, another model or
             another budget.
+        groups: the groups of the rows, for privacy audits. An experiment with `data.group` sets it.
     """
 
     family: ExponentialFamily | None = None
@@ -142,6 +144,7 @@ class PlayerSpec:
     encoders: Mapping[str, str] = field(default_factory=dict)
     awaits: tuple[str, ...] = ()
     release: Release | None = field(default=None, kw_only=True)
+    groups: RowGroups | None = field(default=None, kw_only=True)
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         vars(self).update({"metrics": {}, "encoders": {}, **state})  # pickles of released versions lack these fields
@@ -494,7 +497,8 @@ def without_rows(spec: PlayerSpec) -> PlayerSpec:
     >>> lean.data, lean.rows, lean.private_mean()
     (None, 2, array([2., 4.]))
     """
-    lean, secret = replace(spec, data=None, holdout=None, holdout_with_gaps=()), spec.private is not None
+    lean = replace(spec, data=None, holdout=None, holdout_with_gaps=(), groups=None)
+    secret = spec.private is not None
     if secret:
         lean = replace(lean, class_shares=None, columns=())
     if not spec.parts:

@@ -11,9 +11,13 @@ from ..evaluation.quality.copying import equal_to_any
 from .findings import (
     RowScores,
 )
-from .gaps import MaskedRows, masked
+from .gaps import Groups, MaskedRows, masked
+from .groups import by_group, numbered
 from .row_encoder import RowEncoder
 from .table_attacks import Matrix
+
+MOST_ROWS = 4_000
+"""The largest number of published rows from which distances and densities are computed."""
 
 _DIMENSIONS = 8
 """The number of principal components in which densities are estimated."""
@@ -74,13 +78,20 @@ def classes_of(batch: Batch, label: str | None) -> NDArray[np.int64]:
 
 
 def density_ratio(
-    encoder: RowEncoder, members: Batch, others: Batch, published: Batch, rng: np.random.Generator
+    encoder: RowEncoder,
+    members: Batch,
+    others: Batch,
+    published: Batch,
+    rng: np.random.Generator,
+    member_groups: Groups = None,
+    other_groups: Groups = None,
 ) -> RowScores:
     """Scores each row for membership by its density under the published rows, divided by its population density.
 
     The score is log p̂_S(x) − log p̂_R(x), where S is the published rows and R is a random half of the held-out rows.
     Both densities are kernel density estimates on the first eight principal components of S. The training rows
     (members) are compared only with the other half of the held-out rows, so that no scored row is part of R.
+    If the rows have groups, R consists of whole groups, and the scores are those of groups.
 
     Source: B. van Breugel, H. Sun, Z. Qian and M. van der Schaar, Membership Inference Attacks against Synthetic Data
     through Overfitting Detection (DOMIAS), 2023.
@@ -92,10 +103,12 @@ def density_ratio(
     solver = "covariance_eigh" if synthetic.shape[1] <= 1000 else "randomized"
     axes = PCA(min(_DIMENSIONS, *synthetic.shape), whiten=True, svd_solver=solver, random_state=0).fit(synthetic)
     synthetic, (private, held_out) = axes.transform(synthetic), [axes.transform(r) for r in rows]
-    compared = rng.permutation(len(held_out)) < (len(held_out) + 1) // 2
+    numbers, count = numbered(other_groups, len(others))
+    compared = rng.permutation(count)[numbers] < (count + 1) // 2
     density = KernelDensity(bandwidth="scott").fit(synthetic)
     population = KernelDensity(bandwidth="scott").fit(held_out[~compared])
-    return RowScores(*(density.score_samples(r) - population.score_samples(r) for r in (private, held_out[compared])))
+    scores = RowScores(*(density.score_samples(r) - population.score_samples(r) for r in (private, held_out[compared])))
+    return by_group(scores, member_groups, None if other_groups is None else other_groups[compared])
 
 
 def likelihood_ratio(learned: NDArray[np.bool_], shadows: Matrix, observed: Matrix, members: int) -> RowScores:
@@ -189,22 +202,32 @@ def copies(rows: Batch | MaskedRows, published: Sequence[Batch]) -> NDArray[np.b
     return equal_to_any(rows.matrix(), np.concatenate([batch.matrix(space.names) for batch in published]))
 
 
-def distances(rows: Matrix, others: Matrix, *, apart: bool = False) -> Matrix:
+def thinned_rows(batch: Batch, most: int = MOST_ROWS) -> Batch:
+    """Returns at most `most` evenly spaced rows of a batch."""
+    if len(batch) <= most:
+        return batch
+    return batch.select(np.linspace(0, len(batch) - 1, most).astype(np.int64))
+
+
+def distances(rows: Matrix, others: Matrix, *, apart: bool = False, neighbours: int = 1) -> Matrix:
     """Returns the Euclidean distance from each row to its nearest neighbour in `others`, `[n]`.
 
     Arguments:
         rows: `[n, d]`.
         others: `[k, d]`, k ≥ 1.
         apart: whether both arrays are the same, in which case no row counts as its own neighbour.
+        neighbours: the number of nearest rows over which the distance is averaged, if `others` has so many.
     """
     halves = np.einsum("kd,kd->k", others, others) / 2
     step = max(1, _BLOCK // max(others.shape))
-    found = np.empty(len(rows))
+    found = np.empty((min(neighbours, len(others)), len(rows)))
     for start in range(0, len(rows), step):
         block = rows[start : start + step]
         remoteness = halves - block @ others.T  # increases with the distance
         if apart:
             np.fill_diagonal(remoteness[:, start:], np.inf)
-        # The product loses digits, so it only selects the neighbour.
-        found[start : start + step] = np.linalg.norm(block - others[remoteness.argmin(axis=1)], axis=1)
-    return found
+        for rank in range(len(found)):
+            closest = remoteness.argmin(axis=1)  # The product loses digits, so it only selects the neighbour.
+            found[rank, start : start + step] = np.linalg.norm(block - others[closest], axis=1)
+            remoteness[np.arange(len(block)), closest] = np.inf
+    return np.asarray(found.mean(axis=0))

@@ -20,6 +20,9 @@ from .trace import Record
 _VANISHED, _VANISHED_IN_NETWORKS = 1e-20, 1e-9
 """The fraction of the first distance below which rounding errors distort the factor, in double and single precision."""
 
+_ROUNDING = 1e-5
+"""The relative rise of the distance that rounding errors can explain."""
+
 _OF_RANDOM_RUNS, _OF_POWERS = 0.5, 0.125
 """The final share of the records over which the factor is measured.
 
@@ -93,15 +96,29 @@ def measured_factor(times: NDArray[np.float64], distances: NDArray[np.float64]) 
 
 
 def _factor_of(records: Sequence[Record], vanished: float, share: float) -> float | None:
-    """Measures the factor over the final `share` of the records before the distance vanishes."""
+    """Measures the factor over the final `share` of the records before the distance vanishes.
+
+    A message that makes up for a lost one can multiply the distance by thousands, and one such ratio would dominate
+    the mean. If the distance rises without diverging steadily, the factor is therefore fitted to the logarithms of all
+    distances. It is None if that trend contradicts the change from the first distance to the last.
+    """
     by_time = {one.time: one.consensus_distance for one in records if one.consensus_distance is not None}
     least = vanished * next(iter(by_time.values()), 0.0)
     points = list(takewhile(lambda point: least < point[1] < np.inf, by_time.items()))
     if len(points) < 2:
         return None
     steps = math.ceil(share * (len(points) - 1))
-    times, distances = np.array(points[-1 - steps :]).T
-    return measured_factor(times, distances)
+    times, distances = np.array(points).T
+    logs = np.log(distances)
+    if min(by_time.values()) <= least and logs[-1] > logs[-1 - steps] - _ROUNDING:
+        return None  # The players agreed in a single step, which no factor describes.
+    rises = np.diff(logs[-1 - steps :]) > _ROUNDING
+    diverges = rises.all() and logs[-1] > logs[0]
+    if diverges or not rises.any():
+        return measured_factor(times[-1 - steps :], distances[-1 - steps :])
+    slope = np.polyfit(times, logs, 1)[0]
+    is_clear = (slope < 0) == (logs[-1] < logs[0])
+    return float(np.exp(slope / 2)) if is_clear else None
 
 
 def _drift(first: Record, last: Record) -> float | None:

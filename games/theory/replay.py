@@ -76,6 +76,7 @@ class Replay:
             that of one statistic, and is first averaged over the late records.
         drawn: the number of histories from which `covariance` is estimated; infinite if it is exact.
         sampling: each history's estimate of `variances`, averaged over the players, `[T, R]`; None if they are exact.
+        initial_weight: the total weight of all players' initial models in each player's `level`, `[N]`.
     """
 
     squares: Array
@@ -89,6 +90,7 @@ class Replay:
     covariance: Array | None = None
     drawn: float = np.inf
     sampling: Array | None = None
+    initial_weight: Array | None = None
 
     @property
     def together(self) -> Array:
@@ -221,6 +223,7 @@ class _States:
     - `histories`: R simulated realisations of all noise. They replace the columns of the individual sources if there
       are too many sources. They also give the fluctuation of the mean error over the players, whose errors are
       correlated;
+    - `initial`: the total weight of the initial models in μ;
     - `mean`: the d values of E μ.
 
     Without a random generator there is no noise, and only E μ is tracked. The first rows are the players, followed by
@@ -257,13 +260,15 @@ class _States:
         self.exact = sources if rng is not None and sources <= _MOST_EXACT else 0
         self.drawn = min([HISTORIES, *(count for above, count in _FEWER_HISTORIES.items() if len(specs) > above)])
         columns = 0 if rng is None else self.exact + self.drawn
-        self.histories, self.mean = slice(self.exact, columns), slice(columns, None)
+        self.histories, self.mean = slice(self.exact, columns), slice(columns + 1, None)
+        self.initial = columns
         self._used = 0  # columns of single sources that have been given out
         self._shared = dict[int, int]()  # turn → first column of the noise of shared streams
 
         n, d = closed_form.anchors.shape
         fixed = n + len(moves.memories)
-        self.matrix = np.zeros((fixed + 2 * n, columns + d))
+        self.matrix = np.zeros((fixed + 2 * n, columns + 1 + d))
+        self.matrix[:n, self.initial] = 1.0
         self.matrix[:n, self.mean] = closed_form.start
         self._row = np.full(len(self._readers), -1, np.int32)  # of each message
         self._written = np.append(np.zeros(len(self._readers), bool), True)  # The last stands for "no message".
@@ -525,6 +530,7 @@ class _Errors:
         self._along = np.zeros((shape[0], self._states.drawn), np.complex128)
         # over all late records, of each player
         self._level = np.zeros_like(self._fixed)
+        self._initial = np.zeros(len(self._fixed))
         self._sources = np.zeros_like(states.sources(states.matrix[: len(self._fixed)]))
 
     def add(self, players: _Integers, at: _Integers) -> None:
@@ -536,6 +542,7 @@ class _Errors:
             # Sum the sources rather than the variances, because the noise of successive records is correlated.
             self._sources[players[late]] += self._states.sources(states[late])
             self._level[players[late]] += expected[late]
+            self._initial[players[late]] += states[late, self._states.initial]
         if self._equilibrium is None:
             errors = expected - self._fixed[players]
         else:
@@ -577,6 +584,7 @@ class _Errors:
             self._deviations,
             (strayed + self._crossed) / np.maximum(present, 1),
             level=self._level / late,
+            initial_weight=self._initial / late,
             covariance=sources @ sources.T if len(sources) <= _MOST_COVARIED else None,
             drawn=np.inf if self._states.exact else self._states.drawn,
             sampling=None if self._states.exact else self._noise / np.maximum(present, 1),

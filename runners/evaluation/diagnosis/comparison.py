@@ -8,6 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Game, Prediction
+from ....games.families.base import ExponentialFamily
 from ....games.families.composite import ClassConditional
 from ....games.theory.equilibrium import ClosedForm
 from ....games.theory.message_noise import has_plain_noise, message_variances
@@ -443,7 +444,7 @@ class SenderScores:
 
     Arguments:
         scores: for each player, the estimated squared bias of its messages divided by the value expected by chance,
-            `[N]`. The scores are 1 on average if all players are honest.
+            `[N]`. If all players are honest, the scores are 1 on average, or less in a short run.
         accused: the groups of senders that are flagged as biased, as player indices, with the most significant group
             first. A sender is flagged if its score occurs in fewer than 1 of 100 honest runs. If several senders
             explain the deviation about equally well, they form one group, and the test cannot tell which member is
@@ -466,6 +467,10 @@ def score_senders(
     distribution. The two degrees of freedom are the number of independent statistics, and the number of sample paths
     from which Σ was estimated. The effect of the most significant sender is then subtracted, and the test is repeated
     on the residual. Each statistic is scaled by its noise, and those of rare classes count less.
+
+    A statistic that is nearly constant at the equilibrium may vary widely under the initial models. While their
+    messages still have an effect, as in short or lossy runs, this variance is allowed for, and the test is
+    conservative.
 
     Arguments:
         replay: the replay of the run, with `level` and `covariance`.
@@ -501,9 +506,17 @@ def score_senders(
         variance = message_variances(game, closed_form)
         stratified = {k: game.specs[p].samples for k, p in enumerate(game.players) if game.specs[p].stratified}
     unit = np.sqrt(np.maximum(variance.mean(axis=0), _SINGULAR * variance.max()) / variance.mean())
+    excess = np.zeros_like(variance)  # by which early messages vary more, relative to the mean variance
     if game is not None:
-        unit *= _rare_class_factors(closed_form, game)
-    clear *= variance[heard].mean(axis=1) / (variance[heard] / unit**2).mean(axis=1)
+        samples = float(np.mean([spec.samples for spec in game.specs.values()]))
+        initial, final = family.variance(closed_form.start), family.variance(at)
+        early = _early_share(replay, initial.mean() / samples)
+        initial = initial * _rare_class_factors(family, closed_form.start, samples) ** 2
+        excess = early * np.maximum(initial - final, 0.0) / final.mean()
+        unit = np.hypot(unit * _rare_class_factors(family, at.mean(axis=0), samples), np.sqrt(excess.mean(axis=0)))
+        at = at + early * (closed_form.start - at)
+    bound = variance + excess * variance.mean()
+    clear *= variance[heard].mean(axis=1) / (bound[heard] / unit**2).mean(axis=1)
     residual, scores, accused = (mean - replay.level) / unit, np.ones(n), list[tuple[int, ...]]()
     while len(heard) and len(accused) < n // 2:
         bias = (pushed.T @ precision @ residual) / weights[:, None]
@@ -524,19 +537,29 @@ def score_senders(
     return SenderScores(scores, tuple(accused))
 
 
+def _early_share(replay: Replay, variance: float) -> float:
+    """Estimates the largest share of a player's noise that stems from messages of the initial models.
+
+    Their noise, which has the given variance, decays with the same weights as the initial models do.
+    """
+    if replay.covariance is None or replay.initial_weight is None:
+        return 0.0
+    noise = np.diag(replay.covariance)
+    shares = variance * replay.initial_weight[noise > 0] ** 2 / noise[noise > 0]
+    return min(float(shares.max()), 1.0)
+
+
 _NORMAL_ROWS = 10
 """The number of rows of a class in a message from which on their sampling noise is approximately normal."""
 
 
-def _rare_class_factors(closed_form: ClosedForm, game: Game) -> Array:
-    """Returns the factor by which the scale of each statistic exceeds its noise, `[d]`.
+def _rare_class_factors(family: ExponentialFamily, mu: Array, samples: float) -> Array:
+    """Returns the factor by which the scale of each statistic exceeds its noise, in the shape of `mu`.
 
     Most messages have no row of a rare class. Relative to this small noise, a few such rows would look like a bias.
     """
-    family = closed_form.family
     if not isinstance(family, ClassConditional):
-        return np.ones(family.size)
-    shares = family.class_shares(closed_form.equilibrium).mean(axis=0)
-    rows = shares * np.mean([spec.samples for spec in game.specs.values()])
+        return np.ones_like(mu)
+    rows = samples * family.class_shares(mu)
     factors = np.sqrt(_NORMAL_ROWS / rows.clip(_SINGULAR, _NORMAL_ROWS))
-    return np.concatenate([factors, np.repeat(factors, family.family.size)])
+    return np.concatenate([factors, np.repeat(factors, family.family.size, axis=-1)], axis=-1)

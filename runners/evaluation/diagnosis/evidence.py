@@ -22,6 +22,9 @@ from .comparison import Array
 _MOST_VALUES = 20_000_000
 """The limit on the size of a trace, counted as records × players × statistics. A larger trace is subsampled."""
 
+_CHANCE_DELAY = 3.5
+"""The number of standard errors up to which an estimated delay is attributed to the randomness of losses."""
+
 _ZERO = 1e-7
 """An error in a probability counts as zero up to this size, to allow for rounding in single precision."""
 
@@ -133,6 +136,11 @@ class Evidence:
         missing = (sent - came / max(slope, 0.05)).mean()
         per_move = float(sent[-1] / max(self.moves[-1].mean(), 1e-300))
         late = max(float(missing) / max(per_move, 1e-300), 0.0) if slope > 0.05 else 0.0
+        # Random losses in the two halves differ, which gives the line an intercept even without any delay.
+        error = np.sqrt(lost / max(slope, 0.05) * sent[0] * sent[-1] / np.ptp(sent))
+        if abs(missing) < _CHANCE_DELAY * error:
+            lost = float(1 - came[-1] / sent[-1])
+            late = 0.0
         return (0.0 if lost < 0.01 else lost), (0.0 if late < 0.05 else late)
 
 

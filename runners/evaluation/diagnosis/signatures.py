@@ -315,9 +315,10 @@ def _bottleneck(run: Evidence) -> Signature | None:
         return None
     shown = "too slowly to be measured" if slope is None else f"at {max(-slope.value, 0.0):.3g} per unit of time"
     what = f"{100 * lost:.0f} % of messages are lost" if lost > 0 else "no message is lost"
+    delay = f"delivered messages arrive {late:.3g} moves late" if late else "no delay is measurable"
     return Signature(
         BOTTLENECK,
-        f"{what}, and delivered messages arrive {late:.3g} moves late. The logarithm of the distance falls {shown}; "
+        f"{what}, and {delay}. The logarithm of the distance falls {shown}; "
         f"without loss and delay it would fall at {-clock:.3g} (they explain a factor of {explained:.2f})",
         "use better links, or send more rows less often; more moves between messages do not help",
     )
@@ -333,7 +334,7 @@ def misleading_senders(senders: SenderScores, names: Sequence[Hashable]) -> Sign
     return Signature(
         MISLEADING,
         f"{' and '.join(subjects)} {verb} to send false data (score {max(senders.scores):.3g}; honest players score "
-        f"about 1, and a false alarm occurs in {100 * FALSE_ALARMS:.0f} of 100 runs)",
+        f"about 1 or less, and a false alarm occurs in up to {100 * FALSE_ALARMS:.0f} of 100 runs)",
         "compare the messages with samples of the sender's model, give the sender less weight, or give the other "
         "players a defence",
         tuple(dict.fromkeys(name for group in groups for name in group)),

@@ -19,8 +19,8 @@ _SINCE_4 = "folder_parts matched_classes matched_scales bounds_in_file_units lis
 
 def as_run_was_stored(content: dict[str, Any], directory: RunPath) -> dict[str, Any]:
     """Returns the mapping of a run's experiment, with the settings that were the defaults when the run was stored."""
-    content = with_stored_split(_with_columns(content, directory / "columns.json"))
-    return _with_stored_noise(with_stored_roles(with_stored_variables(content)))
+    content = _with_stored_noise(_with_columns(content, directory / "columns.json"))
+    return with_stored_roles(with_stored_variables(with_stored_split(content)))
 
 
 def files_of_command(directory: RunPath) -> list[str]:
@@ -115,6 +115,8 @@ def _with_stored_noise(content: dict[str, Any]) -> dict[str, Any]:
 
     With other noise, a resumed run would release the private rows a second time.
     """
+    if isinstance(data := content.get("data"), dict) and "blind" in data:
+        return content  # Versions with this key store the noise version too, so a section without it is the user's.
     privacy = content.get("privacy")
     if isinstance(privacy, dict) and (privacy.get("players") or privacy.get("epsilon") not in (None, float("inf"))):
         return {**content, "privacy": {"noise_version": 1, **privacy}}

@@ -33,7 +33,7 @@ from .overrides import given_by, override, put_key, unknown_key, with_settings
 from .plain_yaml import YamlError, dump_yaml, read_yaml
 from .python_values import Settings, plain_settings, setting_texts
 from .replaced_graph import with_replaced_graph
-from .written_file import paths_in_settings, pinned_inputs
+from .written_file import is_stored_file, paths_in_settings, pinned_inputs
 
 _SEARCH_TYPE = TypeAdapter(Search)
 
@@ -136,7 +136,7 @@ def _load_file(where: RunPath, settings: list[str] | None, search: Search, *, to
         text = where.read_text(encoding="utf-8")
     except (OSError, UnicodeDecodeError) as error:
         raise ExperimentError(f"{where} cannot be read as text: {error}") from None
-    stored = (where.parent / "about.json").is_file()
+    stored = is_stored_file(where)
     content: dict[str, Any] = {"name": file_name(where), **_read_mapping(text, source, stored=stored)}
     if stored:
         content = as_run_was_stored(content, where.parent)

@@ -1,4 +1,4 @@
-"""Recognises an experiment file that `nashgossip run PATH` wrote, and binds its input paths to its folder."""
+"""Recognises the definitions that this package wrote, and binds the input paths of a draft to its folder."""
 
 import os
 from collections.abc import Mapping, Sequence
@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from ...storage.paths import RunPath
+from ...storage.stored import RUN_FILES, STUDY_FILES, holds_run, holds_study
 from .inputs import Search, is_absolute, locate, normalised
 from .overrides import override, put_key
 from .plain_yaml import read_yaml
@@ -19,6 +20,20 @@ HEADER = "# Edit this file, and pass it to `nashgossip run`."
 def is_written_file(file: RunPath) -> bool:
     """Returns whether a file exists, and `nashgossip run PATH` wrote it."""
     return bool(_written_content(file))
+
+
+def is_stored_file(file: RunPath) -> bool:
+    """Returns whether a file is the definition that a run or study stored, and not a user's file in its directory.
+
+    A key that a stored definition lacks gets the value of the versions before that key, instead of today's default.
+    """
+    folder = file.parent
+    if not (folder / "about.json").is_file() or is_written_file(file):
+        return False
+    # A study may lie beside the user's experiment.yaml, and a run may hold the user's study.yaml.
+    has_trials = (folder / "played.yaml").is_file() or (folder / "trials").is_dir()
+    is_study = not holds_run(folder) or (holds_study(folder) and has_trials)
+    return file.name in (STUDY_FILES if is_study else RUN_FILES)
 
 
 def pinned_inputs(file: RunPath, settings: Sequence[str] = ()) -> dict[str, str]:

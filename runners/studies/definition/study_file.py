@@ -26,6 +26,7 @@ from ...experiments.files.loading import (
 from ...experiments.files.overrides import override_text
 from ...experiments.files.plain_yaml import YamlError, dump_yaml, read_yaml
 from ...experiments.files.python_values import Settings, setting_texts
+from ...experiments.files.written_file import is_stored_file
 from ...experiments.left_out import DEFAULT_KIND, DEFAULT_TREES
 from ...experiments.sections.section import Section
 from ...storage.cache_references import with_cache_references
@@ -522,7 +523,7 @@ def _file_content(text: str, where: RunPath) -> str | dict[str, Any]:
 
     Invalid text is returned unchanged, so that `parse_study` reports the error.
     """
-    stored = (where.parent / "about.json").is_file()
+    stored = is_stored_file(where)
     try:
         content = read_yaml(text, stored=stored)
     except YamlError:

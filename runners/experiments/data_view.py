@@ -16,6 +16,7 @@ from ...games.data.partition.owners import owner_notes
 from ...games.data.partition.parts import Part
 from ...games.data.pipeline import PreparedData, preprocess
 from ...games.data.preprocessing.classes import class_names
+from ...games.data.preprocessing.columns.identifiers import MOST_CATEGORIES, how_to_keep
 from ...games.data.preprocessing.conversion import are_joined
 from ...games.data.preprocessing.schemas.grid import UNKNOWN, Grid
 from ...games.data.preprocessing.schemas.rules import find_rules
@@ -38,6 +39,9 @@ from .sections.topology.graph import topology_graph
 
 _MOST_NAMED = 12
 """The largest number of players whose row counts `rows_line` lists individually."""
+
+_LEFT_OUT = ": left out"
+"""The words that follow the name of a column in the note on its omission."""
 
 _WIDE = 79
 """The line width of `data_lines`, in characters."""
@@ -244,7 +248,11 @@ def _group_notes(prepared: PreparedData) -> list[str]:
     if group is None:
         return []
     keys = {key for dataset in prepared.datasets for key in dataset.row_keys.get(group, ())} - {""}
-    return [f"{len(keys):,} groups of rows ({group}): a test of gains counts the rows of a group as one"]
+    notes = [f"{len(keys):,} groups of rows ({group}): a test of gains counts the rows of a group as one"]
+    if any(column.name == group for dataset in prepared.datasets for column in dataset.columns):
+        remedy = f"; {how_to_keep(group)} --set data.group=null" if len(keys) <= MOST_CATEGORIES else ""
+        notes.append(f"{group}{_LEFT_OUT}, as it names the groups{remedy}")
+    return notes
 
 
 def _is_users_file(source: Source) -> bool:
@@ -274,7 +282,7 @@ def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: in
     The description has at most `most` lines, and is followed by the privacy caveats.
 
     If the notes do not all fit, the label's comes first, and those on omissions and decisions take precedence over
-    descriptions of ordinary columns.
+    descriptions of ordinary columns. Every column that is left out is at least named.
 
     Arguments:
         game: the game whose players hold the rows.
@@ -290,7 +298,9 @@ def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: in
     first = sorted(range(len(notes)), key=lambda k: (not notes[k].startswith(labels), notes[k] in plain))[:room]
     lines = [notes[k] if notes[k] not in plain else shorten(notes[k], _WIDE) for k in sorted(first)]
     if len(first) < len(notes):
-        lines.append(f"and {len(notes) - len(first)} lines more: {more}")
+        omitted = [note.partition(_LEFT_OUT)[0] for note in notes if _LEFT_OUT in note and note not in lines]
+        also = f"also left out: {', '.join(dict.fromkeys(omitted))}; for remedies " if omitted else ""
+        lines.append(f"{also}and {len(notes) - len(first)} lines more: {more}")
     owned = {p: spec.rows + sum(map(len, spec.holdout_parts)) for p, spec in game.specs.items()}
     return [*lines, rows_line({title_of(game.graph, p): owned[p] for p in game.players}), *privacy_caveats(game)]
 

@@ -4,6 +4,7 @@ import shlex
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from .....games.data.preprocessing.columns.identifiers import kind_setting
 from .....games.data.preprocessing.preprocessor import Preprocessor
 from .....games.data.reading_rules import DataRule
 from .....games.data.spec import OWN_FILES, DataSpec, InferredTargets, Task
@@ -64,8 +65,7 @@ def assumption_note(label: str, task: Task) -> str:
 
 def task_setting(label: str, task: Task) -> str:
     """Returns the setting `key=value` that declares a task."""
-    value = f".{label}={_KINDS[task]}" if label.isidentifier() else f'={{"{label}": {_KINDS[task]}}}'
-    return f"data.options.kinds{value}"
+    return kind_setting(label, _KINDS[task])
 
 
 def keys_declaring(data: Mapping[str, Any], label: str, task: Task) -> dict[str, Any]:

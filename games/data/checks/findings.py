@@ -7,14 +7,14 @@ from ..pipeline import PreparedData
 from .finding import Finding
 from .labels import differing_codes, label_alone, revealing_columns, single_class, untrained_classes
 from .overlap import overlap_of_files, overlap_of_split
-from .targets import amounts_as_classes, constant_target, copies_of_target
+from .targets import amounts_as_classes, constant_target, copies_of_target, extreme_targets, extreme_test_targets
 
 _OF_ALL_SOURCES = (single_class, constant_target, label_alone, differing_codes, amounts_as_classes)
 """The checks that need the rows of all players. One site may well have a single class."""
 
-_OF_ANY_SOURCES = (overlap_of_split, revealing_columns, copies_of_target)
+_OF_ANY_SOURCES = (overlap_of_split, revealing_columns, copies_of_target, extreme_targets)
 
-_OF_TEST_FILES = (untrained_classes, overlap_of_files)
+_OF_TEST_FILES = (untrained_classes, overlap_of_files, extreme_test_targets)
 
 
 def findings_of(prepared: PreparedData) -> list[Finding]:

@@ -16,6 +16,7 @@ from .extra_files import doubtful_sites, extra_files, narrow_sites
 from .file_kinds import MEDIA, Kind, data_files, holds_results, kind_of
 from .part_names import part_named, with_separate_parts
 from .sites import Site, sites_of, sources_of
+from .twin_folders import twin_folders
 
 _EXPECTED = (
     "a table, an .npz or Parquet file, or a folder with such files or with class folders of images or recordings"
@@ -159,10 +160,12 @@ def _class_folders(
     sources = sources_of(parents, root)
     sites = sites_of(sources, root)
     doubts = list(doubtful_sites(sources))
+    nested = label == FOLDER or classes != innermost
     if player != FOLDER:
         _require_shared_classes(root, sites)
         doubts += _doubts_about_classes(sites)
-    return Layout(kind, sites, nested=label == FOLDER or classes != innermost, doubts=tuple(doubts))
+        doubts += _doubts_about_twins(sites, files, are_classes=not nested)
+    return Layout(kind, sites, nested=nested, doubts=tuple(doubts))
 
 
 def _innermost_folders(files: Sequence[Path]) -> set[Path]:
@@ -251,3 +254,28 @@ def _doubts_about_classes(sites: Sequence[Site]) -> list[str]:
     if len(classes) == 1:
         raise ExperimentError(f"the only class would be {classes[0]}; {remedy}")
     return [f"each site has only one of the classes {abridged(classes, 4)}; {remedy}"]
+
+
+def _doubts_about_twins(sites: Sequence[Site], files: Sequence[Path], *, are_classes: bool) -> list[str]:
+    """Returns a warning if the innermost folders hold the same file names. `are_classes` is their assumed role.
+
+    Raises:
+        ExperimentError: they would be the classes, although the names show that they hold the same items.
+    """
+    training = {site.train for site in sites}
+    twins = twin_folders(file for file in files if not training.isdisjoint(file.parents))
+    if twins is None or not (are_classes or twins.identify_items):
+        return []
+    doubt = (
+        f"the folders {abridged(twins.folders, 4)} hold the same file names; if they are versions of the same items, "
+        "such as images and their masks, keep only one of them"
+    )
+    if not are_classes:
+        return [doubt]
+    if len(sites) == 1:
+        return [] if twins.are_numbered else [f"{doubt}; if they are classes, confirm this with --label {FOLDER}"]
+    outer = abridged([site.name for site in sites], 4)
+    doubt += f"; add --label {FOLDER} if {outer} are classes, or --player {FOLDER} if they are sites"
+    if twins.identify_items:
+        raise ExperimentError(doubt)
+    return [doubt]

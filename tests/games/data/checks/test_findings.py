@@ -9,6 +9,7 @@ import pytest
 from nashgossip.games.data.errors import DatasetWarning
 from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.building import build_game
+from nashgossip.runners.experiments.data_view import view_data
 from nashgossip.runners.experiments.prepare import prepare
 
 
@@ -145,3 +146,42 @@ def test_a_test_file_is_compared_with_the_training_rows():
     assert "test.csv share their patient_id" in patients
     assert "test.csv are duplicates" in copies
     assert findings(frame[60:], **keys) == ()
+
+
+REGRESSION = {"options": {"kinds": {"y": "real"}}}
+
+
+def prices(*extremes, n=240, seed=0):
+    values = np.random.default_rng(seed + 1).normal(75_000, 18_000, n).round()
+    values[: len(extremes)] = extremes
+    return table(n, seed).assign(y=values)
+
+
+@pytest.mark.parametrize("extremes", [(9999999,), (750000, np.nan), (-999999,) * 6, (2000000, 900000000)])
+def test_extreme_targets_are_quoted(extremes):
+    (found,) = findings(prices(*extremes), **REGRESSION)
+    assert f"{np.isfinite(extremes).sum()} extreme" in found
+    assert str(extremes[0]) in found
+
+
+def test_an_extreme_target_in_a_small_test_file_and_in_arrays():
+    prices(9999999, n=10, seed=5).to_csv("new.csv", index=False)
+    (found,) = findings(prices(), test={"file": "new.csv"}, test_share=0, **REGRESSION)
+    assert "new.csv has 1 extreme value (9999999" in found
+    frame = prices(9999999)
+    np.savez("rows.npz", y=frame.pop("y"), x=frame)
+    (found,) = findings_of(plan(source="npz", file="rows.npz", **REGRESSION))
+    assert "9999999" in found
+
+
+def test_long_tails_and_rare_amounts_are_not_extreme():
+    tail = np.random.default_rng(1).lognormal(size=300)
+    assert findings(table().assign(y=tail), **REGRESSION) == ()
+    assert findings(table().assign(y=tail * (np.arange(300) < 9)), **REGRESSION) == ()
+
+
+def test_no_value_is_quoted_under_a_budget():
+    prices(9999999).to_csv("rows.csv", index=False)
+    experiment = load_experiment(plan(file="rows.csv", **REGRESSION), {"privacy.epsilon": 4})
+    with pytest.warns(DatasetWarning, match=r"^\D*extreme values\D*$"):
+        view_data(experiment)

@@ -67,6 +67,7 @@ class Evidence:
         long_run: whether the graphs keep changing, so that errors are measured from the long-run mean.
         floor_error: the standard error of `floor`, if that is a Monte Carlo estimate.
         drawn: the number of histories from which a replay estimated `floors`; infinite if it did not.
+        undelivered: the number of messages that the engine has counted as undelivered, at each record.
     """
 
     game: Any
@@ -89,6 +90,7 @@ class Evidence:
     long_run: bool = False
     floor_error: float = 0.0
     drawn: float = np.inf
+    undelivered: Sequence[int] = ()
 
     @property
     def half(self) -> slice:
@@ -123,6 +125,7 @@ class Evidence:
 
         Both estimates come from a linear fit of the number of received messages against the number of sent messages,
         over the last half of the run. The value is None if the run has too few records of these numbers for a fit.
+        If random losses could explain the fitted delay, the estimates come from `undelivered` instead.
         """
         if self.heard is None or self.sent is None or self.moves is None:
             return None
@@ -139,8 +142,11 @@ class Evidence:
         # Random losses in the two halves differ, which gives the line an intercept even without any delay.
         error = np.sqrt(lost / max(slope, 0.05) * sent[0] * sent[-1] / np.ptp(sent))
         if abs(missing) < _CHANCE_DELAY * error:
-            lost = float(1 - came[-1] / sent[-1])
-            late = 0.0
+            # The engine's count separates lost messages from those in transit. Without it, all are taken for lost.
+            is_counted = bool(self.undelivered) and self.undelivered[-1] > 0
+            gone = np.array(self.undelivered[half]) if is_counted else sent - came
+            lost = min(float(gone[-1] / sent[-1]), 1.0)
+            late = float((sent - gone - came).mean()) / (per_move * max(1 - lost, 0.05))
         return (0.0 if lost < 0.01 else lost), (0.0 if late < 0.05 else late)
 
 
@@ -174,6 +180,7 @@ def gather(
         slowest=prediction.asymptotic_rate,
         lost=unreached_by_real_data(game),
         long_run=prediction.long_run is not None,
+        undelivered=[record.undelivered for record in totals],
     )
     if by_player:
         evidence = _with_player_series(evidence, records)

@@ -95,3 +95,11 @@ def test_averaging_that_approaches_consensus_has_a_factor_below_one(method):
         assert outcome.consensus["distance"] < outcome.trace[0].consensus_distance
         factor = outcome.consensus["factor"]
         assert outcome.consensus["distance"] < 1e-20 if factor is None else factor < 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(3))
+def test_losses_do_not_hide_a_long_delay(seed):
+    network = Network(compute=Duration("exponential"), link=Link(8.0, loss=0.2))
+    (found,) = play(game_of("gaussian"), "virtual", network=network, moves=40, seed=seed).diagnosis.signatures
+    assert "moves late" in found.sentence

@@ -22,6 +22,9 @@ from .comparison import Array
 _MOST_VALUES = 20_000_000
 """The limit on the size of a trace, counted as records × players × statistics. A larger trace is subsampled."""
 
+_CHANCE_DELAY = 3.5
+"""The number of standard errors up to which an estimated delay is attributed to the randomness of losses."""
+
 _ZERO = 1e-7
 """An error in a probability counts as zero up to this size, to allow for rounding in single precision."""
 
@@ -64,6 +67,7 @@ class Evidence:
         long_run: whether the graphs keep changing, so that errors are measured from the long-run mean.
         floor_error: the standard error of `floor`, if that is a Monte Carlo estimate.
         drawn: the number of histories from which a replay estimated `floors`; infinite if it did not.
+        undelivered: the number of messages that the engine has counted as undelivered, at each record.
     """
 
     game: Any
@@ -86,6 +90,7 @@ class Evidence:
     long_run: bool = False
     floor_error: float = 0.0
     drawn: float = np.inf
+    undelivered: Sequence[int] = ()
 
     @property
     def half(self) -> slice:
@@ -120,6 +125,7 @@ class Evidence:
 
         Both estimates come from a linear fit of the number of received messages against the number of sent messages,
         over the last half of the run. The value is None if the run has too few records of these numbers for a fit.
+        If random losses could explain the fitted delay, the estimates come from `undelivered` instead.
         """
         if self.heard is None or self.sent is None or self.moves is None:
             return None
@@ -133,6 +139,14 @@ class Evidence:
         missing = (sent - came / max(slope, 0.05)).mean()
         per_move = float(sent[-1] / max(self.moves[-1].mean(), 1e-300))
         late = max(float(missing) / max(per_move, 1e-300), 0.0) if slope > 0.05 else 0.0
+        # Random losses in the two halves differ, which gives the line an intercept even without any delay.
+        error = np.sqrt(lost / max(slope, 0.05) * sent[0] * sent[-1] / np.ptp(sent))
+        if abs(missing) < _CHANCE_DELAY * error:
+            # The engine's count separates lost messages from those in transit. Without it, all are taken for lost.
+            is_counted = bool(self.undelivered) and self.undelivered[-1] > 0
+            gone = np.array(self.undelivered[half]) if is_counted else sent - came
+            lost = min(float(gone[-1] / sent[-1]), 1.0)
+            late = float((sent - gone - came).mean()) / (per_move * max(1 - lost, 0.05))
         return (0.0 if lost < 0.01 else lost), (0.0 if late < 0.05 else late)
 
 
@@ -166,6 +180,7 @@ def gather(
         slowest=prediction.asymptotic_rate,
         lost=unreached_by_real_data(game),
         long_run=prediction.long_run is not None,
+        undelivered=[record.undelivered for record in totals],
     )
     if by_player:
         evidence = _with_player_series(evidence, records)

@@ -310,7 +310,7 @@ def dataset_of(
     ([0, 1, 0], [False, True, False])
     """
     check_rules(rules)
-    table = _as_table(frame, name, rules)
+    table = as_table(frame, name, rules)
     require_option("decimal", decimal, decimal in (None, ".", ","), "'.' or ','")
     selection = select_columns(
         table,
@@ -413,7 +413,7 @@ def _quintiles(values: NDArray[Any], known: NDArray[np.bool_]) -> NDArray[np.int
     return strata
 
 
-def _as_table(frame: Any, name: str, rules: DataRules) -> Table:
+def as_table(frame: Any, name: str, rules: DataRules) -> Table:
     """Converts the argument `frame` of `dataset_of`."""
     import pandas as pd
 

@@ -72,6 +72,8 @@ class DataRule(StrEnum):
     """Players with separate files are all tested on the rows that `data.test_share` takes from these files."""
     KNOWN_TEST_COLUMNS = auto()
     """A test table gets the kinds and categories of its player's table, also if each source is read on its own."""
+    FITTED_TEST_ROWS = auto()
+    """So does one with a schema, with paths or with only some columns. Test pixels are scaled before their encoder."""
     STANDARDISED_WITH_CLASSES = auto()
     """Tables with the same ordinary columns are standardised together, also if `data.classes` lists their classes."""
 

@@ -2,12 +2,17 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from typing import Any
 
 import numpy as np
 
-from ...space import COUNTS, INTEGERS, Space, Variable, batch_with_pixels, holds_integers
-from ..dataset import Dataset
-from ..errors import DatasetCorrupt, abridged, numbered
+from ...space import COUNTS, INTEGERS, BatchError, Space, Variable, batch_with_pixels, holds_integers
+from ..dataset import Dataset, values_of
+from ..errors import DatasetCorrupt, abridged, numbered, warn_misread
+from ..values import Values, batch_with_gaps
+from .columns.columns import Table
+from .columns.dates import compact_dates
+from .columns.known_columns import table_like
 from .schemas.declared_rules import recoded_rules
 
 
@@ -48,41 +53,55 @@ def with_same_kinds(datasets: Sequence[Dataset]) -> list[Dataset]:
     return widened
 
 
-def coded_like(tests: Dataset, private: Dataset) -> Dataset:
-    """Returns test rows from a separate file with the variables and categories of the data set `private`.
+def coded_like(rows: Dataset, private: Dataset, options: Mapping[str, Any] | None = None) -> Dataset:
+    """Returns rows that were converted on their own with the variables and categories of the data set `private`.
+
+    Named categories, and arrays that stand for columns, are read by `table_like` with these `options`.
 
     Raises:
-        DatasetCorrupt: the test rows lack a variable, or have other shapes or categories.
+        DatasetCorrupt: the rows lack a variable, or have other shapes or classes.
     """
-    space, names = tests.batch.space, private.batch.space.names
-    if lacking := [name for name in names if name not in space]:
-        raise DatasetCorrupt(f"the test rows of {tests.name!r} lack {abridged(lacking, 6)}; name the arrays alike")
-    tests = replace(
-        tests,
-        batch=tests.batch.restrict(Space(tuple(space[name] for name in names))),
-        gaps=None if tests.gaps is None else tests.gaps[:, [space.names.index(name) for name in names]],
-        columns=tuple(column for column in tests.columns if column.variable in names),
-    )
-    words = {str(column.variable): column.words for column in private.columns if column.words}
-    for column in tests.columns:
-        if unknown := [word for word in column.words if word not in words.get(str(column.variable), ())]:
-            raise DatasetCorrupt(
-                f"the test rows of {tests.name!r} have {column.name} {abridged(unknown, 6)}, which {private.name!r} "
-                "lacks; spell the categories alike, or remove these rows"
-            )
-    if unnamed := sorted(words.keys() - {column.variable for column in tests.columns}):
+    import pandas as pd
+
+    if lacking := [v.name for v in private.batch.space if (v.gap_of or v.name) not in rows.batch.space]:
+        raise DatasetCorrupt(f"the test rows of {rows.name!r} lack {abridged(lacking, 6)}; name the arrays alike")
+    parts = {part.variable.name: part for part in values_of(rows) if part.variable.name in private.batch.space}
+    own = {column.variable: column for column in rows.columns if column.variable in parts}
+    known = {column.variable: column for column in private.columns}
+    cells = {}
+    for name, (variable, values, missing) in parts.items():
+        if name in own and own[name].words:
+            cells[name] = pd.Series(np.take(own.pop(name).words, values)).mask(missing)
+        elif name in own or name not in known or variable.shape:
+            continue
+        elif known[name].date and compact_dates(values) is None:  # Generated archives hold days since 1970.
+            cells[name] = pd.to_datetime(pd.Series(values).mask(missing), unit="D")
+        elif variable.kind == "binary" and "True" in known[name].words:
+            cells[name] = pd.Series(values.astype(bool))
+        elif known[name].words and (known[name].decimals is None or name == private.label):
+            problem = f"{rows.name!r} numbers the categories of {name}, but {private.name!r} names them"
+            if name == private.label:
+                raise DatasetCorrupt(f"{problem}; save both alike")
+            warn_misread(f"{problem}; they are matched by position ({numbered(known[name].words)})")
+        else:
+            cells[name] = pd.Series(values).mask(missing)
+    parts |= table_like(private, Table(rows.name, pd.DataFrame(cells)), options or {})
+    return with_parts(replace(rows, columns=tuple((known | own).values())), parts, private.batch.space)
+
+
+def with_parts(rows: Dataset, parts: Mapping[str, Values], space: Space) -> Dataset:
+    """Returns a data set with other values, which get the definitions and the order that they have in `space`.
+
+    Raises:
+        DatasetCorrupt: values have another shape, type or range.
+    """
+    try:
+        batch, gaps = batch_with_gaps([parts[v.name]._replace(variable=v) for v in space if v.name in parts])
+    except BatchError as error:
         raise DatasetCorrupt(
-            f"the test rows of {tests.name!r} number the categories of {abridged(unnamed, 6)}, but {private.name!r} "
-            "names them; save both alike"
-        )
-    tests = with_same_kinds([_with_words(tests, words), private])[0]
-    tests = with_number_types(tests, private.batch.space)
-    if odd := sorted({v.name for v in set(tests.batch.space) ^ set(private.batch.space)}):
-        raise DatasetCorrupt(
-            f"the test rows of {tests.name!r} differ from {private.name!r} in the shape, type or classes of "
-            f"{abridged(odd, 6)}; save both alike, or set the option classes or size"
-        )
-    return tests
+            f"{rows.name} does not fit the private rows: {error}; save both alike, or set the option classes or size"
+        ) from error
+    return replace(rows, batch=batch, gaps=gaps)
 
 
 def with_number_types(tests: Dataset, private: Space) -> Dataset:

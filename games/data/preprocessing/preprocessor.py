@@ -1,26 +1,31 @@
 """The fitted preprocessor of one source, which transforms further rows like those of the source."""
 
-from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 
+from ...space import is_text
 from ..dataset import Dataset
+from ..errors import abridged, warn_misread
 from ..readers.groups import column_keys
-from ..readers.options import arguments_of, naming_options, table_options
+from ..readers.media import variables
+from ..readers.media.paired import column_values, media_columns
+from ..readers.media.values import RawValues
+from ..readers.options import arguments_of, encoders_of, naming_options
 from ..readers.sources import RawData
-from ..readers.tables.cells import read_cells
-from ..reading_rules import DataRules
+from ..reading_rules import DataRule
 from ..spec import OWN_FILES, DataSpec, Source
-from .agreement.further_rows import file_rows_like, loader_rows_like, restricted, separate_rows_like
+from ..values import Values
+from .agreement.further_rows import file_rows_like, loader_rows_like, no_variable, separate_rows_like
 from .agreement.pixel_scales import scaled_like
-from .columns.columns import Column, Table, key_of
+from .columns.columns import Table, key_of
 from .columns.known_columns import table_like
 from .conversion import converted
+from .encoders.encoder import require_same_encoders
 from .inferences import Inference, inferences_of
-from .matching import with_known_words
+from .matching import with_known_words, with_parts
 from .noise import with_noise
 from .targets import target_like
 
@@ -51,91 +56,105 @@ class Preprocessor:
         return Preprocessor(raw.source, spec, dataset.select(np.arange(0)), sheet, inferred)
 
     def transform(self, raw: RawData) -> Dataset:
-        """Returns labelled rows, such as test rows, with the variables, categories and scales of the source.
+        """Returns test rows, or rows to predict, with the variables, categories and scales of the source.
 
-        The rows of a separate source may lack some variables.
+        The rows of a separate source may lack some variables. A warning names those that a table or an archive lacks.
 
         Raises:
             DatasetError: the rows do not fit the variables.
         """
-        how = self.spec.preprocessing
         if isinstance(raw.content, Table) and self._knows_columns(raw.content, raw.source):
-            return self._known_table(raw.content, raw.source)
+            with naming_options(raw.source.key):
+                rows = self._known_table(raw.content, raw.source)
+        else:
+            rows = self._matched_rows(raw)
+        lacking = [v.name for v in self.template.batch.space if v.gap_of is None and v.name not in rows.batch.space]
+        if lacking and raw.source.kind in ("table", "npz"):
+            warn_misread(
+                f"{rows.name} lacks {abridged(lacking, 12)}, so its rows are predicted from the other variables, which "
+                "may be much less accurate; check the names of its columns or arrays"
+            )
+        return rows
 
+    def media_values(self, name: str, raw: RawValues, missing: Any, source: Source) -> Values:
+        """Converts recordings, images or texts to a variable. `missing` masks the rows without one, or is None."""
+        variable = self.template.batch.space[name]
+        encoder = encoders_of(source, self.spec).get(name)
+        if raw.medium == "image":
+            options: dict[str, Any] = {key: source.options.get(key) for key in ("size", "binarize", "colour")}
+            raw = replace(raw, **options)
+        if raw.medium == "image" and encoder is None and len(variable.shape) > 1:
+            threshold = None if variable.kind != "binary" else 0.5 if raw.binarize is None else raw.binarize
+            size = variable.shape[-1] if variable.shape[-1] == variable.shape[-2] else None
+            raw = replace(raw, size=size, binarize=threshold, colour=len(variable.shape) == 3)
+        values, _, identity = variables.converted(name, raw, encoder, missing, length=variable.size)
+        require_same_encoders({raw.place(0): ([name], identity), self.template.name: ([name], self.template.encoders)})
+        return values
+
+    def _matched_rows(self, raw: RawData) -> Dataset:
+        """Converts rows on their own, and then matches them to the variables of the source."""
+        how = self.spec.preprocessing
+        if isinstance(raw.content, Dataset) and raw.source.encoders and DataRule.FITTED_TEST_ROWS in how.rules:
+            # Pixels cannot be rescaled after their encoder.
+            raw = RawData(raw.source, scaled_like(raw.content, self.template, self.spec))
         rows = converted(raw, self.spec)
         if self.template.target is not None:
             rows = target_like(rows, self.template)
         if how.separate:
-            return separate_rows_like(rows, self.template, self.spec)
+            return separate_rows_like(rows, self.template, self.spec, self.source.options)
         if self.source.kind in OWN_FILES:
-            return file_rows_like(rows, self.template, self.spec)
+            return file_rows_like(rows, self.template, self.spec, self.source.options)
         if ":" in self.source.kind:
             return loader_rows_like(rows, self.template, self.spec)
         return with_known_words(rows, self.template)
 
-    def cells(self, file: Path) -> Table:
-        """Reads a new table with the sheet, header, encoding and decimal separator of the source, where they fit."""
-        options = self.source.options
-        arguments: dict[str, Any] = {"file": file, "decimal": options.get("decimal"), "rules": self._rules}
-        usual: dict[str, Any] = {
-            "usual_sheet": options.get("sheet") or self.sheet,
-            "usual_encoding": options.get("encoding"),
-        }
-        table = read_cells(**arguments, header=options.get("header"), **usual)
-        first_row = {key_of(str(cell)) for cell in table.frame.iloc[0]}
-        if options.get("header") is False and first_row & set(map(key_of, self.template.batch.space.names)):
-            return read_cells(**arguments, header=True, **usual)
-        return table
-
-    def transform_columns(self, table: Table, names: Sequence[str]) -> Dataset:
-        """Returns the named variables of a new table. Numbers are clipped to bounds, and a new category is an error."""
-        template = restricted(self.template, names)
-        known = {column.variable: replace(column, gap_variable=None) for column in template.columns}
-        columns = [known.get(v.name) or Column(v.name, v.name, v.kind) for v in template.batch.space]
-        options = {key: self.source.options.get(key) for key in ("decimal", "day_first")}
-        template = replace(template, columns=tuple(columns))
-        return table_like(template, table, {**options, "rules": self._rules}, strict=True)
-
-    def transform_pixels(self, rows: Dataset) -> Dataset:
-        """Scales images that are stored as numbers up to 255, if the images of the source were scaled."""
-        known = self.template.coding.scales
-        scales = {
-            name: own for name, own in rows.coding.scales.items() if name in known and own.is_unscaled(known[name])
-        }
-        how = self.spec.preprocessing
-        if not scales or not how.matches_scales or how.noise:
-            return rows
-        return scaled_like(replace(rows, coding=replace(rows.coding, scales=scales)), self.template, self.spec)
-
-    @property
-    def _rules(self) -> DataRules:
-        rules: DataRules = table_options(self.spec.preprocessing)["rules"]
-        return rules if self.source.rules is None else self.source.rules
-
     def _knows_columns(self, table: Table, source: Source) -> bool:
-        """Returns whether each variable is an ordinary column, whose kind the table might suggest differently."""
+        """Returns whether the columns of a table are read as the variables of the source, and nothing is inferred."""
         how = self.spec.preprocessing
-        if not how.known_test_columns or (how.separate and (source.unlabelled or source.variable)):
+        if how.separate and (source.unlabelled or source.variable):
             return False
         space = self.template.batch.space
-        columns = {column.name for column in self.template.columns if column.variable == column.name}
-        if any(v.shape or (v.gap_of or v.name) not in columns for v in space):
-            return False
-        return not how.separate or len(self._variables_in(table, source)) == len(space.names)
+        are_scalars = not any(v.shape for v in space)
+        same_selection = all(source.options.get(key) == self.source.options.get(key) for key in ("columns", "drop"))
+        if same_selection and {DataRule.KNOWN_TEST_COLUMNS, DataRule.FITTED_TEST_ROWS} <= how.rules:
+            return are_scalars or self.source.kind == "table"
+        needed = {v.gap_of or v.name for v in space}
+        are_columns = needed <= {column.name for column in self.template.columns if column.variable == column.name}
+        is_complete = not how.separate or needed <= self._columns_in(table, source).keys()
+        return how.known_test_columns and are_scalars and are_columns and is_complete
 
-    def _variables_in(self, table: Table, source: Source) -> list[str]:
-        """Returns the variables whose columns a table has."""
+    def _columns_in(self, table: Table, source: Source) -> dict[str, str]:
+        """Returns the table's column for each variable that it has, or raises an error if it lacks a required one."""
+        how = self.spec.preprocessing
         present = set(map(key_of, table.frame.columns))
-        renamed = {self.template.predicted: source.options.get("label")}
-        columns = {v.name: v.gap_of or v.name for v in self.template.batch.space}
-        return [name for name, column in columns.items() if key_of(str(renamed.get(column) or column)) in present]
+        needs_all = not (how.separate or how.joins_plain_tables)
+        columns = {}
+        for v in self.template.batch.space:
+            if v.name == self.template.predicted:
+                columns[v.name] = table.find(source.options.get("label") or v.name)
+            elif v.gap_of is None and (needs_all or key_of(v.name) in present):
+                columns[v.name] = table.find(v.name)
+        return columns
 
     def _known_table(self, table: Table, source: Source) -> Dataset:
         template = self.template
-        present = self._variables_in(table, source)
-        if self.spec.preprocessing.joins_plain_tables and template.predicted in present and len(present) > 1:
-            template = restricted(template, present)  # As for separate tables, the rows are scored on these columns.
-        with naming_options("data.test"):
-            rows = table_like(template, table, arguments_of(source, self.spec))
-        rows = replace(rows, row_keys=column_keys(table, self.template.row_keys))
-        return with_noise(rows, source, self.spec)
+        space = template.batch.space
+        columns = self._columns_in(table, source)
+        frame = table.frame[list(columns.values())].set_axis(list(columns), axis=1)
+        cells = replace(table, frame=frame, units={name: table.units.get(own, "") for name, own in columns.items()})
+
+        media = [name for name in columns if space[name].shape or name in template.encoders]
+        parts = table_like(template, replace(cells, frame=frame.drop(columns=media)), arguments_of(source, self.spec))
+        encoders = {v.name: None for v in space if is_text(v)} | encoders_of(source, self.spec)
+        for name in media:
+            if isinstance(frame[name].iloc[0], bytes):
+                parts[name] = self.media_values(name, RawValues("image", list(frame[name]), table.place), None, source)
+            elif medium := media_columns(cells, [name], encoders).get(name):
+                raw, missing = column_values(cells, name, medium, Path(source.options["file"]).parent)
+                parts[name] = self.media_values(name, raw, missing, source)
+        if {space[name].gap_of or name for name in parts} <= {template.predicted}:
+            raise no_variable(table.name, template)
+
+        keys = column_keys(table, template.row_keys)
+        rows = replace(template, name=table.name, notes=table.notes, owners=None, held_out=None, row_keys=keys)
+        return with_noise(with_parts(rows, parts, space), source, self.spec)

@@ -1,11 +1,11 @@
 """Predicts the classes or the numeric target of new files with the trained model of a player."""
 
 import logging
+from collections import ChainMap
 from collections.abc import Hashable, Iterator, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from os import PathLike
-from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -17,23 +17,20 @@ from ....games.data.coding import Scale
 from ....games.data.errors import warn_misread
 from ....games.data.new_rows import NewRows, Rows
 from ....games.data.preprocessing.classes import class_names
-from ....games.data.preprocessing.columns.columns import Column
-from ....games.data.preprocessing.encoders.encoder import Encoder, EncoderError, load_encoder
+from ....games.data.preprocessing.encoders.encoder import EncoderError, load_encoder
 from ....games.data.preprocessing.imputation import (
     ROW_MEAN,
     Medians,
     cells_to_impute,
     imputation_notes,
-    with_row_means,
 )
-from ....games.data.preprocessing.preprocessor import Preprocessor
-from ....games.data.readers.options import encoders_of
 from ....games.data.spec import Preprocessing
 from ....games.data.values import batch_with_gaps
 from ....games.space import Units
 from ....topology import require_name
 from ....topology.graph import first_names
 from ...experiments.files.encoder_record import without_recorded_options
+from ...experiments.files.object_files import has_columns
 from ...experiments.sections.data.preprocessors import template_of, unfitted_preprocessors
 from ...experiments.sections.model.personal import personal_sections
 from ...storage.stored import Stored
@@ -53,7 +50,7 @@ _COMPARED_ROWS = 16
 
 def classify(
     run: Stored,
-    files: str | PathLike[str] | Sequence[str | PathLike[str]],
+    files: Any,
     *,
     player: Hashable,
     variable: str | None = None,
@@ -61,8 +58,9 @@ def classify(
 ) -> Any:
     """Labels new files with a player's personal model, or with its generative model if it has no personal one.
 
-    The files are decoded, encoded and scaled like the private rows, which are not needed. Labels in them are ignored.
-    `predict` is another name of this function.
+    The files are decoded, encoded and scaled like test rows, and the private rows are not needed. Labels in them are
+    ignored. A `DatasetWarning` names missing columns, new categories and unreadable cells. They count as missing
+    values, unless the schema replaces such cells. `predict` is another name of this function.
 
     A workbook is read from the sheet that the run read, if it has one of that name. If the numbers of a table are
     ambiguous, the decimal separator of the private rows applies, with a warning. The probabilities of a confident model
@@ -70,17 +68,18 @@ def classify(
 
     Arguments:
         run: a `Run`, its directory or its URL.
-        files: recordings, images, text files, folders of these, tables or `.npz` files. A table or an archive needs
-            only some of the model's variables.
+        files: recordings, images, text files, folders of these, tables or `.npz` files. A pandas frame, a dictionary
+            of arrays or the array `x` may stand in place of a file.
         player: the name of the player in the graph or in the table.
-        variable: the variable that a recording, an image or a text file becomes, if several of them fit.
+        variable: the variable that a recording, an image, a text file or a single array becomes, if several fit.
         with_class: whether the result has a first column `class` with the predicted labels. They are the most probable
             classes, unless a scikit-learn classifier has another decision rule, such as a threshold.
             It has no effect on a numeric target.
 
     Returns:
         A pandas frame with the probability of each class, which has one column per class name. Its index names each
-        file, or each row as `table.csv:1`. `frame.attrs["model"]` is `personal model` or `generator`.
+        file, or each row as `table.csv:1`. If `files` is a pandas frame, the result has its index.
+        `frame.attrs["model"]` is `personal model` or `generator`.
         For a numeric target, the frame has one column with the predictions in the user's unit. Its name is
         `frame.attrs["target"]`, which is None for classes.
 
@@ -90,7 +89,42 @@ def classify(
         ExperimentError: an encoder has changed since the run was played.
         ValueError: the run holds no model of this player that predicts the label.
     """
-    paths = _paths_of(files)
+    import pandas as pd
+
+    inputs = _inputs_of(files)
+    predictor = _predictor(run, player, variable)
+    groups = predictor.reader.read(inputs)
+    _warn_of_scales(predictor.player, groups, predictor.reader.preprocessor.template)
+
+    if predictor.target is None:
+        frame = pd.concat([_classified(predictor, rows) for rows in groups])
+        if not with_class:
+            frame = frame.iloc[:, 1:].copy()
+    else:
+        frame = pd.concat([_predicted_values(predictor, rows) for rows in groups])
+    if isinstance(files, pd.DataFrame):
+        frame.index = files.index
+    frame.attrs["target"] = predictor.target
+    frame.attrs["model"] = "personal model" if predictor.is_personal else "generator"
+    return frame
+
+
+predict = classify
+
+
+@dataclass(frozen=True)
+class _Predictor:
+    """A player's trained model, and the reader of its inputs."""
+
+    player: StoredPlayer
+    model: Any
+    is_personal: bool
+    label: Variable
+    target: str | None
+    reader: NewRows
+
+
+def _predictor(run: Stored, player: Hashable, variable: str | None) -> _Predictor:
     needs = ("model.", "data.encoders.", "data.players.*.encoders.")
     directory = Run.existing(run)
     experiment, players, columns, _ = stored_players(directory, needs)
@@ -105,38 +139,28 @@ def classify(
     target = own.template.target
     label = _predicted_variable(model, target or chosen.label, player)
 
-    inputs = _input_space(chosen, model.space, label)
-    identities = _encoder_identities(players, inputs)
-    encoders = _encoders([own, *preprocessors], identities)
     # The model may also take variables that only other players have.
+    inputs = Space(tuple(v for v in chosen.space if v.name in model.space and label.name not in (v.name, v.gap_of)))
+    recorded = {name: identity for one in players for name, identity in one.encoders.items() if name in inputs}
+    references = ChainMap(*(dict(one.source.encoders) for one in (own, *preprocessors)))
+    source = replace(own.source, encoders={name: references.get(name) or "log-mel" for name in recorded})
+    encoders = {name: load_encoder(given, own.spec.encoder_kinds) for name, given in source.encoders.items()}
+    identities = {name: encoder.identity for name, encoder in encoders.items()}
+    _require_recorded_encoders(identities, recorded)
     template = replace(template_of(inputs, None, columns, identities), coding=own.template.coding)
-    impute = partial(_imputed, own.spec.preprocessing, chosen, identities)
-    gap_variables = [v for v in chosen.space if v.gap_of in inputs.names and v.name in model.space]
-    reader = NewRows(replace(own, template=template), encoders, variable, impute, gap_variables)
-    groups = reader.read(paths)
-    _warn_of_scales(chosen, groups, encoders)
-
-    if target is None:
-        frame, labels = _probabilities_and_labels(model, groups, label, columns)
-        if with_class:
-            frame.insert(0, "class", labels, allow_duplicates=True)
-    else:
-        frame = _predicted_values(model, groups, label)
-    frame.attrs["target"] = target
-    frame.attrs["model"] = "personal model" if personal else "generator"
-    return frame
+    impute = partial(_imputed, own.spec.preprocessing, chosen)
+    reader = NewRows(replace(own, source=source, template=template), encoders, variable, impute)
+    return _Predictor(chosen, model, personal, label, target, reader)
 
 
-predict = classify
-
-
-def _paths_of(files: str | PathLike[str] | Sequence[str | PathLike[str]]) -> list[Path]:
-    if isinstance(files, str | PathLike):
-        return [Path(files)]
-    paths = [Path(file) for file in files]
-    if not paths:
-        raise ValueError("files is empty, expected at least one file or folder")
-    return paths
+def _inputs_of(files: Any) -> list[Any]:
+    is_array = isinstance(files, np.ndarray) and files.dtype.kind in "biuf"  # An array of texts lists paths.
+    if is_array or has_columns(files) or isinstance(files, str | PathLike | Mapping):
+        return [files]
+    inputs = list(files)
+    if not inputs or not all(has_columns(one) or isinstance(one, str | PathLike) for one in inputs):
+        raise ValueError(f"files is {inputs or 'empty'!s:.60}, expected paths, a frame, or a dictionary of arrays")
+    return inputs
 
 
 def _find_player(players: Sequence[StoredPlayer], name: str) -> StoredPlayer:
@@ -159,55 +183,37 @@ def _predicted_variable(model: Any, label: str | None, player: Hashable) -> Vari
     return space[label]
 
 
-def _input_space(player: StoredPlayer, modelled: Space, label: Variable) -> Space:
-    """Returns the model's variables that are read from files: all but the label and missing-value indicators."""
-    features = (v for v in player.space if v.name != label.name and v.gap_of is None)
-    return Space(tuple(v for v in features if v.name in modelled))
-
-
-def _encoder_identities(players: Sequence[StoredPlayer], inputs: Space) -> dict[str, str]:
-    return {name: identity for one in players for name, identity in one.encoders.items() if name in inputs}
-
-
-def _encoders(preprocessors: Sequence[Preprocessor], identities: Mapping[str, str]) -> dict[str, Encoder]:
-    """Loads the encoders that the run used, and checks that they are still the same."""
-    encoders = {}
+def _require_recorded_encoders(identities: Mapping[str, str], recorded: Mapping[str, str]) -> None:
     for name, identity in identities.items():
-        own = next((one for one in preprocessors if name in one.source.encoders), preprocessors[0])
-        encoder = encoders[name] = encoders_of(own.source, own.spec).get(name) or load_encoder("log-mel")
-        if without_recorded_options(encoder.identity) != without_recorded_options(identity):
-            raise EncoderError(
-                f"the run encoded {name} with {identity}, but that is now {encoder.identity}; restore it"
-            )
-    return encoders
+        if without_recorded_options(identity) != without_recorded_options(recorded[name]):
+            raise EncoderError(f"the run encoded {name} with {recorded[name]}, but that is now {identity}; restore it")
 
 
-def _imputed(how: Preprocessing, player: StoredPlayer, encoders: Mapping[str, str], rows: Dataset) -> Dataset:
+def _imputed(how: Preprocessing, player: StoredPlayer, rows: Dataset) -> Dataset:
     """Imputes the missing cells of new rows. Generated rows stand in for the private rows, which are not stored."""
-    rows = with_row_means(rows, how)
-    as_encoded = replace(rows, encoders=encoders)
-    masks = cells_to_impute(as_encoded, how)
+    masks = cells_to_impute(rows, how)
     method = ROW_MEAN
     if masks and how.imputation == "median" and player.state is not None:
         generated = player.model().generate(_MEDIAN_ROWS, np.random.default_rng(0))
         rows = replace(rows, batch=Medians.of(Dataset("generated rows", generated)).fill(rows.batch, masks))
         method = f"the median of their column in rows that player {player.title} generates"
-    for note in imputation_notes(as_encoded, how, method):
+    for note in imputation_notes(rows, how, method):
         _LOG.warning(note)
     return rows
 
 
-def _warn_of_scales(player: StoredPlayer, groups: Sequence[Rows], encoders: Mapping[str, Encoder]) -> None:
+def _warn_of_scales(player: StoredPlayer, groups: Sequence[Rows], template: Dataset) -> None:
     """Warns of arrays on another scale than the player's generated rows, which stand in for its private rows."""
     arrays = [part for _, parts in groups for part in parts if part.variable.kind == "real" and part.variable.shape]
-    arrays = [part for part in arrays if part.variable.name not in encoders]
+    exempt = {*template.encoders, *template.coding.scales}  # The preprocessor compares the scales that it knows.
+    arrays = [part for part in arrays if part.variable.name not in exempt]
     if not arrays or player.state is None:
         return
     generated = player.model().generate(_COMPARED_ROWS, np.random.default_rng(0))
     for variable, values, _ in arrays:
         if variable.name not in generated.space:
             continue
-        new = Scale.of(values)
+        new = Scale.of(np.asarray(values))
         learned = Scale.of(generated[variable.name])
         if new.differs(learned):
             warn_misread(
@@ -216,57 +222,47 @@ def _warn_of_scales(player: StoredPlayer, groups: Sequence[Rows], encoders: Mapp
             )
 
 
-def _probabilities_and_labels(
-    model: Any, groups: Sequence[Rows], label: Variable, columns: Sequence[Column]
-) -> tuple[Any, list[str]]:
-    """Returns the class probabilities as a pandas frame with named rows and classes, and the predicted labels."""
+def _classified(predictor: _Predictor, rows: Rows) -> Any:
+    """Returns a pandas frame with the predicted class, and the probability of each class."""
     import pandas as pd
 
-    count = label.categories or 0
-    words = class_names(columns, label)
-    classes = list(map(str, range(count)) if isinstance(words, int) else words)
-    results = [_classified(model, rows, count) for rows in groups]
-    probabilities = np.concatenate([shares for shares, _ in results])[:, : len(classes)]
-    predicted = np.concatenate([numbers for _, numbers in results])
-    # A label with a single name has a second class, which cannot be a result.
-    predicted = np.where(predicted < len(classes), predicted, probabilities.argmax(axis=1))
-    index = [name for names, _ in groups for name in names]
-    return pd.DataFrame(probabilities, index, classes), [classes[k] for k in predicted]
-
-
-def _classified(model: HasClasses, rows: Rows, classes: int) -> tuple[Any, Any]:
-    """Returns the probabilities, `[n, classes]`, and the predictions, `[n]`, from the variables that each row has."""
-    probabilities = np.empty((len(rows[0]), classes))
-    predicted = np.empty(len(rows[0]), np.int64)
+    names, _ = rows
+    probabilities = np.empty((len(names), predictor.label.categories or 0))
+    predicted = np.empty(len(names), np.int64)
     for alike, inputs in _by_variables(rows):
-        probabilities[alike] = model.class_probabilities(inputs)
-        predicted[alike] = predicted_classes(model, inputs, probabilities[alike])
-    return probabilities, predicted
+        probabilities[alike] = predictor.model.class_probabilities(inputs)
+        predicted[alike] = predicted_classes(predictor.model, inputs, probabilities[alike])
+
+    words = class_names(predictor.reader.preprocessor.template.columns, predictor.label)
+    classes = list(map(str, range(words)) if isinstance(words, int) else words)
+    # A label with a single name has a second class, which cannot be a result.
+    shares = probabilities[:, : len(classes)]
+    numbers = np.where(predicted < len(classes), predicted, shares.argmax(axis=1))
+    frame = pd.DataFrame(shares, names, classes)
+    frame.insert(0, "class", [classes[k] for k in numbers], allow_duplicates=True)
+    return frame
 
 
-def _predicted_values(model: Any, groups: Sequence[Rows], target: Variable) -> Any:
-    """Returns the predictions in the user's unit, as a pandas frame with named rows."""
+def _predicted_values(predictor: _Predictor, rows: Rows) -> Any:
+    """Returns a pandas frame with the predictions in the user's unit."""
     import pandas as pd
 
-    parts = []
-    for rows in groups:
-        values = np.empty(len(rows[0]))
-        for alike, inputs in _by_variables(rows):
-            values[alike] = model.predict_values(inputs)
-        parts.append(values)
-    units = target.units or Units()
-    index = [name for names, _ in groups for name in names]
-    return pd.DataFrame({target.name: np.concatenate(parts) * units.deviation + units.mean}, index)
+    names, _ = rows
+    values = np.empty(len(names))
+    for alike, inputs in _by_variables(rows):
+        values[alike] = predictor.model.predict_values(inputs)
+    units = predictor.label.units or Units()
+    return pd.DataFrame({predictor.target: values * units.deviation + units.mean}, names)
 
 
 def _by_variables(rows: Rows) -> Iterator[tuple[Any, Batch]]:
     """Yields the positions and the values of the rows that have the same variables."""
     names, parts = rows
-    batch, gaps = batch_with_gaps(parts)
-    present = np.ones((len(batch), len(parts)), bool) if gaps is None else ~gaps
-    are_values = np.array([v.gap_of is None for v in batch.space])
-    if empty := [names[k] for k in np.flatnonzero(~present[:, are_values].any(axis=1))]:
-        expected = [v.name for v in batch.space if v.gap_of is None]
+    batch, _ = batch_with_gaps(parts)
+    present = ~np.column_stack([part.missing for part in parts])
+    values = [part for part in parts if part.variable.gap_of is None]
+    if empty := [names[k] for k in np.flatnonzero(np.all([part.missing for part in values], axis=0))]:
+        expected = [part.variable.name for part in values]
         raise ValueError(
             f"{first_names(empty, 6)} has no value of {', '.join(expected)}; remove empty rows "
             "(a header is not counted as a row)"

@@ -1,16 +1,17 @@
 """Matches further rows that were converted on their own, such as test rows, to the private rows of a source."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from dataclasses import replace
+from typing import Any
 
-from ....space import Space
 from ...dataset import Dataset, values_of
-from ...errors import DataSpecError, abridged
+from ...errors import DatasetCorrupt, DataSpecError, abridged
+from ...reading_rules import DataRule
 from ...spec import DataSpec
 from ...values import batch_with_gaps
 from ..classes import class_names, with_classes, without_label
 from ..encoders.encoder import require_same_encoders
-from ..matching import coded_like, with_known_words, with_number_types, with_same_words, with_space
+from ..matching import coded_like, with_known_words, with_number_types, with_same_words
 from ..targets import with_same_target
 from .class_numbers import named_like, numbered_like
 from .label_values import labelled_like
@@ -18,10 +19,10 @@ from .meanings import Holding, require_agreement
 from .pixel_scales import scaled_like
 
 
-def file_rows_like(tests: Dataset, private: Dataset, spec: DataSpec) -> Dataset:
+def file_rows_like(tests: Dataset, private: Dataset, spec: DataSpec, options: Mapping[str, Any]) -> Dataset:
     """Returns test rows from a file with all variables of the private rows."""
     tests = without_label(tests) if private.predicted is None else labelled_like(tests, private)
-    return coded_like(scaled_like(tests, private, spec), private)
+    return coded_like(scaled_like(tests, private, spec), private, options)
 
 
 def loader_rows_like(tests: Dataset, private: Dataset, spec: DataSpec) -> Dataset:
@@ -35,8 +36,8 @@ def loader_rows_like(tests: Dataset, private: Dataset, spec: DataSpec) -> Datase
     return with_number_types(scaled_like(tests, private, spec), private.batch.space)
 
 
-def separate_rows_like(tests: Dataset, private: Dataset, spec: DataSpec) -> Dataset:
-    """Returns test rows with the classes of the game, and with those of their variables that the private rows have."""
+def separate_rows_like(tests: Dataset, private: Dataset, spec: DataSpec, options: Mapping[str, Any]) -> Dataset:
+    """Returns rows with the classes of the game, and with those of their variables that the private rows have."""
     label = spec.label
     if private.label is not None:
         _require_label(tests, label)
@@ -47,15 +48,19 @@ def separate_rows_like(tests: Dataset, private: Dataset, spec: DataSpec) -> Data
         raise DataSpecError(f"{tests.name} has labels for tests, but no player has any; give one of them labels")
 
     shared = [name for name in private.batch.space.names if name in tests.batch.space]
-    if set(shared) <= {label}:
-        raise DataSpecError(
-            f"the test rows of {tests.name} have {', '.join(tests.batch.space.names)}, but {private.name} has "
-            f"{', '.join(private.batch.space.names)}; name the variables alike"
-        )
+    if set(shared) <= {private.predicted}:
+        raise no_variable(tests.name, private)
+    if DataRule.FITTED_TEST_ROWS in spec.preprocessing.rules:
+        shared += [v.name for v in private.batch.space if v.gap_of in shared]
     title = f"the test rows of {tests.name}"
     require_same_encoders({title: (shared, tests.encoders), private.name: (shared, private.encoders)})
     like = restricted(private, shared)
-    tests = coded_like(_bounded_like(tests, like.batch.space), like)
+    if DataRule.KNOWN_TEST_COLUMNS not in spec.preprocessing.rules:
+        known = {(column.variable, word) for column in like.columns for word in column.words}
+        for column in restricted(tests, shared).columns:
+            if any((column.variable, word) not in known for word in column.words):
+                raise DatasetCorrupt(f"{title} have new categories of {column.name}; spell them alike")
+    tests = coded_like(tests, like, options)
     require_agreement({title: Holding.of(tests), private.name: Holding.of(like)})
     return tests
 
@@ -76,6 +81,12 @@ def unmatched_rows(tests: Dataset, spec: DataSpec) -> Dataset:
     return with_classes(tests, label, spec.classes) if spec.classes else tests
 
 
+def no_variable(place: object, private: Dataset) -> DatasetCorrupt:
+    """Returns the error for rows from which nothing can be predicted."""
+    names = [v.name for v in private.batch.space if v.gap_of is None and v.name != private.predicted]
+    return DatasetCorrupt(f"{place} has none of {abridged(names, 12)}; give its columns or arrays these names")
+
+
 def restricted(dataset: Dataset, names: Collection[str]) -> Dataset:
     """Returns a data set with only the named variables."""
     batch, gaps = batch_with_gaps([part for part in values_of(dataset) if part.variable.name in names])
@@ -88,14 +99,3 @@ def restricted(dataset: Dataset, names: Collection[str]) -> Dataset:
 def _require_label(tests: Dataset, label: str) -> None:
     if tests.predicted is None:
         raise DataSpecError(f"the test rows of {tests.name} have no {label}; give them labels")
-
-
-def _bounded_like(tests: Dataset, space: Space) -> Dataset:
-    """Gives real variables the bounds that they have in `space`, which differ between images and arrays."""
-    variables = [
-        replace(v, low=space[v.name].low, high=space[v.name].high, units=space[v.name].units)
-        if v.name in space and v.kind == space[v.name].kind == "real"
-        else v
-        for v in tests.batch.space
-    ]
-    return with_space(tests, Space(tuple(variables)))

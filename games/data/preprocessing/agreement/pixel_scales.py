@@ -34,9 +34,10 @@ def scaled_like(tests: Dataset, private: Dataset | None, spec: DataSpec) -> Data
     if private is None:
         _warn_if_uncompared(tests, spec)
         return tests
+    title = f"the test rows of {tests.name}" if tests.predicted else tests.name
     for name in tests.coding.scales:
         if name in private.coding.scales:
-            tests = _matched(tests, private, name, f"the test rows of {tests.name}", spec)
+            tests = _matched(tests, private, name, title, spec)
     return tests
 
 

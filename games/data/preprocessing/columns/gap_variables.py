@@ -82,14 +82,19 @@ def gap_variable(
     written = [clean(cell) if isinstance(cell, str) and not declared else "" for cell in cells[missing]]
     counts = Counter(filter(None, written)).most_common(_MOST_TEXTS)
     texts = tuple(sorted(text for text, count in counts if count >= _REPEATED))
-    numbers = {text: EMPTY + 1 + k for k, text in enumerate(texts)}
-    states = np.full(len(missing), PRESENT, np.int32)
-    states[missing] = [numbers.get(text, EMPTY) for text in written]
     name = f"{column.name} (gap)"
     while name in taken:
         name += "'"
     variable = Variable(name, "categorical", categories=EMPTY + 1 + len(texts), gap_of=column.variable)
-    return replace(column, gap_variable=name, gap_texts=texts), variable, states
+    return replace(column, gap_variable=name, gap_texts=texts), variable, gap_states(texts, written, missing)
+
+
+def gap_states(texts: Sequence[str], written: Sequence[str], missing: NDArray[np.bool_]) -> NDArray[np.int32]:
+    """Returns the values of an indicator that knows `texts`, given what is `written` in the missing cells."""
+    numbers = {text: EMPTY + 1 + k for k, text in enumerate(texts)}
+    states = np.full(len(missing), PRESENT, np.int32)
+    states[missing] = [numbers.get(text, EMPTY) for text in written]
+    return states
 
 
 def without_gaps(batch: Batch, columns: Sequence[Column]) -> Batch:

@@ -1,6 +1,6 @@
 """Reads further rows of a table, such as test rows, with the kinds, categories and scales that it already has."""
 
-from collections.abc import Mapping
+from collections.abc import Container, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -11,70 +11,83 @@ from ....space import Variable
 from ...dataset import Dataset
 from ...errors import DatasetCorrupt, abridged, warn_misread
 from ...readers.tables.table import reading_options
-from ...values import Values, batch_with_gaps
-from ..schemas.grid import EMPTY, PRESENT
-from .columns import Column, Conventions, NumberReader, Table, clean, conventions_of, is_gap, key_of, number_in, word_of
+from ...values import Values
+from ..schemas.schema import DeclaredColumn
+from .columns import (
+    Column,
+    Conventions,
+    NumberReader,
+    Numbers,
+    Table,
+    clean,
+    conventions_of,
+    is_gap,
+    key_of,
+    number_in,
+    word_of,
+)
 from .dates import DAY_OR_MONTH_FIRST, compact_dates
+from .gap_variables import gap_states
 
 
-def table_like(known: Dataset, table: Table, options: Mapping[str, Any], *, strict: bool = False) -> Dataset:
-    """Converts a table to the variables of the table `known`. Its other columns are skipped.
+def table_like(known: Dataset, table: Table, options: Mapping[str, Any]) -> dict[str, Values]:
+    """Returns the scalar variables of `known` whose columns a table has, with their missing-value indicators.
+
+    A cell that its variable cannot hold, such as a new category, causes a warning. It becomes a missing value, unless
+    the schema replaces it.
 
     Arguments:
-        options: those of `load_table`. The option `label` is the table's name for the label of `known`.
-        strict: whether a cell that its variable cannot hold, such as a new category, is an error. Otherwise it
-            becomes a missing value, with a warning.
+        table: the cells. Its columns have the names of the variables, and others are skipped.
+        options: those of `load_table`.
 
     Raises:
-        UnknownNameError: the table lacks a column.
-        DatasetCorrupt: the table has another class or another unit, or texts in place of numbers.
+        DatasetCorrupt: the table has another class or another unit, or a numeric column holds only texts.
     """
     how = reading_options(options)
-    label = options.get("label")
-    columns = [column for column in known.columns if column.variable is not None]
-    names = {column.name: column.name for column in columns}
-    if known.predicted is not None and label is not None:
-        names[known.predicted] = label
+    space = known.batch.space
     readers = {
-        name: NumberReader(table.frame[table.find(own)], table.place, how["decimal"], how["rules"])
-        for name, own in names.items()
+        v.name: NumberReader(table.frame[v.name], table.place, how["decimal"], how["rules"])
+        for v in space
+        if v.name in table.frame and v.gap_of is None
     }
     conventions = conventions_of(readers.values(), options.get("day_first"))
     declared = {} if how["schema"] is None else {key_of(name): one for name, one in how["schema"].columns.items()}
+    columns = {column.variable: column for column in known.columns}
 
-    space = known.batch.space
     parts = {}
-    for column in columns:
-        reader = readers[column.name]
-        if key_of(column.name) in declared:
-            values, missing, _ = declared[key_of(column.name)].encode(reader.column, how["decimal"], how["rules"])
+    for name, reader in readers.items():
+        variable = space[name]
+        column = columns.get(name) or _column_of_array(variable)
+        is_label = name == known.label
+        if entry := declared.get(key_of(name)):
+            # The game may have standardised a declared target, or reordered the categories.
+            entry = replace(entry, column=replace(entry.column, mean=column.mean, deviation=column.deviation))
+            values, missing, changes = entry.encode(reader.column, how["decimal"], how["rules"])
+            if changes:
+                warn_misread(f"{table.name}: {changes}")
+            if entry.column.words:
+                words = np.where(missing, "", np.take(entry.column.words, values.astype(int)))
+                values = _codes(table, column, words.tolist(), is_label=is_label)
+            values = np.where(missing, np.nan, values)
         elif column.words:
-            values = _codes(table, column, reader.column, is_label=column.name == known.label, strict=strict)
-            missing = values < 0
+            values = _codes(table, column, _texts(reader.column, set(column.words)), is_label=is_label)
         else:
-            values = _scaled(
-                table, column, _numbers(table, column, reader, conventions, known.coding.decimal), strict=strict
-            )
-            missing = np.isnan(values)
-        variable = space[column.name]
-        parts[column.name] = Values(variable, np.where(missing, 0, values).astype(variable.dtype), missing)
-        if column.gap_variable is not None:
-            parts[column.gap_variable] = gap_states(space[column.gap_variable], column, reader.column, missing)
-    batch, gaps = batch_with_gaps([parts[name] for name in space.names])
-    return Dataset(table.name, batch, known.label, gaps, notes=table.notes, columns=known.columns, target=known.target)
+            values = _scaled(table, column, _numbers(table, column, reader, conventions, known.coding.decimal))
+        missing = np.isnan(values)
+        parts[name] = Values(variable, np.where(missing, 0, values).astype(variable.dtype), missing)
+        if (gap := column.gap_variable) and gap in space:
+            states = gap_states(column.gap_texts, _texts(reader.column[missing]), missing)
+            parts[gap] = Values(space[gap], states, np.zeros_like(missing))
+    return parts
 
 
-def gap_states(variable: Variable, column: Column, cells: Any, missing: NDArray[np.bool_]) -> Values:
-    """Returns the values of a column's missing-value indicator."""
-    numbering = {text: EMPTY + 1 + k for k, text in enumerate(column.gap_texts)}
-    states = np.full(len(missing), PRESENT, np.int32)
-    states[missing] = [numbering.get(text, EMPTY) for text in _texts(cells[missing])]
-    return Values(variable, states, np.zeros(len(missing), bool))
+def _column_of_array(variable: Variable) -> Column:
+    words = tuple(map(str, range(variable.categories or 0)))
+    return Column(variable.name, variable.name, variable.kind, words, decimals=0)
 
 
-def _codes(table: Table, column: Column, cells: Any, *, is_label: bool, strict: bool) -> NDArray[Any]:
-    """Returns the category of each cell, or -1 if it has none."""
-    texts = _texts(cells)
+def _codes(table: Table, column: Column, texts: Sequence[str], *, is_label: bool) -> NDArray[Any]:
+    """Returns the category of each cell, or NaN if it has none."""
     numbering = {word: k for k, word in enumerate(column.words)}
     for text in set(texts) - numbering.keys():
         if column.decimals is not None and (number := number_in(text)):  # 2.0 and 2 kg are the category 2.
@@ -84,10 +97,10 @@ def _codes(table: Table, column: Column, cells: Any, *, is_label: bool, strict: 
         problem = f"{table.name} has {column.name} {abridged(unknown, 6)}, expected one of {abridged(column.words, 12)}"
         if is_label:
             raise DatasetCorrupt(f"{problem}; spell the classes alike, or list all of them in data.classes")
-        if strict:
-            raise DatasetCorrupt(f"{problem}; spell the categories alike, or leave these cells empty")
-        warn_misread(f"{problem}; these cells are read as missing values")
-    return np.array([numbering.get(text, -1) for text in texts])
+        remedy = "" if column.decimals is None else "; if they are amounts, train with the kind real for this column"
+        warn_misread(f"{problem}; these cells are read as missing values{remedy}")
+    codes = np.array([numbering.get(text, -1) for text in texts])
+    return np.where(codes < 0, np.nan, codes)
 
 
 def _numbers(
@@ -108,10 +121,13 @@ def _numbers(
             f"the numbers in {where} are ambiguous, and are read with the decimal separator {usual_decimal!r} of the "
             "players' table; if that is wrong, write them like that table"
         )
-    if numbers is None:
-        if all(is_gap(text) or text in column.gap_texts for text in reader.texts):
-            return np.full(len(reader.column), np.nan)
-        raise DatasetCorrupt(f"{where} holds texts, expected numbers; write it as in the players' table")
+    if numbers is None:  # In a short table, one odd cell hides the kind of the column, so each cell is read alone.
+        unscaled = DeclaredColumn(replace(column, kind="real", mean=0.0, deviation=1.0, offset=None))
+        values, missing, _ = unscaled.encode(reader.column, conventions.decimal or usual_decimal, reader.rules)
+        numbers = Numbers(np.where(missing, np.nan, values), 0, date=column.date)
+    _report_unreadable(where, column, reader.column, numbers)
+    if not numbers.present.size:
+        return numbers.values
     unit = numbers.unit or table.units.get(reader.column.name)
     if unit and column.unit and unit != column.unit:
         raise DatasetCorrupt(f"{where} is in {unit}, expected {column.unit}; convert it")
@@ -123,11 +139,18 @@ def _numbers(
     return days
 
 
-def _scaled(table: Table, column: Column, numbers: NDArray[np.float64], *, strict: bool) -> NDArray[Any]:
+def _report_unreadable(where: str, column: Column, cells: Any, numbers: Numbers) -> None:
+    """Names the cells that are neither numbers nor marks of missing values."""
+    texts = set(_texts(cells[np.isnan(numbers.values)])).difference(column.gap_texts)
+    if unreadable := abridged([repr(text[:30]) for text in sorted(texts) if not is_gap(text)], 6):
+        if not numbers.present.size:
+            raise DatasetCorrupt(f"{where} holds texts, expected numbers; correct {unreadable}")
+        warn_misread(f"{where} has the unreadable cells {unreadable}, which are read as missing values")
+
+
+def _scaled(table: Table, column: Column, numbers: NDArray[np.float64]) -> NDArray[Any]:
     """Converts numbers to the values of a column's variable. Those outside its range become NaN."""
     values = numbers if column.most is None else np.clip(numbers, column.least, column.most)
-    if strict and column.kind == "count":
-        values = np.trunc(values)
     if column.offset is not None:
         with np.errstate(divide="ignore", invalid="ignore"):
             values = np.log(values + column.offset)
@@ -139,11 +162,11 @@ def _scaled(table: Table, column: Column, numbers: NDArray[np.float64], *, stric
         valid &= (values >= 0) & (values == values.round())
     if count := np.count_nonzero(~valid & ~np.isnan(numbers)):
         problem = f"{count:,} cells of {column.name} in {table.name} do not fit the column's kind"
-        if strict:
-            raise DatasetCorrupt(f"{problem}; correct them, or leave them empty")
         warn_misread(f"{problem}, and are read as missing values; set its kind to real in the option kinds")
     return np.where(valid, values, np.nan)
 
 
-def _texts(cells: Any) -> list[str]:
-    return [clean(word_of(cell)) if filled else "" for cell, filled in zip(cells, cells.notna(), strict=True)]
+def _texts(cells: Any, words: Container[str] = ()) -> list[str]:
+    """Returns the cleaned cells. Known `words` stay as they are, because the categories of arrays are not cleaned."""
+    texts = [word_of(cell) if filled else "" for cell, filled in zip(cells, cells.notna(), strict=True)]
+    return [text if text in words else clean(text) for text in texts]

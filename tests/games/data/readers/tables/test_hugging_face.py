@@ -10,6 +10,7 @@ from nashgossip.games import Dataset, load_dataset
 from nashgossip.games.data.coding import renumbered
 from nashgossip.games.data.errors import EmptyLabel
 from nashgossip.games.data.preprocessing.columns.known_columns import table_like
+from nashgossip.games.data.preprocessing.matching import with_parts
 from nashgossip.games.data.readers.arrays.items import arrays_of_items, class_numbers
 from nashgossip.games.data.readers.media.parquet_images import load_parquet_images
 from nashgossip.games.data.readers.tables.cells import read_cells
@@ -37,9 +38,14 @@ def images():
     return [image.getvalue()] * len(LABELS)
 
 
+def as_test_table(folder):
+    known = Dataset.of(rows(), "label")
+    return with_parts(known, table_like(known, read_cells(saved(rows(), folder)), {}), known.batch.space)
+
+
 LOADERS = {
     "table": lambda folder: load_table(saved(rows(), folder), "label"),
-    "test table": lambda folder: table_like(Dataset.of(rows(), "label"), read_cells(saved(rows(), folder)), {}),
+    "test table": as_test_table,
     "images": lambda folder: load_parquet_images(saved(rows(image=images()), folder)),
     "object": lambda _: Dataset.of(rows(), "label"),
     "items": lambda _: load_dataset(rows()),

@@ -85,10 +85,10 @@ def test_a_test_file_gets_the_codes_of_the_private_rows():
         tests = load_tests(plan, [0, 1])[0]
         assert (tests.labels.tolist(), tests.batch.space) == ([3, 1], load_data(plan).batch.space)
     for arrays, message in (
-        ({"x": X[:1], "y": ["e"]}, "have y e, which 'a' lacks"),
-        ({"x": X[:1], "y": [0]}, "number the categories of y"),
+        ({"x": X[:1], "y": ["e"]}, "has y e, expected one of a, b"),
+        ({"x": X[:1], "y": [0]}, "numbers the categories of y"),
         ({"z": X[:1], "y": ["a"]}, "lack x"),
-        ({"x": X[:1, :2], "y": ["a"]}, "in the shape, type or classes of x"),
+        ({"x": X[:1, :2], "y": ["a"]}, "'x' has shape"),
     ):
         np.savez("t.npz", **arrays)
         with pytest.raises(DatasetCorrupt, match=message):

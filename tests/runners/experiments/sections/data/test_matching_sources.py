@@ -291,7 +291,7 @@ def test_new_files_on_another_scale_are_rescaled_or_give_a_warning(tmp_path):
     assert classify(run, "uint8.npz", player=1).to_numpy().argmax(axis=1).tolist() == LABELS.tolist()
     assert classify(run, "float32.npz", player=1).to_numpy().argmax(axis=1).tolist() == LABELS.tolist()
     np.savez(tmp_path / "deep.npz", x=10.0 * PIXELS)
-    with pytest.warns(DatasetWarning, match="x has values from 20 to .* in the new files, but player 1 generates"):
+    with pytest.warns(DatasetWarning, match=r"x has values from 20 to .* in deep\.npz, but pixels"):
         classify(run, tmp_path / "deep.npz", player=1)
 
 

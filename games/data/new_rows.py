@@ -109,8 +109,8 @@ class NewRows:
         place = item if isinstance(item, Path) else Path("input")
         own = self.preprocessor
         options = {key: self.options[key] for key in _CELL_OPTIONS if key in self.options} | {"file": place}
-        source = Source(kind="table", options=options, encoders=own.source.encoders, rules=self._rules)
         rules = self._rules | {DataRule.KNOWN_TEST_COLUMNS, DataRule.FITTED_TEST_ROWS}
+        source = Source(kind="table", options=options, encoders=own.source.encoders)
         spec = replace(own.spec, preprocessing=replace(own.spec.preprocessing, rules=rules, separate=True, noise=0.0))
         rows = Preprocessor(source, spec, own.template).transform(RawData(source, self._content(item, place)))
         return [f"{place}:{k + 1}" for k in range(len(rows))], values_of(self.impute(rows))

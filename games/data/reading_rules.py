@@ -73,7 +73,8 @@ class DataRule(StrEnum):
     KNOWN_TEST_COLUMNS = auto()
     """A test table gets the kinds and categories of its player's table, also if each source is read on its own."""
     FITTED_TEST_ROWS = auto()
-    """So does one with a schema, with paths or with only some columns. Test pixels are scaled before their encoder."""
+    """This includes tables with a schema, paths or only some columns, and categories in another case. Test pixels are
+    scaled before their encoder."""
     STANDARDISED_WITH_CLASSES = auto()
     """Tables with the same ordinary columns are standardised together, also if `data.classes` lists their classes."""
 

@@ -11,7 +11,6 @@ from ..dataset import Dataset, values_of
 from ..errors import DatasetCorrupt, abridged, numbered, warn_misread
 from ..values import Values, batch_with_gaps
 from .columns.columns import Table
-from .columns.dates import compact_dates
 from .columns.known_columns import table_like
 from .schemas.declared_rules import recoded_rules
 
@@ -74,7 +73,7 @@ def coded_like(rows: Dataset, private: Dataset, options: Mapping[str, Any] | Non
             cells[name] = pd.Series(np.take(own.pop(name).words, values)).mask(missing)
         elif name in own or name not in known or variable.shape:
             continue
-        elif known[name].date and compact_dates(values) is None:  # Generated archives hold days since 1970.
+        elif known[name].date and values.max() < 100_000:  # Days since 1970, as `generate` writes them.
             cells[name] = pd.to_datetime(pd.Series(values).mask(missing), unit="D")
         elif variable.kind == "binary" and "True" in known[name].words:
             cells[name] = pd.Series(values.astype(bool))

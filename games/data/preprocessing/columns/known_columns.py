@@ -1,6 +1,6 @@
 """Reads further rows of a table, such as test rows, with the kinds, categories and scales that it already has."""
 
-from collections.abc import Container, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -11,6 +11,7 @@ from ....space import Variable
 from ...dataset import Dataset
 from ...errors import DatasetCorrupt, abridged, warn_misread
 from ...readers.tables.table import reading_options
+from ...reading_rules import DataRule
 from ...values import Values
 from ..schemas.schema import DeclaredColumn
 from .columns import (
@@ -70,7 +71,7 @@ def table_like(known: Dataset, table: Table, options: Mapping[str, Any]) -> dict
                 values = _codes(table, column, words.tolist(), is_label=is_label)
             values = np.where(missing, np.nan, values)
         elif column.words:
-            values = _codes(table, column, _texts(reader.column, set(column.words)), is_label=is_label)
+            values = _codes(table, column, _spelled_like(column.words, reader), is_label=is_label)
         else:
             values = _scaled(table, column, _numbers(table, column, reader, conventions, known.coding.decimal))
         missing = np.isnan(values)
@@ -121,7 +122,10 @@ def _numbers(
             f"the numbers in {where} are ambiguous, and are read with the decimal separator {usual_decimal!r} of the "
             "players' table; if that is wrong, write them like that table"
         )
-    if numbers is None:  # In a short table, one odd cell hides the kind of the column, so each cell is read alone.
+    if numbers is not None and column.date and not numbers.date:
+        days = compact_dates(numbers.values)
+        numbers = None if days is None else Numbers(days, 0, date=column.date)
+    if numbers is None:  # A short column, or one odd cell in it, hides its kind, so each cell is read alone.
         unscaled = DeclaredColumn(replace(column, kind="real", mean=0.0, deviation=1.0, offset=None))
         values, missing, _ = unscaled.encode(reader.column, conventions.decimal or usual_decimal, reader.rules)
         numbers = Numbers(np.where(missing, np.nan, values), 0, date=column.date)
@@ -131,12 +135,9 @@ def _numbers(
     unit = numbers.unit or table.units.get(reader.column.name)
     if unit and column.unit and unit != column.unit:
         raise DatasetCorrupt(f"{where} is in {unit}, expected {column.unit}; convert it")
-    if bool(numbers.date) == bool(column.date):
-        return numbers.values
-    days = compact_dates(numbers.values) if column.date else None
-    if days is None:
+    if numbers.date and not column.date:
         raise DatasetCorrupt(f"{where} and of the players' table do not both hold dates; write both as in 2024-03-14")
-    return days
+    return numbers.values
 
 
 def _report_unreadable(where: str, column: Column, cells: Any, numbers: Numbers) -> None:
@@ -144,7 +145,8 @@ def _report_unreadable(where: str, column: Column, cells: Any, numbers: Numbers)
     texts = set(_texts(cells[np.isnan(numbers.values)])).difference(column.gap_texts)
     if unreadable := abridged([repr(text[:30]) for text in sorted(texts) if not is_gap(text)], 6):
         if not numbers.present.size:
-            raise DatasetCorrupt(f"{where} holds texts, expected numbers; correct {unreadable}")
+            problem = "no dates such as 2024-03-14" if column.date else "texts, expected numbers"
+            raise DatasetCorrupt(f"{where} holds {problem}; correct {unreadable}")
         warn_misread(f"{where} has the unreadable cells {unreadable}, which are read as missing values")
 
 
@@ -166,7 +168,14 @@ def _scaled(table: Table, column: Column, numbers: NDArray[np.float64]) -> NDArr
     return np.where(valid, values, np.nan)
 
 
-def _texts(cells: Any, words: Container[str] = ()) -> list[str]:
-    """Returns the cleaned cells. Known `words` stay as they are, because the categories of arrays are not cleaned."""
-    texts = [word_of(cell) if filled else "" for cell, filled in zip(cells, cells.notna(), strict=True)]
-    return [text if text in words else clean(text) for text in texts]
+def _spelled_like(words: Sequence[str], reader: NumberReader) -> list[str]:
+    """Returns the cells as texts. As with a schema, `TRUE` is the category `True` unless it is a category itself."""
+    exact = set(words)  # The categories of arrays are not cleaned.
+    folded = {key_of(word): word for word in words if DataRule.FITTED_TEST_ROWS in reader.rules}
+    cells = zip(reader.column, _texts(reader.column), strict=True)
+    texts = [cell if isinstance(cell, str) and cell in exact else text for cell, text in cells]
+    return [text if text in exact else folded.get(key_of(text), text) for text in texts]
+
+
+def _texts(cells: Any) -> list[str]:
+    return [clean(word_of(cell)) if filled else "" for cell, filled in zip(cells, cells.notna(), strict=True)]

@@ -71,6 +71,8 @@ TABLES = {
     "word among numbers": (with_cell("area", "large").astype(str), "area"),
     "word among dates": (with_cell("built", "soon"), "built"),
     "another unit": (with_cell("distance", "3.5 mi"), "distance"),
+    "capitals": (NEW.assign(garden=NEW["garden"].astype(str).str.upper()), None),
+    "one compact date": (NEW[:1].assign(built=20030314), None),
     "leading zero": (with_cell("visits", "021").astype(str), None),
 }
 

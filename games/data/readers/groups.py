@@ -70,6 +70,13 @@ def repeated_identifiers(table: Table, omitted: Collection[str], owners: NDArray
     return names
 
 
+def has_repeats(table: Table, name: str, owners: NDArray[np.str_] | None) -> bool:
+    """Returns whether two rows of one owner have the same value in a column."""
+    keys = column_keys(table, [name]).get(name, ())
+    pairs = [(key, "" if owners is None else owners[row]) for row, key in enumerate(keys) if key]
+    return len(set(pairs)) < len(pairs)
+
+
 def _variable_as_key(dataset: Dataset, group: str) -> Dataset:
     parts = {part.variable.name: part for part in values_of(dataset)} if group in dataset.batch.space else {}
     if not parts:

@@ -83,6 +83,10 @@ DP-SGD: runners/experiments/sections/privacy/test_network_privacy.py::test_a_run
 secret noise: runners/runs/test_secret_releases.py::test_later_commands_draw_no_release
 membership inference: runners/audits/test_audit.py::test_the_command_tells_a_verdict_and_writes_a_page
 the leak of a run: runners/audits/test_quick_leak.py::test_run_reports_its_leak_and_can_be_audited
+attacks on groups of rows: runners/audits/test_false_alarms.py::test_every_attack_keeps_its_rate_of_false_alarms[groups-25]
+verdicts on short honest runs: runners/evaluation/diagnosis/test_honest_games.py::test_five_moves_of_the_demo_accuse_nobody
+rows to predict: runners/runs/trained/test_new_rows.py::test_a_table_gives_the_same_rows_for_tests_and_predictions[schema-regular]
+dependence in generated tables: agents/models/trees/test_tree_fidelity.py::test_no_pair_of_columns_is_clearly_weaker_than_with_plain_trees[houses]
 no private row in a run: runners/audits/test_boundary.py::test_no_byte_of_a_run_is_that_of_a_private_row
 
 # Runs and reports

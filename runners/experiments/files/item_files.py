@@ -41,6 +41,8 @@ def _file_keys(source: Any, test: Any, label: Any) -> dict[str, Any]:
     _require_one_split("data.test", test)
     if _is_table(source, label):
         return _table_keys(source, test, label)
+    if has_columns(test) and isinstance(source, str) and source == "table":
+        return {"test": {"file": table_file(test)}}
     return _array_keys(source, test, label)
 
 

@@ -15,7 +15,7 @@ from ..schemas.rule_check import add_rules
 from .columns import Column, Conventions, NumberReader, Table, conventions_of, key_of, words_of
 from .encoding import as_declared, with_constant
 from .gap_variables import gap_variable, with_units
-from .identifiers import MOST_CATEGORIES, is_saved_index
+from .identifiers import MOST_CATEGORIES, how_to_keep, is_saved_index
 from .inference import UndeclaredColumn
 from .selection import Selection
 from .stored_types import typed_column
@@ -146,7 +146,8 @@ class Conversion:
                 "data.source=npz and data.player=owner"
             )
         for name in filter(self._is_index, candidates):
-            note = f"{name}: left out, as it is the index of a pandas frame; name it in the option columns to keep it"
+            kind = "real" if self._table.frame[name].dtype.kind in "iuf" else "categorical"
+            note = f"{name}: left out, as it is the index of a pandas frame; {how_to_keep(name, kind)}"
             omitted[name] = Column(name, None, "identifier", note=note)
         return omitted
 

@@ -38,3 +38,16 @@ def test_columns_are_named_even_if_their_notes_do_not_fit(tmp_path):
     lines, _ = described(tmp_path, columns)
     assert len(lines) <= 9
     assert all(any(name in line and "left out" in line for line in lines) for name in columns)
+
+
+@pytest.mark.slow
+def test_the_printed_settings_keep_the_index_of_a_frame(tmp_path):
+    size, price = np.random.default_rng(0).normal(size=(2, 1200))
+    index = pd.Index(np.arange(1200) ** 2, name="depth")
+    pd.DataFrame({"site": ["A", "B"] * 600, "size": size, "price": price}, index).to_parquet(tmp_path / "t.parquet")
+
+    def prepared(*settings):
+        return prepare(draft_experiment(tmp_path / "t.parquet", ["data.label=price", *settings]).experiment())
+
+    (note,) = [line for line in prepared().notes if "index of a pandas frame" in line]
+    assert "depth" in prepared(*shlex.split(note.partition("keep it with")[2])[1::2]).game.space(0)

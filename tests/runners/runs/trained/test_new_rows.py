@@ -14,7 +14,6 @@ from nashgossip.games.data.errors import DatasetError, DatasetWarning
 from nashgossip.games.data.evaluation_rows import source_tests
 from nashgossip.games.data.reading_rules import DataRule
 from nashgossip.runners import load_experiment, predict, run_experiment
-from nashgossip.runners.experiments.files.object_files import table_file
 from nashgossip.runners.experiments.sections.data.loading import prepared_data
 from nashgossip.runners.runs.trained.classify import _predictor
 
@@ -107,7 +106,7 @@ def played(name, data=None, **sections):
 
 
 def as_test_rows(data, file, **options):
-    test = {"file": file if isinstance(file, str) else table_file(file), **options}
+    test = {"file": file, **options} if isinstance(file, str) else file
     return source_tests(prepared_data(load_experiment(content(**data, test=test)), [0, 1]))[0]
 
 

@@ -48,12 +48,13 @@ from .findings import (
     strength,
 )
 from .gaps import Groups, MaskedRows, space_of
-from .groups import by_group, few_of_each_group, numbered
+from .groups import by_group, few_of_each_group, numbered, one_of_each_group
 from .least_squares import least_squares
 from .mixture_ratio import mixture_ratio, uses_mixture
 from .projected_least_squares import projected_least_squares
 from .row_attacks import (
     MOST_ROWS,
+    copies,
     density_ratio,
     distances,
     likelihood_ratio,
@@ -310,7 +311,7 @@ def victims_of(experiment: Experiment, game: Game, notes: list[str]) -> list[Vic
 
 
 def _with_groups(victim: Victim, notes: list[str]) -> Victim | None:
-    """Adds the groups of a victim's rows, if they have any. Returns None with fewer than two held-out groups."""
+    """Adds the groups of a victim's rows, if they have any. Returns None if under two held-out rows remain."""
     groups = victim.spec.groups
     if groups is None:
         return victim
@@ -321,7 +322,7 @@ def _with_groups(victim: Victim, notes: list[str]) -> Victim | None:
     rng = np.random.default_rng(0)
     masks = [rng.random(len(rows)) < groups.kept_share for rows in victim.others]
     held_out = groups.held_out[np.concatenate(masks)]
-    if len(set(held_out)) < 2:
+    if len(held_out) < 2:
         return None
     others = tuple(rows.select(mask) for rows, mask in zip(victim.others, masks, strict=True) if mask.any())
     return replace(victim, others=others, groups=np.concatenate([groups.training, held_out]))
@@ -472,7 +473,9 @@ def _attack(unit: _Unit, rng: np.random.Generator) -> None:
         calibrated = calibrated_distance(encoder, unit.members, unit.others, rows, unit.reference, MOST_ROWS)
         unit.record("calibrated-distance", calibrated)
     unit.record("mahalanobis", mahalanobis(encoder, *sides, varied, label))
-    unit.scores["density-ratio"] = density_ratio(encoder, *sides, rows, rng, unit.members.groups, unit.others.groups)
+    if numbered(unit.others.groups, len(unit.others))[1] > 1:  # This attack splits the held-out groups.
+        groups = unit.members.groups, unit.others.groups
+        unit.scores["density-ratio"] = density_ratio(encoder, *sides, rows, rng, *groups)
     unit.record("least-squares", least_squares(encoder, *sides, unit.received(), label))
     if spec.private is not None:
         unit.record("projected-least-squares", projected_least_squares(encoder, *sides, varied, label))
@@ -553,14 +556,17 @@ def _finding(unit: _Unit, rng: np.random.Generator) -> Finding:
         on_canaries["nearest"] = nearest(encoder, planted, decoys, rows)
         mean = encoder.mean_statistics(unit.received())
         on_canaries["trace"] = RowScores(encoder.trace(planted, mean), encoder.trace(decoys, mean))
-    members, others = (few_of_each_group(side, 1, rng) for side in (unit.members, unit.others))
+    sides = [unit.members, unit.others]
+    members, others = (few_of_each_group(side, 1, rng) for side in sides)
+    if unit.victim.groups is not None:  # A group counts as copied if any of its rows is.
+        sides = [one_of_each_group(side, copies(side, unit.published)) for side in sides]
     return Finding(
         player=unit.victim.player,
         distance=unit.distance,
         publishers=unit.publishers,
         rows=sum(map(len, unit.published)),
         attacks={a: strength(unit.scores[a]) if a in unit.scores else None for a in listed_attacks(unit.scores)},
-        reconstruction=reconstruction(encoder, members, others, unit.published, rows),
+        reconstruction=reconstruction(encoder, sides[0], sides[1], unit.published, rows),
         canaries=exposed({name: [scores] for name, scores in on_canaries.items()}),
         tables=attack_table(members, others, unit.received(), rng) if is_table(encoder.space) else {},
         bound=auc_bound(unit.victim.spec),

@@ -335,7 +335,8 @@ def _together(distance: int, findings: Sequence[Finding]) -> Finding:
         return [f.scores[attack] for f in findings if attack in f.scores]
 
     risks = {attack: [f.tables[attack] for f in findings if f.tables] for attack in TABLE_ATTACKS}
-    if _overlap(pool("nearest")) > 1:  # Pooled risks need independent players.
+    share_groups = design_effect(group for scores in pool("nearest") for group in scores.groups) > 1
+    if share_groups:  # Pooled risks need independent players.
         risks = {}
     bounds = [f.bound for f in findings]
     return Finding(
@@ -516,8 +517,21 @@ def auc_test(groups: Sequence[RowScores]) -> AucTest | None:
 
 
 def _overlap(players: Sequence[RowScores]) -> float:
-    """Returns the factor on the variance of a pooled AUC if a group has the same score at all players that hold it."""
-    return design_effect(group for scores in players for group in scores.groups)
+    """Estimates the factor by which groups that several players hold raise the variance of a pooled AUC.
+
+    It is a cluster-robust estimate, because equal keys need not be the same person: sites may each count from 1.
+    """
+    keys = [group for scores in players for group in scores.groups]
+    if len(set(keys)) == len(keys):
+        return 1.0
+    parts = []
+    for scores in (one for one in players if one.groups):
+        for sign, side in ((1, scores.members), (-1, scores.others)):
+            ranks = _share_below(side, np.r_[scores.members, scores.others])
+            parts.append(sign * (ranks - ranks.mean()) / len(side))
+    influences = np.concatenate(parts)
+    of_groups = np.bincount(np.unique(keys, return_inverse=True)[1], influences)
+    return max(1.0, float(of_groups @ of_groups / max(influences @ influences, _EDGE)))
 
 
 def _large_enough(groups: Sequence[RowScores]) -> list[RowScores]:

@@ -29,6 +29,13 @@ def numbered(groups: Groups, n: int) -> tuple[NDArray[np.int64], int]:
     return numbers, len(distinct)
 
 
+def one_of_each_group(rows: MaskedRows, preferred: NDArray[np.bool_]) -> MaskedRows:
+    """Returns the first `preferred` row of each group, or else its first row."""
+    order = np.argsort(~preferred, kind="stable")
+    numbers, _ = numbered(rows.groups, len(rows))
+    return rows.select(order[np.unique(numbers[order], return_index=True)[1]])
+
+
 def few_of_each_group(rows: MaskedRows, most: int, rng: np.random.Generator) -> MaskedRows:
     """Returns at most `most` random rows of each group."""
     if rows.groups is None:

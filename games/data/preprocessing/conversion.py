@@ -8,7 +8,7 @@ from typing import Any
 
 from ..dataset import Dataset
 from ..errors import DataSpecError
-from ..readers.groups import column_keys, has_repeats, repeated_identifiers
+from ..readers.groups import column_keys, repeated_identifiers
 from ..readers.media.paired import dataset_of_paired
 from ..readers.media.variables import with_encoders
 from ..readers.options import arguments_of, encoders_of, naming_options
@@ -86,11 +86,8 @@ def _with_row_keys(datasets: Sequence[Dataset], tables: Sequence[Table], spec: D
     group = spec.partitioning.group
     names = [] if group in (None, ALL_FEATURES) else [str(group)]
     for dataset, table in zip(datasets, tables, strict=True):
-        omitted = {column.name for column in dataset.columns if column.kind in ("identifier", "dropped")}
-        repeated = repeated_identifiers(table, omitted, dataset.owners)
-        if spec.preprocessing.blind:  # One person with several rows is enough to limit a privacy budget.
-            declared = [column.name for column in dataset.columns if column.public and column.kind == "identifier"]
-            repeated += [name for name in declared if name not in repeated and has_repeats(table, name, dataset.owners)]
+        # One person with several rows is enough to limit a privacy budget.
+        repeated = repeated_identifiers(table, dataset, any_repeat=spec.preprocessing.blind)
         names += [name for name in repeated if key_of(name) not in map(key_of, names)]
     keyed = [replace(one, row_keys=column_keys(table, names)) for one, table in zip(datasets, tables, strict=True)]
     return keyed if group is None else [_with_group_note(dataset, group) for dataset in keyed]

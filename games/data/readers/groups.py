@@ -1,6 +1,6 @@
 """Reads the key of each row that says which patient, speaker or other group it belongs to; see `Dataset.row_keys`."""
 
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -54,27 +54,25 @@ def column_keys(table: Table, names: Iterable[str]) -> dict[str, NDArray[Any]]:
     return keys
 
 
-def repeated_identifiers(table: Table, omitted: Collection[str], owners: NDArray[np.str_] | None) -> list[str]:
-    """Returns the columns among `omitted` that identify individuals, of which many have several rows.
+def repeated_identifiers(table: Table, dataset: Dataset, *, any_repeat: bool) -> list[str]:
+    """Returns the columns that `dataset` omits and that identify individuals, of which many have several rows.
 
-    Only the rows of one owner count, because sites often number their patients independently.
+    Only the rows of one owner count, because sites often number their patients independently. With `any_repeat`, one
+    such individual suffices, also in a column that only a schema declares to be an identifier.
     """
+    omitted = {column.name: column for column in dataset.columns if column.kind in ("identifier", "dropped")}
+    fewest = 1 if any_repeat else _REPEATED_SHARE * len(table.frame)
     names = []
     for name, cells in table.frame.items():
         if name not in omitted or any(isinstance(cell, list | dict | np.ndarray) for cell in cells.head(100)):
             continue
-        pairs = cells.astype(str).to_frame("key").assign(owner="" if owners is None else owners)
-        repeats = pairs[cells.notna()].duplicated(keep=False).sum()
-        if repeats >= _REPEATED_SHARE * len(cells) and names_individuals(name, words_of(cells)):
+        pairs = cells.astype(str).to_frame("key").assign(owner="" if dataset.owners is None else dataset.owners)
+        if pairs[cells.notna()].duplicated(keep=False).sum() < fewest:
+            continue
+        is_declared = any_repeat and omitted[name].public and omitted[name].kind == "identifier"
+        if is_declared or names_individuals(name, words_of(cells)):
             names.append(name)
     return names
-
-
-def has_repeats(table: Table, name: str, owners: NDArray[np.str_] | None) -> bool:
-    """Returns whether two rows of one owner have the same value in a column."""
-    keys = column_keys(table, [name]).get(name, ())
-    pairs = [(key, "" if owners is None else owners[row]) for row, key in enumerate(keys) if key]
-    return len(set(pairs)) < len(pairs)
 
 
 def _variable_as_key(dataset: Dataset, group: str) -> Dataset:

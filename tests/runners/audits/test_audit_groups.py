@@ -12,6 +12,8 @@ from nashgossip.games import Game
 from nashgossip.games.game import privacy_caveats
 from nashgossip.runners import audit_run, build_game, load_experiment, read_run
 from nashgossip.runners.audits.audit import membership_auc, shadow_games, victims_of
+from nashgossip.runners.audits.findings import RowScores, auc_test
+from nashgossip.runners.audits.groups import one_of_each_group
 from nashgossip.runners.audits.observer import auc_by_hops
 from nashgossip.runners.audits.quick_leak import _samples
 from nashgossip.runners.audits.seriousness import opening_lines
@@ -39,6 +41,7 @@ def visits(tmp_path, monkeypatch):
     table.to_csv("t.csv", index=False)
     table.assign(x0=table.x0.mask(rng.random(len(who)) < 0.3)).to_csv("gaps.csv", index=False)
     table.drop_duplicates("patient").to_csv("once.csv", index=False)
+    pd.concat([table.drop_duplicates("patient"), table[:1]]).to_csv("twice.csv", index=False)
     np.savez("t.npz", x=x, patient=who, site=who % 2, ill=who % 3)
     return table
 
@@ -111,17 +114,18 @@ def test_memorised_groups_are_found():
     assert "held-out group in at least" in opening_lines(audit_run(run))[0]
 
 
-@pytest.mark.parametrize("share", [0.02, 0.04])
+@pytest.mark.parametrize("share", [0.01, 0.04])
 def test_many_rows_of_few_held_out_groups_are_not_tested(share, visits):
     pd.concat([visits] * 3).to_csv("t.csv", index=False)
     call(f"run t.csv {RUN} --set data.holdout={share}")
     assert "held-out groups" in read_run("run").summary["leak"]["sentence"]
     audit = audit_run("run")
     assert audit.verdict == "not tested"
+    assert {one.player for one in audit.players} == {0, 1}
     assert ["groups" in reason for reason in audit.untested.values()] == [True, True]
 
 
-@pytest.mark.parametrize(("file", "count"), [("t.csv", 1), ("once.csv", 0)])
+@pytest.mark.parametrize(("file", "count"), [("t.csv", 1), ("once.csv", 0), ("twice.csv", 1)])
 @pytest.mark.parametrize("drop", ["[]", "[patient]"])
 def test_budget_names_a_repeated_identifier(file, count, drop):
     _, game = built(f"data.file={file}", f"data.drop={drop}", "data.group=null", "privacy={epsilon: 1, recipe: true}")
@@ -136,3 +140,18 @@ def test_budget_names_a_declared_identifier_of_any_name_that_repeats_once(repeat
     Path("s.yaml").write_text("columns: {akte: {kind: identifier}}")
     _, game = built("data.schema=s.yaml", "data.group=null", "privacy={epsilon: 1, recipe: true}")
     assert sum("share their akte" in caveat for caveat in privacy_caveats(game)) == repeats
+
+
+def test_equal_keys_weaken_a_pooled_test_only_if_their_scores_agree():
+    rng = np.random.default_rng(0)
+    sites = [RowScores(rng.normal(1, size=300), rng.normal(size=300), groups=list(range(600))) for _ in range(4)]
+    alone = auc_test(sites[:1]).null_spread
+    assert auc_test(sites[:1] * 4).null_spread == pytest.approx(alone)
+    assert auc_test(sites).null_spread == pytest.approx(alone / 2, rel=3 / np.sqrt(2 * 600))
+
+
+def test_a_copied_row_stands_for_its_group():
+    members, _ = victims_of(*built(), [])[0].sides()
+    chosen = one_of_each_group(members, np.arange(len(members)) == len(members) - 1)
+    assert sorted(chosen.groups) == sorted(set(members.groups))
+    assert members.batch["x1"][-1] in chosen.batch["x1"]

@@ -131,7 +131,7 @@ class NewRows:
         name = self.variable or "x"
         # As in `data.source`, a frame of features may stand for one array.
         fits_array = name in self.space and self.space[name].shape == item.shape[1:]
-        if isinstance(item, np.ndarray) or (fits_array and name not in item):
+        if isinstance(item, np.ndarray) or (fits_array and not self._names_a_variable(item.columns)):
             return self._arrays({name: item}, place)
         return as_table(item, "the frame", self._rules)
 

@@ -73,7 +73,10 @@ def table_like(known: Dataset, table: Table, options: Mapping[str, Any]) -> dict
         elif column.words:
             values = _codes(table, column, _spelled_like(column.words, reader), is_label=is_label)
         else:
-            values = _scaled(table, column, _numbers(table, column, reader, conventions, known.coding.decimal))
+            numbers = _numbers(table, column, reader, conventions, known.coding.decimal)
+            if column.kind == "count" and DataRule.FITTED_TEST_ROWS in reader.rules:
+                numbers = _whole(table, column, numbers)
+            values = _scaled(table, column, numbers)
         missing = np.isnan(values)
         parts[name] = Values(variable, np.where(missing, 0, values).astype(variable.dtype), missing)
         if (gap := column.gap_variable) and gap in space:
@@ -148,6 +151,14 @@ def _report_unreadable(where: str, column: Column, cells: Any, numbers: Numbers)
             problem = "no dates such as 2024-03-14" if column.date else "texts, expected numbers"
             raise DatasetCorrupt(f"{where} holds {problem}; correct {unreadable}")
         warn_misread(f"{where} has the unreadable cells {unreadable}, which are read as missing values")
+
+
+def _whole(table: Table, column: Column, numbers: NDArray[np.float64]) -> NDArray[np.float64]:
+    """Rounds counts down, which loses less than reading a fraction as a missing value."""
+    whole = np.floor(numbers)
+    if (whole < numbers).any():
+        warn_misread(f"{column.name} holds counts, so its fractions in {table.name} are rounded down")
+    return whole
 
 
 def _scaled(table: Table, column: Column, numbers: NDArray[np.float64]) -> NDArray[Any]:

@@ -14,6 +14,7 @@ from nashgossip.games.data.errors import DatasetError, DatasetWarning
 from nashgossip.games.data.evaluation_rows import source_tests
 from nashgossip.games.data.reading_rules import DataRule
 from nashgossip.runners import load_experiment, predict, run_experiment
+from nashgossip.runners.experiments.files.object_files import table_file
 from nashgossip.runners.experiments.sections.data.loading import prepared_data
 from nashgossip.runners.runs.trained.classify import _predictor
 
@@ -106,6 +107,8 @@ def played(name, data=None, **sections):
 
 
 def as_test_rows(data, file, **options):
+    if data["source"] == "npz" and not isinstance(file, str):
+        file = table_file(file)  # Beside an archive, a test frame stands for the array x.
     test = {"file": file, **options} if isinstance(file, str) else file
     return source_tests(prepared_data(load_experiment(content(**data, test=test)), [0, 1]))[0]
 
@@ -228,3 +231,17 @@ def test_a_stored_run_keeps_its_test_rows():
     earlier = [str(rule) for rule in DataRule if rule is not DataRule.FITTED_TEST_ROWS]
     assert "radon (gap)" in as_test_rows(data, file="new.csv").batch.space
     assert "radon (gap)" not in as_test_rows(data | {"reading_rules": earlier}, file="new.csv").batch.space
+
+
+def test_a_frame_that_names_variables_is_not_taken_for_an_array_of_its_width():
+    rng = np.random.default_rng(0)
+    np.savez("mixed.npz", x=rng.normal(size=(N, 2)), age=rng.normal(size=N), y=np.arange(N) % 2)
+    reader = reader_of(played("mixed-arrays", {"source": "npz", "file": "mixed.npz"}))
+    with pytest.warns(DatasetWarning, match="lacks x"):
+        ((_, parts),) = reader.read([pd.DataFrame({"age": [0.5, -0.25], "y": [0, 1]})])
+    assert [part.variable.name for part in parts] == ["age"]
+
+
+def test_a_fraction_of_a_count_is_rounded_down():
+    tests = assert_same_rows(played("plain"), houses("plain"), with_cell("visits", 20.5), "visits")
+    assert tests.batch["visits"][0] == 20

@@ -122,7 +122,7 @@ class Clustering:
         self._data = data
         self._numeric = numeric
         self._label = label
-        self._scores = latent_scores(data, values, numeric, self._classes, rng)
+        self._scores = latent_scores(data, values, inputs, numeric, self._classes, rng)
         self._effects = category_effects(data, self._scores, self._classes, inputs)
         points = np.hstack([self._scores - self._effects.shifts, _indicators(data, inputs)])
         classes = data.codings[label].values if label >= 0 else 0

@@ -10,7 +10,7 @@ from ..coding import Codes
 from ..marginal import Marginal
 from ..pairs import Coded
 from .copula import LEVELS, Copula
-from .effects import Effects, group_means
+from .effects import Effects, category_effects, group_means
 
 _COVARIANCE_PRIOR = 2.0
 """The pseudo-count that shrinks a cluster's covariance towards the pooled one.
@@ -79,7 +79,7 @@ def fit_copula(
 
 
 def latent_scores(
-    data: Coded, values: Array, columns: Sequence[int], classes: Codes, rng: np.random.Generator
+    data: Coded, values: Array, inputs: Sequence[int], columns: Sequence[int], classes: Codes, rng: np.random.Generator
 ) -> Array:
     """Returns the numeric columns on a standard scale without long tails, `[n, d]`. Missing numbers are imputed."""
     scores = np.full((len(values), len(columns)), np.nan)
@@ -88,7 +88,7 @@ def latent_scores(
         assert coding.marginal is not None
         rows = data.codes[:, j] < coding.values
         scores[rows, position] = _scores(values[rows, j], coding.marginal)
-    return _imputed(scores, classes, rng) if np.isnan(scores).any() else scores
+    return _imputed(data, scores, classes, inputs, rng) if np.isnan(scores).any() else scores
 
 
 def _class_noise(scores: Array, classes: Codes, weights: Array, rng: np.random.Generator) -> Array:
@@ -125,13 +125,13 @@ def _standardised(x: Array) -> Array:
     return np.asarray((x - x.mean()) / x.std())
 
 
-def _imputed(scores: Array, classes: Codes, rng: np.random.Generator) -> Array:
-    """Draws the missing scores from a Gaussian with a mean for each class, by stochastic expectation maximisation."""
+def _imputed(data: Coded, scores: Array, classes: Codes, inputs: Sequence[int], rng: np.random.Generator) -> Array:
+    """Draws the missing scores from a Gaussian with effects of the class and the `inputs`, by stochastic EM."""
     missing = np.isnan(scores)
     scores = np.where(missing, rng.standard_normal(scores.shape), scores)
-    counts = np.bincount(classes).clip(1)
     for _ in range(_SWEEPS):
-        means = np.stack([np.bincount(classes, column) / counts for column in scores.T], axis=1)[classes]
+        shifts = category_effects(data, scores, classes, inputs).shifts
+        means = shifts + group_means(scores - shifts, classes, data.weights)[classes]
         residuals = scores - means
         precision = np.linalg.inv(_pooled_covariance(residuals.T @ residuals, len(scores)))
         for j in np.flatnonzero(missing.any(axis=0)):

@@ -49,6 +49,14 @@ def test_a_category_keeps_its_link_to_a_number(districts, classes):
     assert (generated - pairs.strengths(table))[:, "price"].abs().max() < 3 / np.sqrt(len(table))
 
 
+def test_missing_numbers_do_not_weaken_the_link():
+    table = houses(40)
+    table["price"] = table.price.mask(np.arange(len(table)) % 3 == 0)
+    message = pairs.first_message(table, classes=True)
+    real, generated = (pairs.strengths(rows.dropna())["district", "price"] for rows in (table, message))
+    assert abs(real - generated) < 3 / np.sqrt(table.price.count())
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("name", TABLES)
 def test_no_pair_of_columns_is_clearly_weaker_than_with_plain_trees(name):

@@ -138,6 +138,8 @@ def _numbers(
     unit = numbers.unit or table.units.get(reader.column.name)
     if unit and column.unit and unit != column.unit:
         raise DatasetCorrupt(f"{where} is in {unit}, expected {column.unit}; convert it")
+    if numbers.unit and not column.unit:
+        warn_misread(f"{where} has numbers with {numbers.unit!r}, which is ignored, as the players' table has no unit")
     if numbers.date and not column.date:
         raise DatasetCorrupt(f"{where} and of the players' table do not both hold dates; write both as in 2024-03-14")
     return numbers.values

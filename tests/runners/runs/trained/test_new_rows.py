@@ -73,6 +73,7 @@ TABLES = {
     "another unit": (with_cell("distance", "3.5 mi"), "distance"),
     "capitals": (NEW.assign(garden=NEW["garden"].astype(str).str.upper()), None),
     "one compact date": (NEW[:1].assign(built=20030314), None),
+    "unexpected unit": (with_cell("visits", "4 dozen").astype(str), "visits"),
     "leading zero": (with_cell("visits", "021").astype(str), None),
 }
 

@@ -38,8 +38,9 @@ def _leak_text(audit: Audit) -> str:
         return f"Leak of unknown size: it was found by {reasons[0]}, but not by membership inference on training rows."
     level = seriousness(overall[1].auc)
     unit = "group" if any(one.groups for finding in audit.players for one in finding.scores.values()) else "row"
+    lower_limit = overall[1].auc_interval[0]
     text = (
-        f"an attacker can rank a training {unit} above a held-out {unit} in at least {100 * overall[1].auc:.0f} % of "
+        f"an attacker can rank a training {unit} above a held-out {unit} in at least {100 * lower_limit:.0f} % of "
         f"all pairs (AUC {overall[1].auc:.2f}, where 0.5 is chance)."
     )
     if (worst := _strongest(audit.players)) is not None:

@@ -39,7 +39,7 @@ def introduce(ready: Prepared, path: RunPath, progress: Progress, *, measures_le
         progress.say(warning, warning=True)
     for line in data_lines(ready.game, ready.notes, f"nashgossip data {path}"):
         progress.say(line)
-    for note in _unprotected_files(ready):
+    for note in _sharing_notes(ready):
         progress.say(note)
     method = {**planned_models(experiment, ready.game), "messages": message_content(experiment)}
     progress.say("; ".join(f"{title}: {name}" for title, name in method.items()))
@@ -56,12 +56,13 @@ def introduce(ready: Prepared, path: RunPath, progress: Progress, *, measures_le
         progress.say(warning, warning=True)
 
 
-def _unprotected_files(ready: Prepared) -> Iterator[str]:
-    """Yields the line that completes the privacy caveat about personal models, if there is such a caveat."""
+def _sharing_notes(ready: Prepared) -> Iterator[str]:
+    """Yields the line that completes the privacy caveats. A run cannot always see that rows belong to one person."""
     specs = ready.game.specs.values() if isinstance(ready.game, Game) else ()
     if any(spec.private is not None and spec.personal is not None for spec in specs):
         yield (
-            "The files to leave out include personal/, scores.json, players.json, records/, the summary and the report."
+            "ε protects each row, and a person with several rows less. Share only the output of `nashgossip generate`, "
+            "releases.safetensors and graph.graphml."
         )
 
 

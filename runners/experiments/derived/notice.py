@@ -8,12 +8,10 @@ from functools import cache
 
 _wanted = ContextVar("wanted", default=True)
 
-_REVEALING = {"model.options.clusters=true", "model.options.resample=true"}
-
 
 def disclosure_notes(assignments: Iterable[str]) -> list[str]:
     """Returns a list with one note if derived settings, given as `key=value`, make messages reveal more."""
-    if _REVEALING.isdisjoint(assignments):
+    if "model.options.clusters=true" not in assignments:
         return []
     return [
         "messages of the default table model can reveal more about private rows than those of plain trees; "

@@ -58,7 +58,7 @@ def test_a_path_gets_the_recipe_and_a_schema_to_review():
     assert read("rows-schema-2.yaml") == read("run/schema-draft.yaml")
     assert result.stderr.count("--set data.schema=rows-schema-2.yaml") == 1
     assert "columns x, label" in json.loads(result.stdout)["privacy"]["not_covered"][0]
-    assert "personal/, scores.json" in result.stderr
+    assert "releases.safetensors" in result.stderr
 
 
 def test_a_short_summary_does_not_repeat_the_remedies():

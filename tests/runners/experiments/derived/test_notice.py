@@ -7,6 +7,7 @@ import pytest
 import yaml
 from typer.testing import CliRunner
 
+from nashgossip.games.privacy import PrivacyWarning
 from nashgossip.runners import build_game, load_experiment, run_experiment, study
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.derived import notice
@@ -70,20 +71,14 @@ def test_a_study_logs_once_and_its_command_only_prints(caplog, tmp_path):
     assert "play.moves" in message
 
 
-@pytest.mark.parametrize(
-    ("model", "is_told"),
-    [
-        ({}, True),
-        ({"options": {"clusters": False}}, True),
-        ({"kind": "trees"}, False),
-        ({"kind": "naive-bayes"}, False),
-    ],
-)
-def test_a_table_without_a_model_logs_that_messages_reveal_more(caplog, tmp_path, model, is_told):
+@pytest.mark.parametrize("given", [{}, {"model.kind": "trees"}, {"privacy": {"epsilon": 1, "recipe": True}}], ids=str)
+def test_a_table_without_a_model_or_budget_logs_that_messages_reveal_more(caplog, tmp_path, given):
     values = np.random.default_rng(0).normal(size=60)
     (tmp_path / "t.csv").write_text("x,y\n" + "".join(f"{x:.3f},{'ab'[k % 2]}\n" for k, x in enumerate(values)))
-    build_game(load_experiment(PAIR | {"data": {"source": "table", "file": "t.csv", "label": "y"}, "model": model}))
-    assert sum("reveal more" in line and "model.kind=trees" in line for line in caplog.messages) == is_told
+    content = PAIR | {"data": {"source": "table", "file": "t.csv", "label": "y"}, "model": {}}
+    with warnings.catch_warnings(action="ignore", category=PrivacyWarning):
+        build_game(load_experiment(content, given))
+    assert sum("reveal more" in line and "model.kind=trees" in line for line in caplog.messages) == (not given)
 
 
 def test_a_study_notes_the_larger_leak_if_any_trial_has_it():

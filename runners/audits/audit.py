@@ -96,7 +96,7 @@ _ONLY_FIRST = (
 
 _GROUPED = (
     "The rows have groups (data.group), so all tests count groups. Membership inference uses the mean score of a "
-    "group, and the attacks on tables and the shares of copies use one random row of it."
+    "group, and the attacks on tables use one random row of it. A group counts as copied if any of its rows is."
 )
 
 _BALANCED = (

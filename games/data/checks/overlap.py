@@ -10,6 +10,7 @@ from ..dataset import Dataset
 from ..partition.splits import Rows
 from ..pipeline import PreparedData
 from ..preprocessing.equal_rows import features_of, improbable_share, row_digests
+from ..readers.groups import FEWEST_GROUPS
 from ..spec import ALL_FEATURES, FOLDER
 from .finding import Finding
 
@@ -18,9 +19,6 @@ _NOTABLE_SHARE = 0.05
 
 _FEWEST_ROWS = 3
 """The number of scored rows from which an overlap is reported."""
-
-_FEWEST_GROUPS = 6
-"""The number of keys from which they are taken for individuals, and not for parts of the data set."""
 
 
 class _Selection(NamedTuple):
@@ -100,7 +98,7 @@ def _shared_keys(training: Sequence[_Selection], scored: Sequence[_Selection]) -
     for name in names:
         known = set(_keys(training, name)) - {""}
         count = sum(key in known for key in _keys(scored, name))
-        if len(known) >= max(_FEWEST_GROUPS, classes + 1) and _is_notable(count, scored):
+        if len(known) >= max(FEWEST_GROUPS, classes + 1) and _is_notable(count, scored):
             found.append((len(known), name, count / sum(len(one.rows) for one in scored)))
     return [(name, share) for _, name, share in sorted(found)]
 

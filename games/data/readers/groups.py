@@ -19,6 +19,9 @@ from .media.parquet_images import read_parquet_table
 from .options import PARQUET_IMAGES, arguments_of, loader_of
 from .texts import text_columns
 
+FEWEST_GROUPS = 6
+"""The number of keys from which they are taken for individuals, and not for parts of the data set."""
+
 _REPEATED_SHARE = 0.1
 """The share of the rows that must have the identifier of another row. Fewer are usually namesakes or typing errors."""
 
@@ -70,7 +73,8 @@ def repeated_identifiers(table: Table, dataset: Dataset, *, any_repeat: bool) ->
         if pairs[cells.notna()].duplicated(keep=False).sum() < fewest:
             continue
         is_declared = any_repeat and omitted[name].public and omitted[name].kind == "identifier"
-        if is_declared or names_individuals(name, words_of(cells)):
+        # Schemas also use this kind to leave out an ordinary category.
+        if (is_declared and cells.nunique() >= FEWEST_GROUPS) or names_individuals(name, words_of(cells)):
             names.append(name)
     return names
 

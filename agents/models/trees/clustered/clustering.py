@@ -186,7 +186,7 @@ def _cluster_size(columns: int, classes: int) -> float:
 
 def _indicators(data: Coded, columns: Sequence[int]) -> Array:
     """Returns the indicators of those categories of the columns that vary most, `[n, categories]`."""
-    variances = {}
+    variances: dict[tuple[int, int], float] = {}
     for j in columns:
         shares = np.bincount(data.codes[:, j], data.weights) / data.weights.sum()
         variances |= {(j, code): share * (1 - share) for code, share in enumerate(shares) if share > 0}

@@ -7,7 +7,8 @@ record, unless it needs a Python object from its author's cache. An experiment f
 run is played anew. These files beside an archive are checked too:
 
 - `expected.json` has the number of records or trials in each folder, and the summary of each run. A killed run is first
-  played to its planned end. Its counts must stay. Other differences are printed, as a correction may explain them.
+  played to its planned end. Its counts and its private releases must stay. Other differences are printed, as a
+  correction may explain them.
 - `programs/NAME.py` must print `programs/NAME.txt` in a fresh copy of the archive.
 
 The exit status is 1 if anything fails.
@@ -101,7 +102,9 @@ def check_run(path, expected):
         changed = differences(path, expected["summary"])
         assert not changed, changed
     if "after_resume" in expected:
+        releases = {file: file.read_bytes() for file in path.glob("releases.safetensors")}
         command("resume", path)
+        assert all(file.read_bytes() == stored for file, stored in releases.items()), "the privacy noise changed"
         changed = differences(path, expected["after_resume"])
         assert changed.keys().isdisjoint(COUNTS), changed
     for file in drafted_experiments(path):
@@ -126,6 +129,7 @@ def drafted_experiments(run):
 def differences(path, expected):
     """Describes each entry of a run's summary that differs from `expected` by more than rounding."""
     summary = read_run(path).summary
+    summary = {**(summary.get("privacy") or {}), **summary}  # `epsilon_max` is expected without its section
     return {
         key: f"{key} is {summary.get(key)}, and was {value}"
         for key, value in expected.items()

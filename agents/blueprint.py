@@ -12,11 +12,9 @@ from ..games.player_spec import with_release, without_rows
 from ..topology._support.machine_limits import usable_cpus
 from .edges import Neighbour
 from .exchange.plan import ExchangePlan, plan_of
-from .models.estimators import Commons
-from .models.exponential_family import ExponentialFamilyModel
-from .models.protocol import GenerativeModel
+from .parts import model_of
 from .player import Player
-from .releases import release_of, releases_of, with_own_release
+from .releases import release_of, releases_of
 
 Reader: TypeAlias = Callable[[], PlayerSpec]
 
@@ -100,23 +98,6 @@ class Blueprint:
         `graph` is the index of the blueprint's graph, if the graph changes during the run.
         """
         player.connect(self.self_weight, self.neighbours, self.listeners, graph)
-
-
-def model_of(spec: PlayerSpec) -> GenerativeModel:
-    """Creates a new model from the specification of a player."""
-    if spec.commons:
-        return Commons(spec.variables, spec.family)
-    if spec.model is not None:
-        return with_own_release(spec.model(), spec)
-    assert spec.family is not None  # PlayerSpec has one of the two
-    return ExponentialFamilyModel(
-        spec.family,
-        smoothing=spec.smoothing,
-        step=spec.step,
-        mean=spec.initial_mean(),
-        own=None if spec.private is None else spec.private_mean(),
-        privacy=spec.private,
-    )
 
 
 def blueprints(

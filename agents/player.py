@@ -1,6 +1,7 @@
 """The player, which holds a model, private rows and a mailbox, and moves by the rules of its exchange method.
 
-A player has no clock, network or thread. The engine decides when it moves and delivers its messages.
+A player has no clock, network or thread. The engine decides when it moves and delivers its messages. All
+that depends on optional settings is given to it by the builders in `parts`.
 """
 
 import operator
@@ -8,7 +9,7 @@ from collections import Counter, deque
 from collections.abc import Collection, Hashable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Any, cast, final
+from typing import Any, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -18,13 +19,12 @@ from ..games.balancing import ignores_weights
 from ..games.former_edges import IncomingWeights, previous_weights
 from ..games.messages.encoding import is_lossy
 from ..games.messages.stratified import Stratified
-from ..games.personal import is_continual
-from ..games.player_spec import MAX_ROWS, has_timed_training
+from ..games.player_spec import MAX_ROWS
+from . import parts
 from .deferred_calls import run_batched
 from .edges import Edges, FormerNeighbour, Neighbour
-from .exchange.building import exchanger_of, exchanging_spec
 from .exchange.interface import Exchanger
-from .exchange.plan import ExchangePlan
+from .exchange.plan import ExchangePlan, exchanging_spec
 from .exchange.rows.mixture import training_mixture
 from .exchange.rows.move_log import MOST_LOGGED, log_as_array
 from .forecast import Forecast, Work
@@ -34,14 +34,9 @@ from .models.checkpoints import checkpoint_of, restore
 from .models.protocol import GenerativeModel, ModelError, Source, State
 from .models.sampling import own_sources
 from .player_loops import PlayerLoop, begin_move
-from .plugins import Plugin
 from .sender import Move
 from .streams import PURPOSES, PlayerStreams, keyed_stream
-from .weighting.building import Owner, weighting_of
 from .weighting.rules import Weighting
-
-if TYPE_CHECKING:
-    from .personal.continual import ContinualTraining
 
 _new_tuple = tuple.__new__
 """Creates a named tuple from all its fields, in half the time of its constructor. It is used once per message."""
@@ -122,15 +117,13 @@ class Player:
         self.rejected: Counter[str] = Counter()
         self.log: deque[Sequence[int]] = deque(maxlen=MOST_LOGGED)
 
-        retains = spec.personal is not None and plan is None  # A personal model learns from scratch.
-        self.mailbox = Mailbox((), spec.gossip.keeps, (seed, index, PURPOSES.index("memory")), retains=retains)
-        self.exchanger: Exchanger = exchanger_of(self, plan)
+        self.mailbox: Mailbox = parts.mailbox_of(self, plan)
+        self.exchanger: Exchanger = parts.exchanger_of(self, plan)
         self.speaker = self.exchanger.speaker
-        moves = partial(getattr, self, "moves")
-        owner = Owner(name, spec, self.data, model, self.key, moves, self.speaker.use_sampler)
-        self.weighting: Weighting | None = weighting_of(owner, weighting)
-        self.metrics = {key: Plugin("player metric", cast("Any", metric)) for key, metric in spec.metrics.items()}
-        self.continual = _continual_training(self)
+        self.weighting: Weighting | None = parts.weighting_of(self, weighting)
+        self.metrics = parts.metrics_of(self)
+        self._trainers = parts.trainers_of(self)
+        self.continual = self._trainers.get("personal")
 
     def open(self) -> Move:
         """Trains on the private rows alone, then generates the first messages.
@@ -169,7 +162,7 @@ class Player:
     def publish(self, number: int) -> Move:
         """Performs the second half of a move: generates the player's messages, and sets its move count to `number`.
 
-        A personal network with continual training then takes its steps.
+        Parts that train a network of their own then take their steps.
 
         Raises:
             ModelError: the model failed.
@@ -179,28 +172,23 @@ class Player:
             self.previous_weights = None
         self.ready = self.ready or self._taught
         move = self.exchanger.publish(self, number)
-        if self.continual is not None:
-            self.continual.learn(self)
+        for trainer in self._trainers.values():
+            trainer.learn(self)
         return move
 
     def next_work(self) -> Work:
         """Returns what the next move will compute, from which an engine derives its simulated duration."""
-        work = self.exchanger.next_work(self)
-        if self.continual is None or not has_timed_training(self.spec):
-            return work
-        return work._replace(further_examples=self.continual.examples)
+        return self._with_trainers(self.exchanger.next_work(self))
 
     def forecast(self) -> Forecast:
         """Returns what is certain about the next moves, so that a simulated clock need not wait for them."""
         forecast = self.exchanger.forecast(self)
-        if self.continual is None:
-            return forecast
-        return replace(forecast, work=self.next_work())
+        return replace(forecast, work=self._with_trainers(forecast.work))
 
     @property
     def trains_network(self) -> bool:
         """Whether the player's moves train a personal network."""
-        return self.continual is not None or self.exchanger.network is not None
+        return bool(self._trainers) or self.exchanger.network is not None
 
     @property
     def sends_rows(self) -> bool:
@@ -320,15 +308,11 @@ class Player:
 
     def _state(self, *, unused_streams: bool) -> State:
         """Returns the state. Without its unused random streams, it fits only a player with the same seed and index."""
-        optional: dict[str, Any] = {}
-        if self.weighting is not None:
-            optional["guard"] = self.weighting.state()
+        optional: dict[str, Any] = {key: part.state() for key, part in self._saved_parts().items()}
         if self.metrics:
             optional["metrics"] = {key: metric.state(self.name, self.moves) for key, metric in self.metrics.items()}
         if self.awaited:
             optional["awaited"] = list(self.awaited)
-        if self.continual is not None:
-            optional["personal"] = self.continual.state()
         if self.previous_weights is not None:
             self_weight, alpha = self.previous_weights
             optional["previous_weights"] = [self_weight, *(alpha.get(sender) for sender in self.senders)]
@@ -352,12 +336,10 @@ class Player:
         self.ready = bool(state["ready"])
         self.awaited = tuple(map(str, state.get("awaited", ())))
         self.rejected = Counter({str(reason): operator.index(count) for reason, count in state["rejected"].items()})
-        if self.weighting is not None:
-            self.weighting.load(state["guard"])
+        for key, part in self._saved_parts().items():
+            part.load(state[key])
         for key, metric in self.metrics.items():
             metric.load(state["metrics"][key], self.name, self.moves)
-        if self.continual is not None:
-            self.continual.load(state["personal"])
         self.previous_weights = None
         if "previous_weights" in state:
             self_weight, *weights = state["previous_weights"]
@@ -385,6 +367,16 @@ class Player:
     def stream_at_move(self, purpose: str) -> np.random.Generator:
         """Returns a new random generator that depends only on the seed, the player, the purpose and the move."""
         return keyed_stream(*self.key, PURPOSES.index(purpose), self.moves)
+
+    def _with_trainers(self, work: Work) -> Work:
+        for trainer in self._trainers.values():
+            work = work._replace(further_examples=work.further_examples + trainer.timed_examples)
+        return work
+
+    def _saved_parts(self) -> dict[str, parts.Part]:
+        """Returns the optional parts that the player has, by their keys in its state."""
+        by_key: dict[str, parts.Part | None] = {"guard": self.weighting, **self._trainers}
+        return {key: part for key, part in by_key.items() if part is not None}
 
     def _incoming_weights(self) -> IncomingWeights:
         return IncomingWeights(self.self_weight, {sender: edge.alpha for sender, edge in self.neighbours.items()})
@@ -429,15 +421,6 @@ def _publish(player: Player, number: int, loop: PlayerLoop) -> Move:
     move = player.publish(number)
     loop.finish_with(player.model, "generating")
     return move
-
-
-def _continual_training(player: Player) -> "ContinualTraining | None":
-    """Returns the training of the player's personal network, unless it has none, or its exchange trains it already."""
-    if not is_continual(player.spec.personal) or player.exchanger.network is not None:
-        return None
-    from .personal.continual import ContinualTraining  # It imports torch.
-
-    return ContinualTraining(player)
 
 
 def _starts_ready(spec: PlayerSpec) -> bool:

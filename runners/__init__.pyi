@@ -21,7 +21,7 @@ from .engines.local.engine import Rounds as Rounds
 from .engines.local.engine import Virtual as Virtual
 from .engines.local.loop import rounds as rounds
 from .engines.local.loop import virtual as virtual
-from .engines.observation import Measurements as Measurements
+from .engines.measurements import Measurements as Measurements
 from .engines.observation import Observation as Observation
 from .evaluation.diagnosis.outcomes import Diagnosis as Diagnosis
 from .evaluation.monitor import Monitor as Monitor

@@ -7,10 +7,10 @@ from functools import partial
 from typing import Any, final, get_args
 
 from ..agents.metrics.view_table import ViewTable
-from ..agents.personal.trial_fit import require_fit
 from ..agents.releases import releases_of
 from ..games import Batch, FleetGame, Game, Prediction, Space, Variable
 from ..games.game import sampling_warning
+from ..games.personal_scope import has_personal
 from ..games.phases import Change, Phases
 from ..games.releases.privacy_warning import warn_of_privacy
 from ..games.rounding_warning import warn_of_rounding
@@ -18,7 +18,8 @@ from ..games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ..topology._support.ignored import warn_ignored
 from .engines.base import BaseEngine, Traits
 from .engines.clocks import Clock
-from .engines.observation import Measurements, Observation
+from .engines.measurements import Measurements
+from .engines.observation import Observation
 from .engines.registry import engine_and_game
 from .evaluation.columns import metric_names
 from .evaluation.conclusion import conclude
@@ -100,7 +101,9 @@ def play(
         cares_about=cares_about,
         **options,
     )
-    if isinstance(game, Game):
+    if isinstance(game, Game) and has_personal(game):
+        from ..agents.personal.trial_fit import require_fit
+
         require_fit(game)
     for step in steps._steps():
         if on_record is not None:

@@ -109,7 +109,7 @@ class Exchanger(ABC):
 
 
 class Participant(Protocol):
-    """The members of a `Player` that its exchanger may use. `Player` documents them."""
+    """The members of a `Player` that its exchanger and its other parts may use. `Player` documents them."""
 
     name: Hashable
     model: GenerativeModel
@@ -127,6 +127,7 @@ class Participant(Protocol):
     previous_weights: IncomingWeights | None
     offline: Collection[Hashable]
     mailbox: Mailbox
+    exchanger: Exchanger
     weighting: Weighting | None
 
     moves: int

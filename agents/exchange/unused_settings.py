@@ -2,6 +2,7 @@
 
 from ...games import Game
 from ...games.personal import Personal
+from ..personal.building import training_options
 
 _OF_THE_EXCHANGE = ("steps", "batch", "rate", "weight_decay")
 """The options of a network's training that `Exchange` has under the same name."""
@@ -28,8 +29,6 @@ def review_personal_settings(game: Game) -> dict[str, str | None]:
 
 
 def _remedies(personal: Personal) -> dict[str, str]:
-    from ..personal.building import training_options  # It imports SciPy, which other games do not need.
-
     remedies = {}
     for name in training_options(personal):
         if name in _OF_THE_EXCHANGE:

@@ -1,15 +1,13 @@
 """The baseline of a player: its model, trained on its private rows alone."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from functools import lru_cache, partial
-from typing import Literal, TypeAlias, cast
+from typing import cast
 
 import numpy as np
 
 from ...games import Batch
 from ...games.model_traits import tags_of
-from ..blueprint import model_of
 from ..exchange.rows.mixture import new_rows
 from ..exchange.rows.small_players import SKIPPED_FITS
 from ..models.exponential_family import ExponentialFamilyModel
@@ -19,22 +17,17 @@ from ..models.protocol import (
     HasLogDensity,
     ModelError,
     Request,
-    State,
     accountant_of,
     lift_budget,
 )
 from ..models.sampling import own_sources
+from ..parts import model_of
 from ..player import Player
 from ..streams import stream
-from .gains import Gains, class_variable, compare
+from .comparison import class_variable, compare
+from .gains import Gains
+from .results import Baseline, BaselineResult
 from .scores import model_failures, most_densities, visible_rows, visible_variables
-
-Baseline: TypeAlias = bool | Literal["auto", "cheap"]
-"""Whether to compute a player's baseline. The baseline is the player's model trained on the private rows alone.
-
-With `auto`, the baseline is computed for models that are cheap to train or need only one fit. Studies play
-many games, so without test rows they use `cheap`, which leaves out the second group.
-"""
 
 NO_ROWS = "there are no held-out or test rows; set data.holdout, or give a very small player more rows"
 IS_COMMONS = "a commons does not train a model"
@@ -48,26 +41,6 @@ _SETTLED = 1e-13
 
 It applies to the relative change of the mean parameters in one step.
 """
-
-
-@dataclass(frozen=True, eq=False)
-class BaselineResult:
-    """The comparison of one player with its baseline. The comparison is computed where the player runs.
-
-    Arguments:
-        gains: the gains over the baseline, on the player's held-out rows and on its test set.
-        states: the state of the player's model and the state of the baseline. The driver uses them to compare the two
-            models on further rows. The value is None if the model is expensive to train, or if the driver has no rows.
-            No privacy budget covers the state of the baseline.
-        noisy_state: the state of the baseline that was trained under the player's privacy budget. It is None if the
-            player has no budget, or if `states` is None.
-        generator: the comparison of the generator, if it completes that of a personal model; see `generator_scores`.
-    """
-
-    gains: Gains
-    states: tuple[State, State] | None = None
-    noisy_state: State | None = None
-    generator: "BaselineResult | None" = None
 
 
 def compare_with_baseline(

@@ -9,7 +9,7 @@ from dataclasses import fields, replace
 from ...games import PlayerSpec
 from ...games.personal import ENSEMBLE
 from .gains import Gains
-from .scores import Scores
+from .results import Scores
 
 GENERATOR_INSTEAD = "its generator is scored instead"
 """The end of the note of a player whose predictor could not be compared with training alone."""

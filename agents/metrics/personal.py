@@ -7,17 +7,19 @@ from typing import cast
 
 from ...games import Batch
 from ...games.personal import Personal
+from ...games.personal_scope import personal_variables
 from ..models.ensemble.model import Ensemble
 from ..models.protocol import GenerativeModel, HasLogDensity, State
+from ..models.sampling import rows_over
 from ..models.scikit_learn.predictor import SklearnPredictor
-from ..personal.building import personal_variables
-from ..personal.rows import rows_over
 from ..personal.training import train_personal
 from ..player import Player
-from .baseline import BASELINE_OFF, NO_ROWS, Baseline, BaselineResult, compare_on_own_rows, gets_baseline
-from .gains import Gains, compare
+from .baseline import BASELINE_OFF, NO_ROWS, compare_on_own_rows, gets_baseline
+from .comparison import compare
+from .gains import Gains
 from .generator_scores import generator_stands_in, has_default_predictor, joined_scores
-from .scores import Scores, score_model, visible_variables
+from .results import Baseline, BaselineResult, Scores
+from .scores import score_model, visible_variables
 
 FAILED = "the personal model failed:"
 FAILED_ALONE = "the personal model failed when trained alone:"

@@ -8,8 +8,7 @@ import numpy as np
 
 from ...games import Batch, Space
 from ...games.space import Units
-from ..models.classifiers import has_numeric_target
-from ..models.protocol import Array, GenerativeModel, HasValues
+from ..models.protocol import Array, GenerativeModel, HasValues, has_numeric_target
 
 
 class SquaredErrors(NamedTuple):

@@ -1,7 +1,6 @@
 """An estimate of the regret of a black-box model, obtained by training a clone for a few more steps."""
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
 from functools import partial
 from typing import cast
 
@@ -9,7 +8,6 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...games import Batch, BoundaryError, Space
-from ..blueprint import model_of
 from ..models.protocol import (
     GenerativeModel,
     HasLogDensity,
@@ -17,34 +15,10 @@ from ..models.protocol import (
     TooFewRowsError,
     accountant_of,
 )
+from ..parts import model_of
 from ..player import Player
+from .results import RegretEstimate
 from .scores import model_failures
-
-
-@dataclass(frozen=True, slots=True)
-class RegretEstimate:
-    """An estimate of a player's regret. The estimate is how much a clone of the model gains from further training.
-
-    The gain is in nats, and its expectation is a lower bound on the regret.
-
-    A black-box model may not have reached its best response. A clone of the model is therefore trained for a few more
-    steps on the same mixture. The player could have gained as much as the clone, so its regret is at least the clone's
-    gain. This holds up to the sampling noise of the evaluation rows and the accuracy of the model's log-density.
-
-    Arguments:
-        gain: Σ_k α_k (mean log-density under the clone − mean log-density under the player's model). Each mean is over
-            rows of source k. The further training of the clone did not use these rows. The gain is negative if further
-            training made the model worse.
-        error: the standard error of `gain` over the rows.
-    """
-
-    gain: float
-    error: float
-
-    @property
-    def interval(self) -> tuple[float, float]:
-        """The central 95 % confidence interval of the gain."""
-        return self.gain - 1.96 * self.error, self.gain + 1.96 * self.error
 
 
 def estimate_regret(player: Player, steps: int) -> RegretEstimate | None:

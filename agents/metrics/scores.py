@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -10,52 +10,20 @@ from numpy.typing import NDArray
 
 from ...games import Batch, BoundaryError, Space, Variable
 from ...games.space import is_text
-from ..blueprint import model_of
-from ..models.classifiers import has_numeric_target
 from ..models.protocol import (
     GenerativeModel,
     HasByteDensity,
     HasClasses,
     HasLogDensity,
     ModelError,
+    has_numeric_target,
     predicted_classes,
 )
+from ..parts import model_of
 from ..player import Player
 from .regression import squared_errors
 from .remembered import evaluated
-
-
-@dataclass(frozen=True, slots=True)
-class Scores:
-    """The test metrics of one player. A metric that does not apply is None.
-
-    Arguments:
-        accuracy: the classification accuracy.
-        auc: the area under the ROC curve of p(c = 1). This area is the probability that a row of class 1 ranks above
-            one of class 0. It is None unless there are two classes and both occur in the rows.
-        log_class: the mean log-probability of the true class, in nats per row. It is −∞ if any probability is 0.
-        log_density: the mean log-density of the test rows, in nats per row. It covers the variables that the model may
-            see, and the class if the model has a class variable. It is computed on at most 1,000 evenly spaced rows, or
-            300 texts.
-        bits_per_byte: the code length of the test texts under the model, in bits per byte.
-        untouched: the `bits_per_byte` of the model before any training. It is computed only before the player's first
-            move, and is None if the untrained model cannot score texts.
-        by_part: the `accuracy` on each batch of test rows. It is empty unless the test rows come in several batches.
-        by_byte: the log-probability of each byte of the test texts, for text models; see `HasByteDensity`.
-        r2: the coefficient of determination R² of a numeric target. It is None if all rows have the same target.
-        rmse: the root mean squared error of a numeric target, in the user's unit.
-    """
-
-    accuracy: float | None = None
-    auc: float | None = None
-    log_class: float | None = None
-    log_density: float | None = None
-    bits_per_byte: float | None = None
-    untouched: float | None = None
-    by_part: tuple[float, ...] = field(default=(), repr=False, compare=False)
-    by_byte: NDArray[np.float32] | None = field(default=None, repr=False, compare=False)
-    r2: float | None = None
-    rmse: float | None = None
+from .results import Scores
 
 
 def score(player: Player, test: Batch | Sequence[Batch], label: str) -> Scores | None:

@@ -9,8 +9,7 @@ from numpy.typing import NDArray
 from ...games import Batch, Space, SpaceError, Variable
 from ...games.data.preprocessing.schemas.grid import PRESENT
 from ...games.exchange.moments import Moments
-from ...games.space import is_numeric_scalar
-from .protocol import Array, Source, State
+from .protocol import Array, Source, State, has_numeric_target
 
 _CHUNK = 4096
 """The number of rows that are converted at once, which bounds the size of temporary arrays."""
@@ -202,11 +201,6 @@ class Inputs:
             return raw
         filled = np.where(np.isnan(raw), self._mean, raw)
         return np.asarray((filled - self._mean * self._numbers) / self._scale, self._dtype)
-
-
-def has_numeric_target(space: Space, label: str | None) -> bool:
-    """Returns whether `label` names a variable of `space` that is predicted by regression."""
-    return label is not None and label in space and is_numeric_scalar(space[label])
 
 
 def _array_moments(sources: Sequence[Source], name: str) -> tuple[Array, Array]:

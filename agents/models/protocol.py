@@ -15,6 +15,7 @@ from threadpoolctl import ThreadpoolController
 
 from ...games import Batch, BatchError, Privacy, Space, SpaceError
 from ...games.privacy import PrivacySpent
+from ...games.space import is_numeric_scalar
 from ...topology._compat.adapters import released
 
 Array: TypeAlias = NDArray[np.float64]
@@ -513,3 +514,8 @@ def not_learned(model: str, remedy: str = "") -> ValueError:
     return ValueError(
         f"this {model} has not learned yet; a player without data starts once it has received a message{remedy}"
     )
+
+
+def has_numeric_target(space: Space, label: str | None) -> bool:
+    """Returns whether `label` names a variable of `space` that is predicted by regression."""
+    return label is not None and label in space and is_numeric_scalar(space[label])

@@ -6,7 +6,7 @@ from typing import final
 import numpy as np
 from numpy.typing import NDArray
 
-from ...games import Batch
+from ...games import Batch, Space
 from .accounting import sampling_rate
 from .protocol import Source
 
@@ -146,3 +146,13 @@ def own_sources(parts: Sequence[Batch], weight: float) -> list[Source]:
     """
     rows = sum(map(len, parts))
     return [Source(part, weight * (len(part) / rows), own=True) for part in parts] if weight > 0 else []
+
+
+def rows_over(space: Space, batch: Batch) -> Batch | None:
+    """Returns the rows with only the variables of `space`, or None if they have none of these."""
+    shared = tuple(v for v in space if v.name in batch.space)
+    if not shared:
+        return None
+    if all(v == batch.space[v.name] for v in shared):
+        return batch.restrict(Space(shared))
+    return Space(shared).batch({v.name: batch[v.name] for v in shared})  # the generator may have other bounds

@@ -15,12 +15,13 @@ from ...games.data.errors import abridged
 from ...games.data.preprocessing.columns.columns import Column
 from ...games.model_traits import ModelFactory, building_on_cpu
 from ...games.personal import ENSEMBLE, ONLY_NETWORKS_CONTINUE, Personal, is_continual
-from ...games.player_spec import personal_label, row_spaces
+from ...games.personal_scope import personal_variables
+from ...games.player_spec import row_spaces
 from ...topology import require_name
-from ..models.classifiers import Inputs, has_numeric_target
+from ..models.classifiers import Inputs
 from ..models.ensemble.model import ensemble_for
 from ..models.exponential_family import ExponentialFamilyModel
-from ..models.protocol import HasClasses, HasCompletion, HasLogDensity, HasValues, Source, State
+from ..models.protocol import HasClasses, HasCompletion, HasLogDensity, HasValues, Source, State, has_numeric_target
 from ..models.scikit_learn.classifier import SklearnClassifier
 from ..models.scikit_learn.predictor import SklearnPredictor
 from ..models.scikit_learn.regressor import SklearnRegressor
@@ -118,26 +119,9 @@ def build_personal(
     return built
 
 
-def personal_variables(spec: PlayerSpec) -> tuple[Space, str | None]:
-    """Returns the variables that a player's personal model may use, and the one that it predicts or None."""
-    personal, space = spec.personal, spec.variables
-    assert isinstance(personal, Personal)
-    for name in personal.variables or ():
-        require_name("variable of the generator,", name, space.names)
-    label = personal_label(spec)
-    held = {name for part in row_spaces(spec) for name in part.names} if spec.rows else set(space.names)
-    names = {label, *held.intersection(personal.variables or space.names)}
-    return Space(tuple(v for v in space if v.name in names)), label
-
-
 def training_options(personal: Personal) -> list[str]:
     """Returns the names of the options that the user's class or function does not take itself."""
     return [name for name in personal.options if name not in _parameters(personal.kind)]
-
-
-def has_personal(game: Game) -> bool:
-    """Returns whether any player of a game has a personal model."""
-    return any(spec.personal is not None for spec in game.specs.values())
 
 
 def require_personal(game: Game) -> None:

@@ -5,7 +5,9 @@ from typing import Any, cast, final
 
 import numpy as np
 
+from ...games.player_spec import has_timed_training
 from ..deferred_calls import flush
+from ..exchange.interface import Participant
 from ..models.neural.classification.averaged_network import AveragedNetwork
 from ..models.neural.classification.predictor import TorchPredictor
 from ..models.protocol import Source, State, WaitingFor, limited_threads
@@ -13,7 +15,6 @@ from ..models.sampling import own_sources
 from ..streams import PURPOSES, keyed_stream
 from .building import personal_model_of
 from .rows import own_and_received, prepared
-from .sources import ModelOwner
 
 
 @final
@@ -26,17 +27,19 @@ class ContinualTraining:
 
     Attributes:
         examples: the number of examples that one move trains on.
+        timed_examples: those of them that lengthen a move in simulated time.
     """
 
-    def __init__(self, player: ModelOwner) -> None:
+    def __init__(self, player: Participant) -> None:
         self._spec = player.spec
         self._key = *player.key, PURPOSES.index("personal")
         self._network = AveragedNetwork(self._untrained())
         self._has_seen_two_classes = False
         self._failure: str | None = None
         self.examples = self._network.learner.examples
+        self.timed_examples = self.examples if has_timed_training(player.spec) else 0
 
-    def learn(self, player: ModelOwner) -> None:
+    def learn(self, player: Participant) -> None:
         """Takes the steps of the move that the player has just made, if it holds any labelled rows.
 
         Raises:
@@ -66,7 +69,7 @@ class ContinualTraining:
             raise ValueError("it has no labelled rows to learn from")
         return self._classifier_of(self._network)
 
-    def trained_alone(self, player: ModelOwner) -> TorchPredictor:
+    def trained_alone(self, player: Participant) -> TorchPredictor:
         """Returns the classifier that the player would have after as many moves without any message."""
         network = AveragedNetwork(self._untrained())
         sources = prepared(player, network.learner, own_sources(player.data, 1.0))
@@ -85,7 +88,7 @@ class ContinualTraining:
         self._has_seen_two_classes = bool(state["two_classes"])
         self._failure = state["failure"]
 
-    def _sources(self, player: ModelOwner, rng: np.random.Generator) -> list[Source]:
+    def _sources(self, player: Participant, rng: np.random.Generator) -> list[Source]:
         learner = self._network.learner
         labelled = learner.inputs.labelled(own_and_received(player, learner, rng))
         if not labelled:
@@ -113,7 +116,7 @@ class ContinualTraining:
         return classifier
 
 
-def _threads_of(player: ModelOwner) -> AbstractContextManager[Any]:
+def _threads_of(player: Participant) -> AbstractContextManager[Any]:
     if player.threads is None:
         return nullcontext()
     return limited_threads(player.threads)

@@ -5,20 +5,23 @@ from typing import cast
 
 import numpy as np
 
-from ...games import Batch, Space
+from ...games import Space
 from ...games.personal import Personal
+from ...games.personal_scope import personal_variables
 from ...games.player_spec import class_histogram
 from ..deferred_calls import flush
+from ..exchange.interface import Participant
 from ..models.ensemble.model import Ensemble
 from ..models.protocol import Array, Source
-from .building import PersonalModel, inputs_of, personal_variables
-from .sources import ModelOwner, weighted_sources
+from ..models.sampling import rows_over
+from .building import PersonalModel, inputs_of
+from .sources import weighted_sources
 
 _SKEW = 0.2
 """Label skew begins at this total variation distance between the class shares of private and received rows."""
 
 
-def own_and_received(player: ModelOwner, model: PersonalModel, rng: np.random.Generator) -> list[Source]:
+def own_and_received(player: Participant, model: PersonalModel, rng: np.random.Generator) -> list[Source]:
     """Returns the received rows, and the private rows or generated ones in their place; see `Personal.own_rows`."""
     own_rows = cast("Personal", player.spec.personal).own_rows
     _, label = personal_variables(player.spec)
@@ -30,7 +33,7 @@ def own_and_received(player: ModelOwner, model: PersonalModel, rng: np.random.Ge
     return sources
 
 
-def prepared(player: ModelOwner, model: PersonalModel, sources: Sequence[Source]) -> list[Source]:
+def prepared(player: Participant, model: PersonalModel, sources: Sequence[Source]) -> list[Source]:
     """Restricts the sources to the model's variables, applies the class weights, and scales the total weight to 1."""
     class_weights = cast("Personal", player.spec.personal).class_weights
     _, label = personal_variables(player.spec)
@@ -41,16 +44,6 @@ def prepared(player: ModelOwner, model: PersonalModel, sources: Sequence[Source]
     if not total:
         raise ValueError("it has no rows to learn from")
     return [source._replace(weight=source.weight / total) for source in sources]
-
-
-def rows_over(space: Space, batch: Batch) -> Batch | None:
-    """Returns the rows with only the variables of `space`, or None if they have none of these."""
-    shared = tuple(v for v in space if v.name in batch.space)
-    if not shared:
-        return None
-    if all(v == batch.space[v.name] for v in shared):
-        return batch.restrict(Space(shared))
-    return Space(shared).batch({v.name: batch[v.name] for v in shared})  # the generator may have other bounds
 
 
 def _classifies_images(model: PersonalModel) -> bool:
@@ -74,7 +67,7 @@ def _class_masses(sources: Sequence[Source], label: str) -> Array:
 
 
 def _with_generated_rows(
-    sources: Sequence[Source], player: ModelOwner, label: str | None, rng: np.random.Generator
+    sources: Sequence[Source], player: Participant, label: str | None, rng: np.random.Generator
 ) -> list[Source]:
     """Replaces each private source by generated rows with the same weight, and at least as many as a message has.
 

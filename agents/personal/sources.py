@@ -1,13 +1,13 @@
 """The sources from which a personal model learns, and how much it trusts each of them."""
 
 from collections.abc import Callable, Hashable, Sequence
-from typing import Any, Protocol, cast
+from typing import Any, cast
 
 import numpy as np
 
 from ...games.learned_weights import LearnedWeights
 from ...games.personal import Personal
-from ..exchange.interface import Exchanger, Participant
+from ..exchange.interface import Participant
 from ..exchange.rows.mixture import mixture_sources, mixture_weights
 from ..mailbox import Received
 from ..models.exponential_family import ExponentialFamilyModel
@@ -24,13 +24,7 @@ _FACTORS, _FOLDS, _FEWEST_ROWS = (1.0, 0.2, 0.0), 4, 8
 """The candidate factors of the weight of received rows, the number of folds, and the fewest rows to validate on."""
 
 
-class ModelOwner(Participant, Protocol):
-    """The members of a `Player` that its personal model may read."""
-
-    exchanger: Exchanger
-
-
-def weighted_sources(player: ModelOwner, model: PersonalModel) -> list[Source]:
+def weighted_sources(player: Participant, model: PersonalModel) -> list[Source]:
     """Returns the private rows and the stored messages of a player, with weights that sum to 1.
 
     The messages of former neighbours are included even if a move has used them, so that their classes are not lost.
@@ -47,7 +41,7 @@ def weighted_sources(player: ModelOwner, model: PersonalModel) -> list[Source]:
     return mixture_sources(player, weights.own, weights.heard, commit=False)
 
 
-def learns_weights(player: ModelOwner) -> bool:
+def learns_weights(player: Participant) -> bool:
     """Returns whether the personal model of a player learns the weights of its sources."""
     personal = cast("Personal", player.spec.personal)
     return personal.source_weights == "learned" or (personal.source_weights == "auto" and personal.like_generator)
@@ -81,7 +75,7 @@ def validated_sources(
     return scaled(own, max(_FACTORS, key=lambda factor: sum(score(factor, fold) for fold in range(_FOLDS))))
 
 
-def _learned(player: ModelOwner, model: PersonalModel, weights: Weights) -> Weights:
+def _learned(player: Participant, model: PersonalModel, weights: Weights) -> Weights:
     """Returns the weights that best predict a left-out private row. A player with fewer than two rows keeps its own."""
     alpha = {sender: weight for sender, (weight, _) in weights.heard.items()}
     held: dict[Hashable, Sequence[Received]] = {sender: one for sender, (_, one) in weights.heard.items()}

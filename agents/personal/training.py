@@ -3,11 +3,12 @@
 from collections.abc import Callable, Sequence
 from contextlib import nullcontext
 from functools import partial
-from typing import Any, cast
+from typing import TYPE_CHECKING, Any, cast
 
 import numpy as np
 
 from ...games.personal import Personal
+from ...games.personal_scope import personal_variables
 from ..deferred_calls import flush
 from ..exchange.parameters.fine_tuning import mixed_with_own_rows
 from ..models.exponential_family import ExponentialFamilyModel
@@ -15,9 +16,12 @@ from ..models.protocol import HasLogDensity, HasParameters, Source, WaitingFor, 
 from ..models.sampling import own_sources
 from ..player import Player
 from ..streams import PURPOSES, keyed_stream
-from .building import PersonalModel, inputs_of, personal_model_of, personal_variables
+from .building import PersonalModel, inputs_of, personal_model_of
 from .rows import own_and_received, prepared
 from .sources import learns_weights, validated_sources
+
+if TYPE_CHECKING:
+    from .continual import ContinualTraining  # It imports torch.
 
 _REFITS = 10
 """The number of times that a generative model is fitted to incomplete rows, each time with better imputations."""
@@ -40,7 +44,8 @@ def train_personal(player: Player, *, alone: bool = False) -> PersonalModel:
         ValueError: there are no rows to learn from.
     """
     if player.continual is not None:
-        return player.continual.trained_alone(player) if alone else player.continual.classifier()
+        continual = cast("ContinualTraining", player.continual)
+        return continual.trained_alone(player) if alone else continual.classifier()
     exchanger = player.exchanger
     if exchanger.network is not None and not alone:
         return cast("PersonalModel", exchanger.network)

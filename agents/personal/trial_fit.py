@@ -9,9 +9,10 @@ from typing import Any
 from ...games import Game
 from ...games.model_traits import building_on_cpu
 from ...games.personal import Personal
+from ...games.personal_scope import personal_variables
 from ..models.scikit_learn.predictor import SklearnPredictor
 from ..models.scikit_learn.trial import try_fit
-from .building import personal_model_of, personal_variables, unusable
+from .building import personal_model_of, unusable
 
 
 def require_fit(game: Game) -> None:

@@ -92,6 +92,7 @@ MODULES: dict[str, str] = {
     "runners.engines.loop": "runners.engines.local.loop",
     "runners.engines.maps": "runners.network.maps",
     "runners.engines.network": "runners.network.settings runners.network.durations runners.engines.local.world",
+    "runners.engines.observation": "runners.engines.measurements",
     "runners.engines.pilot": "runners.engines.local.pilot",
     "runners.engines.public_networks": "runners.network.public_networks",
     "runners.engines.routes": "runners.network.routes",

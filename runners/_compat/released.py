@@ -17,7 +17,8 @@ from ...games.theory.schedule import Schedule
 from ...topology import attach_alpha
 from ..engines.cluster import capacity
 from ..engines.cluster.nodes import StartEstimate
-from ..engines.observation import Measurements, Observation
+from ..engines.measurements import Measurements
+from ..engines.observation import Observation
 from ..engines.registry import engine_of
 from ..evaluation.outcome import Outcome
 from ..evaluation.quality.examiner import Examiner, Measurement

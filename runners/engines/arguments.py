@@ -16,7 +16,7 @@ from ..network.settings import Network
 from .capabilities import ClockChoice
 from .cluster.deployment import Deployment
 from .compatibility import Setup
-from .observation import Measurements
+from .measurements import Measurements
 from .usage import Usage
 
 

@@ -12,7 +12,8 @@ from ...games.theory.schedule import Schedule
 from ...topology import GraphSequence
 from .checkpointing import Checkpointing, RunStorage
 from .functions import unchecked
-from .observation import Measurements, Observation
+from .measurements import Measurements
+from .observation import Observation
 from .published import PublishedBatches
 from .usage import Usage
 

@@ -1,24 +1,16 @@
-"""The observations that engines yield, and the settings of measurements."""
+"""The observations that engines yield."""
 
 import math
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from functools import partial
 from typing import TYPE_CHECKING, Any, TypeAlias, TypeVar, final, overload
 
 import numpy as np
 from numpy.typing import NDArray
 
-from ...agents import Player, State
-from ...agents.metrics import measures
-from ...agents.metrics.baseline import Baseline, BaselineResult, compare_with_baseline
-from ...agents.metrics.generator_scores import keeps_generator_scores
-from ...agents.metrics.parameters import compared_parameters
-from ...agents.metrics.personal import PersonalResult, measure_personal
+from ...agents import State
 from ...agents.metrics.ragged import Ragged
-from ...agents.metrics.regret import RegretEstimate, estimate_regret
-from ...agents.metrics.remembered import remembering
-from ...agents.metrics.scores import Scores, score
+from ...agents.metrics.results import BaselineResult, RegretEstimate, Scores
 from ...agents.metrics.view_table import ViewTable
 from ...agents.metrics.views import PlayerView as PlayerView
 from ...games import Batch
@@ -249,152 +241,3 @@ def total_moves(players: Sequence[PlayerView]) -> int:
 def total_rejected(players: Sequence[PlayerView]) -> int:
     """Returns the total number of messages that the players rejected."""
     return int(PlayerArrays.of(players).rejected.sum())
-
-
-@final
-@dataclass(frozen=True, eq=False)
-class Measurements:
-    """The settings that determine which metrics are computed for the players, and how often.
-
-    Arguments:
-        rows: the number of rows that each player generates for a measurement. It may be 0.
-        count: the number of measurements. They are evenly spaced, from before the first move to the end.
-        regret_steps: the number of extra `learn` calls for estimating a player's regret. The calls are made on a clone
-            of the player. No regret is estimated if this number is 0, or before the first move.
-        test: the test rows, or None. They are one batch for all players, or a mapping from each player to its test
-            rows. Rows that lack some variables are given in separate batches.
-        label: the variable of `test` that holds the class or the numeric target. It is empty for unlabelled rows.
-        baseline: whether to train a baseline for each player at the end. The baseline is the player's model trained on
-            the player's own data alone, and the player's gain is measured against it. With `auto`, a baseline is
-            trained only where it is cheap: for exponential families, tables, trees, n-grams and low-rank mixtures.
-
-    Raises:
-        ValueError: there are fewer than 2 measurements, a number is negative, the test rows lack `label`, or
-            `baseline` is not `auto`, True or False.
-    """
-
-    rows: int = 0
-    count: int = 2
-    regret_steps: int = 0
-    test: Batch | Mapping[Hashable, Batch | Sequence[Batch]] | None = None
-    label: str = ""
-    baseline: Baseline = "auto"
-
-    def __post_init__(self) -> None:
-        if self.baseline not in ("auto", "cheap") and not isinstance(self.baseline, bool):
-            raise ValueError(f"baseline is {self.baseline!r}, expected 'auto', True or False")
-        if self.count < 2 or self.rows < 0 or self.regret_steps < 0:
-            raise ValueError(
-                f"measurements are {self.count} with {self.rows} rows and {self.regret_steps} steps, "
-                "expected at least 2 measurements and no negative numbers"
-            )
-        tests = [] if self.test is None else [self.test] if isinstance(self.test, Batch) else self.test.values()
-        for rows in tests:
-            for part in [rows] if isinstance(rows, Batch) else rows:
-                if self.label and self.label not in part.space:
-                    raise ValueError(
-                        f"the test rows have no variable {self.label!r}; they hold {', '.join(part.space.names)}"
-                    )
-
-    def test_of(self, player: Hashable) -> Batch | Sequence[Batch] | None:
-        """Returns the test rows of a player, or None."""
-        return self.test if self.test is None or isinstance(self.test, Batch) else self.test.get(player)
-
-    def due(self, before: float, now: float, moves: float) -> bool:
-        """Returns whether a measurement is due in the interval (`before`, `now`] of a run of length `moves`."""
-        if now >= moves:
-            return True
-        spacing = moves / (self.count - 1)
-        return math.floor(now / spacing + 1e-9) > math.floor(before / spacing + 1e-9)
-
-    def asks_regrets(self, *, first: bool) -> bool:
-        """Returns whether a measurement estimates the players' regrets. The first measurement of a run never does."""
-        return bool(self.regret_steps) and not first
-
-    def asks_figures(self, *, first: bool, last: bool) -> bool:
-        """Returns whether a measurement computes each player's metrics (`agents.metrics.measures.figures`).
-
-        The last measurement of a run always does. If the run has more than two measurements, all but the first do.
-        """
-        return last or (self.count > 2 and not first)
-
-
-def measured(
-    players: Mapping[Hashable, Player],
-    measurements: Measurements,
-    *,
-    first: bool,
-    last: bool,
-    streamed: bool = True,
-    states: bool = True,
-    personal: bool = False,
-    pool: Sequence[Batch] = (),
-) -> dict[str, Any]:
-    """Measures players in this process, and returns the results as fields of an `Observation`.
-
-    `streamed` is whether a player that has a stream of rows drew new rows for each move. `states` is whether the
-    results may include the states and parameters of models. Both are passed to `compare_with_baseline`. `personal` is
-    whether any player of the game has a personal model. Only personal models then get scores and gains, so that no mean
-    mixes them with generators; `agents.metrics.generator_scores` has the exception. For `pool`, see `measure_personal`.
-    """
-    fields: dict[str, Any] = {}
-    if measurements.rows:
-        fields["samples"] = {name: measures.measure(p, measurements.rows) for name, p in players.items()}
-    if measurements.asks_regrets(first=first):
-        steps = measurements.regret_steps
-        fields["regret_estimates"] = {name: estimate_regret(p, steps) for name, p in players.items()}
-    if states and (parameters := _parameters(players)):
-        fields["parameters"] = parameters
-    with remembering():
-        generators = {name: p for name, p in players.items() if not personal or keeps_generator_scores(p.spec)}
-        if measurements.test is not None:
-            fields["scores"] = _scores(generators, measurements)
-        has_figures = measurements.asks_figures(first=first, last=last)
-        if has_figures:
-            fields["figures"] = {name: measures.figures(p) for name, p in players.items()}
-        if last:
-            compare = partial(compare_with_baseline, streamed=streamed, states=states)
-            fields["baselines"] = _on_test_rows(compare, generators, measurements)
-        if personal and has_figures:
-            of_personal = partial(measure_personal, last=last, states=states, pool=pool)
-            results = _on_test_rows(of_personal, players, measurements)
-            fields |= _personal_fields(results, fields, last=last)
-    return fields
-
-
-def _parameters(players: Mapping[Hashable, Player]) -> dict[Hashable, NDArray[Any]]:
-    return {name: vector for name, player in players.items() if (vector := compared_parameters(player)) is not None}
-
-
-def _scores(players: Mapping[Hashable, Player], measurements: Measurements) -> dict[Hashable, Any]:
-    """Returns the scores of the generators of those players that have test rows."""
-    scores = {}
-    for name, player in players.items():
-        rows = measurements.test_of(name)
-        if rows is not None:
-            scores[name] = score(player, rows, measurements.label)
-    return scores
-
-
-def _personal_fields(
-    personal: Mapping[Hashable, PersonalResult], of_generators: Mapping[str, Any], *, last: bool
-) -> dict[str, Any]:
-    """Returns the fields of the personal models. Their baselines and states exist only at the last measurement."""
-    scores = of_generators.get("scores", {})
-    baselines = of_generators.get("baselines", {})
-    results = {name: one.with_generator(scores.get(name), baselines.get(name)) for name, one in personal.items()}
-    fields: dict[str, Any] = {"scores": {name: one.scores for name, one in results.items() if one.scores is not None}}
-    if last:
-        fields["baselines"] = {name: one.baseline for name, one in results.items()}
-        fields["personal_states"] = {name: one.state for name, one in results.items() if one.state is not None}
-    return fields
-
-
-def _on_test_rows(
-    compare: Callable[..., Any], players: Mapping[Hashable, Player], measurements: Measurements
-) -> dict[Hashable, Any]:
-    """Calls `compare(player, baseline, test rows, label)` for each player."""
-    return {
-        name: compare(player, measurements.baseline, measurements.test_of(name), measurements.label)
-        for name, player in players.items()
-    }

@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property, wraps
 from typing import TYPE_CHECKING, ParamSpec, TypeVar
 
-from ...agents.exchange.unused_settings import review_personal_settings
+from ...agents.parts import unused_settings
 from ...games import Game
 from ...games.exchange.settings import ExchangeError
 from ...games.game_features import first_users
@@ -95,7 +95,7 @@ class Usage:
     def _exchange_warnings(self) -> list[str]:
         if self.game is None or self.game.exchange is None:
             return []
-        messages = [spreading_warning(self.game), *review_personal_settings(self.game).values()]
+        messages = [spreading_warning(self.game), *unused_settings(self.game).values()]
         return [message for message in messages if message]
 
     def _having(self, status: str) -> list[str]:

@@ -4,16 +4,17 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, Self, final
 
-from ...agents.personal.building import has_personal
 from ...games import FleetGame, Game
 from ...games.fleet.prediction import FleetSchedule
+from ...games.personal_scope import has_personal
 from ...games.theory.schedule import Schedule
 from ..network.settings import Network
 from .base import BaseEngine, Traits
 from .checkpointing import Checkpointing, LocalCheckpointing, RunStorage, at_observations
 from .compatibility import Setup
 from .fleet.simulation import fleet
-from .observation import Engine, Measurements, Observation
+from .measurements import Measurements
+from .observation import Engine, Observation
 from .published import PublishedBatches
 from .usage import Usage
 

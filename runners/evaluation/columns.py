@@ -22,7 +22,7 @@ from ...agents.metrics.declaration import (
 from ...agents.metrics.gains import Metric, Rows
 from ...agents.metrics.measures import MEASURES, own_metrics
 from ...agents.metrics.recorded import COUNTERS, PRIVACY, STALENESS
-from ...agents.metrics.scores import Scores
+from ...agents.metrics.results import Scores
 from ...games import FleetGame, Game
 from ...games.player_spec import numeric_target
 from ..engines.observation import LazySequence, total_moves

@@ -13,7 +13,8 @@ from ...games import FleetGame, Game, Prediction
 from ...games.game import privacy_caveats
 from ...games.phases import Change, Phases
 from ...games.player_spec import numeric_target
-from ..engines.observation import LazySequence, Measurements, Observation
+from ..engines.measurements import Measurements
+from ..engines.observation import LazySequence, Observation
 from .consensus_summary import consensus_figures
 from .diagnosis.comparison import Array, is_certain
 from .diagnosis.outcomes import Diagnosis

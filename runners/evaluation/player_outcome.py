@@ -8,8 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...agents.metrics.gains import Gain, Gains, Metric, Rows
-from ...agents.metrics.regret import RegretEstimate
-from ...agents.metrics.scores import Scores
+from ...agents.metrics.results import RegretEstimate, Scores
 from ...games.game import player_title
 from ...games.privacy import PrivacySpent
 from ...games.theory.mixtures import total_variation

@@ -9,7 +9,7 @@ from ...games.data.partition.private_rows import by_variables
 from ...games.data.preprocessing.noise import unbounded
 from ...games.data.streams import Purpose, spawned_rng
 from ...topology import require_name
-from ..engines.observation import Measurements
+from ..engines.measurements import Measurements
 from .experiment import Experiment, ExperimentError
 from .sections.data.entries import entries_of, groups_of
 from .sections.data.loading import load_tests

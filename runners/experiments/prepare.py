@@ -6,8 +6,7 @@ from dataclasses import dataclass, field, replace
 from inspect import signature
 from typing import Any, Literal
 
-from ...agents.exchange.plan import require_exchange
-from ...agents.personal.building import require_personal
+from ...agents.parts import require_parts
 from ...games import FleetGame, Game, PlayerSpec
 from ...games.data.checks.findings import findings_of
 from ...games.data.pipeline import PreparedData
@@ -26,7 +25,8 @@ from ..engines.fleet.engine import Fleet
 from ..engines.fleet.simulation import require_listeners
 from ..engines.functions import ENGINES
 from ..engines.local.engine import Rounds, Virtual
-from ..engines.observation import Measurements, require_whole
+from ..engines.measurements import Measurements
+from ..engines.observation import require_whole
 from ..engines.registry import engine_of
 from ..evaluation.columns import metric_names
 from ..evaluation.quality.examiner import Examiner
@@ -239,8 +239,7 @@ def _require_playable(game: Game | FleetGame, engine: BaseEngine) -> None:
         arrays = game if isinstance(game, FleetGame) else as_arrays(game)
         require_listeners(arrays, engine.array_schedule())
     if isinstance(game, Game):
-        require_personal(game)
-        require_exchange(game)
+        require_parts(game)
 
 
 @contextmanager

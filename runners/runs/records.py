@@ -19,8 +19,7 @@ from ...agents.metrics.gains import Gain, Gains
 from ...agents.metrics.measures import MEASURES
 from ...agents.metrics.ragged import Ragged
 from ...agents.metrics.recorded import COUNTERS, PRIVACY, STALENESS
-from ...agents.metrics.regret import RegretEstimate
-from ...agents.metrics.scores import Scores
+from ...agents.metrics.results import RegretEstimate, Scores
 from ...agents.metrics.view_table import MISSING, ViewTable
 from ...games.theory.replay import Replay
 from ...topology._compat.adapters import warn_old

@@ -67,7 +67,7 @@ def test_a_budget_goes_on_from_its_state() -> None:
 def listener(**spec: Any) -> Player:
     family = Gaussian((1,))
     made = PlayerSpec(family, data=np.zeros((4, 1)), **spec)
-    from nashgossip.agents.blueprint import model_of
+    from nashgossip.agents.parts import model_of
 
     player = Player("me", model_of(made), made, seed=0, index=0)
     player.connect(0.5, {"a": Neighbour(0.5, family.space)}, {})

@@ -8,7 +8,7 @@ from nashgossip.agents.player import move_together
 from nashgossip.agents.player_loops import LoopProgress, PlayerLoop, loop_progress, merged
 from nashgossip.runners import build_game, load_experiment
 from nashgossip.runners.engines.local.local_executor import LocalExecutor
-from nashgossip.runners.engines.observation import Measurements
+from nashgossip.runners.engines.measurements import Measurements
 
 
 @pytest.fixture(scope="module")

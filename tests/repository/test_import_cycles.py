@@ -1,4 +1,4 @@
-"""Imports run one way, and no file is part of a cycle of imports."""
+"""Imports run one way, the core imports no feature, and no file is part of a cycle of imports."""
 
 import ast
 from functools import cache
@@ -36,6 +36,7 @@ ORDER = {
         "releases",
         "balancing",
         "game",
+        "personal_scope",
         "spreading",
         "game_features",
         "theory",
@@ -58,11 +59,13 @@ ORDER = {
         "weighting",
         "personal/building",
         "exchange",
+        "weighting/building",
         "personal/sources",
         "personal/rows",
         "personal/continual",
-        "player",
         "releases",
+        "parts",
+        "player",
         "blueprint",
         "personal",
         "metrics",
@@ -90,13 +93,42 @@ ORDER = {
 DATA = ["space", "families", "data"]
 """What `games/data`, which stands beside the others, may import of `games`."""
 
+CORE = [
+    "topology",
+    "games",
+    "agents",
+    *(f"agents/models/{name}" for name in ("accounting", "checkpoints", "exponential_family", "protocol", "sampling")),
+    *(f"agents/metrics/{name}" for name in ("declaration", "gains", "ragged", "recorded", "results")),
+    *(f"agents/metrics/{name}" for name in ("view_table", "views")),
+    "agents/weighting/rules",
+    "runners/engines",
+    "runners/network",
+    "runners/storage",
+]
+FEATURES = [
+    "topology/files",
+    "topology/formats",
+    "games/data",
+    *(f"agents/{name}" for name in ("metrics", "models", "personal", "weighting")),
+    *(f"agents/exchange/{name}" for name in ("forwarding", "parameters", "requirements", "unused_settings")),
+    *(f"runners/network/{name}" for name in ("contact_times", "latency_lists", "latency_tables", "maps")),
+    *(f"runners/network/{name}" for name in ("public_networks", "time_column", "timetables")),
+    "runners/storage/cache_references",
+    "runners/storage/model_cache",
+    *(f"{layer}/_compat" for layer in ("topology", "games", "agents")),
+]
+"""The files and folders of the core and of the features. The longest name counts. All others stand above the core."""
 
-def imported(path: Path) -> set[str]:
+WIRING = ["agents/parts", "runners/engines/measurements"]
+"""The modules that give players their parts and engines their measurement. Their functions may import features."""
+
+
+def imported(path: Path, walk=ast.walk) -> set[str]:
     """The files of ours that a file imports, wherever the import stands, even if only for annotations."""
     package = path.parent
     found = set()
     tree = ast.parse(path.read_text("utf-8"))
-    for node in ast.walk(tree):
+    for node in walk(tree):
         if not isinstance(node, ast.ImportFrom) or not node.level:
             continue
         place = package
@@ -166,6 +198,35 @@ def test_data_sets_need_spaces_and_families_alone(files):
 def test_the_order_catches_an_import_upwards():
     edges = [("runners/engines/rounds", "runners/cli/main"), ("runners/cli/main", "runners/engines/rounds")]
     assert against(ORDER["runners"], "runners", edges) == edges[:1]
+
+
+def is_core(file: str) -> bool:
+    places = [place for place in CORE + FEATURES if f"{file}/".startswith(f"{place}/")]
+    return max(places, key=len, default=None) in CORE
+
+
+def leaving_the_core(edges) -> list[tuple[str, str]]:
+    return sorted((a, b) for a, b in edges if is_core(a) and not is_core(b))
+
+
+def test_the_core_imports_no_feature(files):
+    assert [(a, b) for a, b in leaving_the_core(files.edges) if a not in WIRING] == []
+
+
+@pytest.mark.parametrize("module", WIRING)
+def test_the_wiring_imports_features_only_on_demand(module):
+    at_the_top = imported(ROOT / f"{module}.py", walk=ast.iter_child_nodes)
+    assert leaving_the_core((module, other) for other in at_the_top) == []
+
+
+def test_the_rule_of_the_core_catches_features_and_what_stands_above():
+    refused = [("agents/player", "agents/models/new_kind"), ("runners/engines/base", "runners/evaluation/outcome")]
+    allowed = [("agents/models/new_kind", "agents/player"), ("agents/player", "agents/models/protocol")]
+    assert leaving_the_core(refused + allowed) == refused
+
+
+def test_the_lists_of_the_core_name_what_exists():
+    assert [name for name in CORE + FEATURES if not (ROOT / name).is_dir() and not (ROOT / f"{name}.py").exists()] == []
 
 
 def test_no_file_stands_in_a_circle(files):

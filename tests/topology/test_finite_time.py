@@ -7,7 +7,7 @@ import pytest
 
 from nashgossip.games import Exchange, Game, Gaussian, PlayerSpec
 from nashgossip.runners import Virtual
-from nashgossip.runners.engines.observation import Measurements
+from nashgossip.runners.engines.measurements import Measurements
 from nashgossip.topology import SequenceError, base_graphs, mixing_matrix
 
 SIZES = range(2, 41)

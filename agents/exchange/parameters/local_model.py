@@ -139,11 +139,13 @@ class LocalModel:
 def _network(spec: PlayerSpec, common: SharedNetwork, seed: int) -> Any:
     """Builds a player's personal network, with the initial weights that all players have."""
     seed = int(keyed_stream(seed, 0, PURPOSES.index("personal")).integers(2**31))
-    network = common.build(seed)
+    from ...personal.building import build_personal  # It imports SciPy, which other players do not need.
+
+    network = build_personal(*common, seed=seed)
     own = SharedNetwork.of(spec) or common
     if own.personal.kind is common.personal.kind and own.personal.options == common.personal.options:
         return network
-    built = own.build(seed)
+    built = build_personal(*own, seed=seed)
     built.start_like(network)
     return built
 

@@ -11,8 +11,8 @@ from numpy.typing import NDArray
 from ....games import Batch, Space
 from ....games.space import Units
 from ....topology import require_name
-from ..classifiers import Inputs, has_numeric_target, not_trained
-from ..protocol import Array, Source, State
+from ..classifiers import Inputs, not_trained
+from ..protocol import Array, Source, State, has_numeric_target
 from ..trees.class_prior import Prior, prior_ratios
 from .committee import Committee
 from .discriminant import Rows

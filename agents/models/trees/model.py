@@ -14,8 +14,7 @@ from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
 from ....games.data.preprocessing.schemas.grid import PRESENT, UNKNOWN, Cells, Grid
 from ....games.model_traits import ModelTags
 from ..accounting import PrivacyPlan, ReleaseAccountant
-from ..classifiers import has_numeric_target
-from ..protocol import Array, Source, State, limited_threads, not_learned, require_at_least
+from ..protocol import Array, Source, State, has_numeric_target, limited_threads, not_learned, require_at_least
 from . import inference
 from .chain import Chain
 from .class_prior import Prior, prior_ratios

@@ -15,7 +15,7 @@ from ..capabilities import ClockChoice
 from ..checkpointing import Checkpointing, RunStorage
 from ..local.engine import Rounds, Virtual
 from ..local.waiting import Mode
-from ..observation import Measurements
+from ..measurements import Measurements
 from ..published import PublishedBatches
 from ..usage import Usage
 from .checkpointing import ClusterCheckpointing

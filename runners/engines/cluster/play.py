@@ -15,8 +15,7 @@ from typing import Literal
 
 import ray
 
-from ....agents.exchange.plan import require_exchange
-from ....agents.personal.building import require_personal
+from ....agents.parts import require_parts
 from ....games import Game
 from ....topology import GraphSequence
 from ....topology._support.ignored import warn_unknown
@@ -25,7 +24,8 @@ from ..arguments import cluster_usage, is_simulated
 from ..local.loop import Timetable, require_times
 from ..local.simulation import Simulation
 from ..local.waiting import Mode, require_mode
-from ..observation import Measurements, Observation, require_whole
+from ..measurements import Measurements
+from ..observation import Observation, require_whole
 from ..usage import checked
 from .capacity import estimate_start, require_room
 from .deployment import Deployment, as_saved, packed
@@ -97,8 +97,7 @@ def cluster(
         TooLargeError: the cluster cannot provide the requested resources, or has no room for so many processes.
         ValueError: `moves` is not a whole number of at least 1. In synchronous play, the same is required of `every`.
     """
-    require_personal(game)
-    require_exchange(game)
+    require_parts(game)
     deployment = deployment or Deployment()
     measurements = measurements or Measurements()
     if is_simulated(clock, mode, network, deadline, time_limit):

@@ -14,7 +14,7 @@ from ..base import BaseEngine, BuiltInEngine, StandIn, Traits
 from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage, at_pauses
 from ..local.engine import Virtual
 from ..local.loop import Resume
-from ..observation import Measurements
+from ..measurements import Measurements
 from ..published import PublishedBatches
 from ..usage import Usage
 from .simulation import FleetRun, fleet_schedule, prediction_schedule

@@ -24,7 +24,8 @@ from ...storage.checkpoints import CheckpointError
 from ..arguments import fleet_usage
 from ..capabilities import MOST_MEASURED
 from ..local.loop import Resume
-from ..observation import Measurements, Observation, PlayerArrays
+from ..measurements import Measurements
+from ..observation import Observation, PlayerArrays
 from ..usage import checked
 
 Ints: TypeAlias = NDArray[np.int64]

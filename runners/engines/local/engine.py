@@ -14,7 +14,7 @@ from ...network.settings import Link, Network, schedule_of, training_lengthens_m
 from ..arguments import rounds_game, rounds_usage, virtual_usage
 from ..base import BaseEngine, BuiltInEngine, StandIn, Traits
 from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage, at_observations_and_pauses, before_rounds
-from ..observation import Measurements
+from ..measurements import Measurements
 from ..published import PublishedBatches
 from ..usage import Usage
 from .loop import Resume

@@ -8,7 +8,7 @@ from ....agents import Message, Player, State
 from ....agents.forecast import Work
 from ....agents.metrics.views import PlayerView
 from ....agents.placement import Connection
-from ..observation import Measurements
+from ..measurements import Measurements
 from .transfers import Payload
 from .world import Delivery
 

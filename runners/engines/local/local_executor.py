@@ -9,13 +9,11 @@ from ....agents import Message, Move, Player, State, blueprints
 from ....agents.deferred_calls import DeferredCalls
 from ....agents.forecast import Work
 from ....agents.garbage import allocating_in_bulk
-from ....agents.metrics.pooled_rows import pooled_held_out
 from ....agents.metrics.view_table import ViewTable
-from ....agents.personal.building import has_personal
 from ....agents.placement import Connection
 from ....agents.player_loops import PlayerLoop, begin_evaluation, begin_move
 from ....games import Game
-from ..observation import Measurements, measured
+from ..measurements import Measurements
 from ..published import PublishedBatches
 from .executor import OnDelivery, Sent
 from .world import Delivery
@@ -51,8 +49,7 @@ class LocalExecutor:
         with self._allocating():
             self.nodes = {blueprint.name: blueprint.build() for blueprint in blueprints(game, seed)}
         self._players = {name: self.nodes[name] for name in game.graph}
-        self._personal = has_personal(game)
-        self._pool = pooled_held_out(game) if self._personal else []
+        self._game = game
         self.on_delivery: OnDelivery | None = None
 
     def watch(self, offline: Collection[Hashable]) -> None:
@@ -112,13 +109,13 @@ class LocalExecutor:
     ) -> dict[str, Any]:
         """Measures the players that are not absent. Each is measured completely, so that it predicts the others."""
         present = {name: player for name, player in self._players.items() if name not in absent}
-        pool = () if absent else self._pool  # The rows of absent players do not count.
-        measure = partial(measured, first=first, last=last, streamed=not self._alone, personal=self._personal)
+        pooled = not absent  # The rows of absent players do not count.
+        measure = measurements._function(self._game, first=first, last=last, streamed=not self._alone, pooled=pooled)
         loop = begin_evaluation(max((player.moves for player in present.values()), default=0), len(present))
         fields: dict[str, Any] = {}
         for name, player in present.items():
-            for field, values in measure({name: player}, measurements, pool=pool).items():
-                fields.setdefault(field, {}).update(values)
+            for field, value in measure(player, measurements.test_of(name)).items():
+                fields.setdefault(field, {})[name] = value
             loop.finish("evaluating")
         return fields
 

@@ -14,7 +14,8 @@ from ....games import Game
 from ....topology import GraphSequence
 from ...network.settings import Network
 from ..arguments import rounds_game, rounds_usage, virtual_usage
-from ..observation import Measurements, Observation, require_whole
+from ..measurements import Measurements
+from ..observation import Observation, require_whole
 from ..usage import checked
 from .simulation import Simulation
 from .waiting import Mode

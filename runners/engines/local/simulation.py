@@ -18,15 +18,16 @@ from typing import Any
 import numpy as np
 
 from ....agents import blueprints
-from ....agents.exchange.plan import require_exchange, server_of
-from ....agents.personal.building import require_personal
+from ....agents.exchange.plan import server_of
+from ....agents.parts import require_parts
 from ....agents.placement import Connection, Placements
 from ....games import Game
 from ....games.phases import present_game
 from ....topology import GraphSequence
 from ...network.settings import Network, edges_of
 from ...storage.checkpoints import CheckpointError
-from ..observation import Measurements, Observation
+from ..measurements import Measurements
+from ..observation import Observation
 from .event_queue import MOVE
 from .executor import Executor, OnDelivery
 from .local_executor import LocalExecutor
@@ -71,8 +72,7 @@ class Simulation:
         executor: Executor | None = None,
     ) -> None:
         require_mode(mode, deadline, changing=graphs is not None)
-        require_personal(game)
-        require_exchange(game)
+        require_parts(game)
         server = server_of(game)
         edges = _possible_edges(game, network, graphs)
         network.require_players(list(game.graph), edges)

@@ -10,8 +10,8 @@ from itertools import compress
 
 import numpy as np
 
-from ....agents.blueprint import model_of
 from ....agents.models.sampling import own_sources
+from ....agents.parts import model_of
 from ....games import FleetGame, Game, PlayerSpec, predict
 from ....games.fleet.closed_form import FleetClosedForm
 from ....games.game import learned_weights

@@ -13,11 +13,11 @@ import numpy as np
 
 from ....agents.metrics.gains import Metric, Rows
 from ....agents.metrics.pooled_rows import pooled_held_out
-from ....agents.personal.building import has_personal
 from ....games import Batch, Game
+from ....games.personal_scope import has_personal
 from ....games.player_spec import personal_label
 from ....games.space import is_numeric_scalar
-from ...engines.observation import Measurements
+from ...engines.measurements import Measurements
 from ..player_outcome import PlayerOutcome
 from .gain_summary import ROWS, rows_by_importance
 from .honest_scores import honest

@@ -13,8 +13,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....agents.metrics.gains import Gains
-from ....agents.metrics.regret import RegretEstimate
-from ....agents.metrics.scores import Scores, bits_together
+from ....agents.metrics.results import RegretEstimate, Scores
+from ....agents.metrics.scores import bits_together
 from ....agents.models.text_judge import distinct_ngrams, self_similarity
 from ....agents.weighting.guard import energy_test, features
 from ....games import Batch, Game, GameError, Space

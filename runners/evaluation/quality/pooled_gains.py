@@ -7,16 +7,17 @@ from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import replace
 from typing import cast
 
-from ....agents.blueprint import model_of
-from ....agents.metrics.baseline import BaselineResult
-from ....agents.metrics.gains import Gains, class_variable, compare
+from ....agents.metrics.comparison import class_variable, compare
+from ....agents.metrics.gains import Gains
 from ....agents.metrics.generator_scores import joined_gains
 from ....agents.metrics.pooled_rows import pooled_held_out
+from ....agents.metrics.results import BaselineResult
 from ....agents.models.protocol import GenerativeModel, HasLogDensity, State, lift_budget
-from ....agents.personal.building import personal_model_of, personal_variables
-from ....agents.personal.rows import rows_over
+from ....agents.models.sampling import rows_over
+from ....agents.parts import model_of
 from ....games import Batch, Game, PlayerSpec
 from ....games.model_traits import building_on_cpu
+from ....games.personal_scope import personal_variables
 
 
 def with_pooled_gains(game: Game, results: Mapping[Hashable, BaselineResult]) -> dict[str, Gains]:
@@ -73,6 +74,8 @@ def scored_model(spec: PlayerSpec) -> GenerativeModel:
     """Returns a new model of the kind to which a player's gains refer: its personal model, or else its generator."""
     if spec.personal is None:
         return model_of(spec)
+    from ....agents.personal.building import personal_model_of
+
     return cast("GenerativeModel", personal_model_of(spec, 0))
 
 

@@ -8,18 +8,19 @@ import numpy as np
 
 from ....agents.blueprint import blueprints
 from ....agents.metrics.baseline import train_alone
-from ....agents.metrics.gains import Rows, model_metrics
+from ....agents.metrics.comparison import model_metrics
+from ....agents.metrics.gains import Rows
 from ....agents.metrics.generator_scores import keeps_generator_scores
 from ....agents.metrics.pooled_rows import pooled_held_out
 from ....agents.metrics.scores import most_densities, score_model, visible_rows, visible_variables
 from ....agents.models.exponential_family import ExponentialFamilyModel
 from ....agents.models.protocol import GenerativeModel, HasByteDensity
 from ....agents.models.sampling import own_sources
-from ....agents.personal.building import personal_variables
 from ....agents.personal.training import train_personal
 from ....games import Batch, Game, PlayerSpec, Space
 from ....games.model_traits import building_on_cpu
-from ...engines.observation import Measurements
+from ....games.personal_scope import personal_variables
+from ...engines.measurements import Measurements
 from ..outcome import Outcome
 from .player_scores import PlayerScore
 from .pooled_gains import scored_label, scored_rows

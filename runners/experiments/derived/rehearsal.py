@@ -16,7 +16,7 @@ from ....games.messages.encoding import message_bytes
 from ...engines.base import BaseEngine
 from ...engines.cluster.engine import Cluster
 from ...engines.local.engine import Virtual
-from ...engines.observation import Measurements
+from ...engines.measurements import Measurements
 from ...network.settings import Network
 from ..experiment import Experiment
 from .messages import class_count

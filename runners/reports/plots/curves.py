@@ -8,7 +8,7 @@ import numpy as np
 from matplotlib.axes import Axes
 
 from ....agents.metrics.measures import MEASURES, own_metrics
-from ....agents.metrics.regret import RegretEstimate
+from ....agents.metrics.results import RegretEstimate
 from ....games.game import titles_of
 from ...engines.clocks import Axis
 from ...evaluation.outcome import Outcome

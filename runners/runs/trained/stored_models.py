@@ -9,8 +9,8 @@ from typing import Any
 import numpy as np
 
 from ....agents import Commons, ExponentialFamilyModel, GenerativeModel
-from ....agents.blueprint import model_of
 from ....agents.garbage import allocating_in_bulk
+from ....agents.parts import model_of
 from ....games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space, Variable, family_for
 from ....games.data.preprocessing.columns.columns import Column
 from ....games.data.preprocessing.columns.gap_variables import without_gaps

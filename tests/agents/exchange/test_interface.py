@@ -67,7 +67,7 @@ def path_game(exchange=None):
 
 @pytest.fixture
 def relaying(monkeypatch):
-    monkeypatch.setattr("nashgossip.agents.player.exchanger_of", Maximum)
+    monkeypatch.setattr("nashgossip.agents.parts.exchanger_of", Maximum)
 
 
 def test_a_new_method_is_played_charged_and_resumed(relaying):

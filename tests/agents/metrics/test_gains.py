@@ -10,7 +10,8 @@ from sklearn.metrics import roc_auc_score
 
 from nashgossip.agents import ExponentialFamilyModel, HasClasses, JointTable, NaiveBayesModel, TreeModel
 from nashgossip.agents.metrics.baseline import is_cheap
-from nashgossip.agents.metrics.gains import Gain, class_variable, compare
+from nashgossip.agents.metrics.comparison import class_variable, compare
+from nashgossip.agents.metrics.gains import Gain
 from nashgossip.games import Bernoulli, ClassConditional, Gaussian, PlayerSpec, Space, Variable, family_for
 
 FAMILY = ClassConditional(2, Gaussian((1,)))

@@ -8,7 +8,8 @@ from numpy.typing import NDArray
 
 from nashgossip.agents import EstimatorModel, ExponentialFamilyModel, Player, Source
 from nashgossip.agents.metrics.measures import measure
-from nashgossip.agents.metrics.regret import RegretEstimate, estimate_regret, gain_of_clone
+from nashgossip.agents.metrics.regret import estimate_regret, gain_of_clone
+from nashgossip.agents.metrics.results import RegretEstimate
 from nashgossip.games import Batch, Gaussian, PlayerSpec, Space, Variable
 
 FAMILY = Gaussian((2,))

@@ -5,8 +5,9 @@ import pytest
 from numpy.typing import NDArray
 
 from nashgossip.agents import ConditionalGaussianModel, EstimatorModel, Player, Source
-from nashgossip.agents.metrics.gains import _class_gains, _Classified
-from nashgossip.agents.metrics.scores import Scores, score, score_model
+from nashgossip.agents.metrics.comparison import _class_gains, _Classified
+from nashgossip.agents.metrics.results import Scores
+from nashgossip.agents.metrics.scores import score, score_model
 from nashgossip.games import Batch, PlayerSpec, Space, Variable
 
 C, X, Y = Variable("c", "categorical", categories=2), Variable("x", "real"), Variable("y", "real")

@@ -9,7 +9,7 @@ from typer.testing import CliRunner
 
 from nashgossip import Game, PlayerSpec, attach_alpha, generate_graph, play, run_experiment
 from nashgossip.agents import LowRankMixtureModel, Source
-from nashgossip.agents.exchange.plan import require_exchange
+from nashgossip.agents.exchange.requirements import require_exchange
 from nashgossip.agents.personal.sources import validated_sources
 from nashgossip.games import Bernoulli, ClassConditional, GameError, Gossip, Personal, Privacy, Space, Variable
 from nashgossip.games.player_spec import with_release

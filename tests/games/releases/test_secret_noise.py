@@ -11,8 +11,9 @@ import pytest
 from scipy import stats
 
 from nashgossip.agents import ExponentialFamilyModel, TreeModel
-from nashgossip.agents.blueprint import blueprints, model_of
+from nashgossip.agents.blueprint import blueprints
 from nashgossip.agents.models.accounting import GradientAccountant
+from nashgossip.agents.parts import model_of
 from nashgossip.games import Game, GameError, Gaussian, PlayerSpec, Privacy
 from nashgossip.games.player_spec import without_rows
 from nashgossip.games.privacy import PrivacyError, noise_generator, release_noise, released_mean

@@ -21,7 +21,6 @@ from nashgossip.runners import (
     run_experiment,
     study,
 )
-from nashgossip.runners.engines.observation import measured
 from nashgossip.runners.evaluation.consensus_distance import consensus_distance
 from nashgossip.runners.reports.answer.building import answer_of_run
 from nashgossip.runners.reports.plots.consensus import draw_consensus
@@ -142,14 +141,16 @@ def test_networks_have_the_distance_of_their_weights_at_measurements():
 
 @pytest.mark.slow
 def test_large_networks_report_a_scaled_sample_and_nothing_to_a_driver_without_rows(monkeypatch):
-    players = {one.name: one.build() for one in blueprints(classifiers("d-psgd"), 0)}
+    game = classifiers("d-psgd")
+    players = {one.name: one.build() for one in blueprints(game, 0)}
     for name, player in players.items():
         learner = player.exchanger.local.learner
         learner.set(learner.get() + name)
     options = {"first": True, "last": False}
-    assert "parameters" not in measured(players, Measurements(), states=False, **options)
+    assert "parameters" not in Measurements()._function(game, states=False, **options)(players[0], None)
     monkeypatch.setattr(parameters, "MOST_COMPARED", 100)
-    sampled = np.array(list(measured(players, Measurements(), **options)["parameters"].values()))
+    measure = Measurements()._function(game, **options)
+    sampled = np.array([measure(player, None)["parameters"] for player in players.values()])
     assert sampled.shape == (3, 100)
     assert consensus_distance(sampled) == pytest.approx(learner.size * np.var([0, 1, 2]), rel=1e-5)
 

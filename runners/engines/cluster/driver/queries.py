@@ -1,7 +1,6 @@
 """Measures players inside their actors, and fetches their final states."""
 
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
-from dataclasses import replace
 from typing import Any, TypeAlias, final
 
 import ray
@@ -9,7 +8,7 @@ import ray
 from .....agents import Player, State
 from .....games import Batch
 from .....games.exchange.settings import merges_parameters
-from ...observation import Measurements, measured
+from ...measurements import Measurements
 from .layout import Layout
 
 Call: TypeAlias = Callable[..., Mapping[int, Any]]
@@ -42,19 +41,18 @@ class Queries:
             self._tests.setdefault(layout.homes[player], {})[player] = references[id(own)]
 
     def measure(self, call: Call, absent: Collection[Hashable] = (), *, first: bool, last: bool) -> dict[str, Any]:
-        """Calls `measured` for each player that is not absent, and returns the fields of an `Observation`."""
+        """Measures each player that is not absent, and returns the fields of an `Observation`."""
         deployment = self._layout.deployment
-        without_tests = replace(self._measurements, test=None)
         states = deployment.source is None  # A driver without rows gets only aggregates.
+        measure = self._measurements._function(self._layout.game, first=first, last=last, states=states)
         personal = sum(spec.personal is not None for spec in self._layout.game.specs.values())
 
         # Ray sends this function by value, with all that it refers to: it must not refer to `self`.
         def ask(player: Player, tests: Mapping[Hashable, int], *rows: Batch | Sequence[Batch]) -> dict[str, Any]:
             if player.name in absent:
                 return {}
-            test = {player.name: rows[tests[player.name]]} if player.name in tests else None
-            asked = replace(without_tests, test=test)
-            return measured({player.name: player}, asked, first=first, last=last, states=states, personal=personal > 0)
+            test = rows[tests[player.name]] if player.name in tests else None
+            return {field: {player.name: value} for field, value in measure(player, test).items()}
 
         def arguments(index: int) -> tuple[Any, ...]:
             tests = self._tests.get(index, {})

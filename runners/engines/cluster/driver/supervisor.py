@@ -14,7 +14,8 @@ from numpy.typing import NDArray
 from .....agents.actors.plan import Report
 from .....agents.garbage import allocating_in_bulk
 from .....agents.metrics.view_table import ViewTable
-from ...observation import Measurements, Observation
+from ...measurements import Measurements
+from ...observation import Observation
 from ..errors import StoreError, named
 from .actors import ActorPool, Lost, Rollback, Silent, ready_of
 from .counts import Counts

@@ -21,7 +21,7 @@ from .....agents.placement import Connection
 from ....storage.checkpoints import CheckpointError
 from ...local.executor import OnDelivery, Sent
 from ...local.world import Delivery
-from ...observation import Measurements
+from ...measurements import Measurements
 from ..driver.queries import Queries
 from .attempt import Attempt
 from .dispatcher import Dispatcher, Sending

@@ -6,10 +6,10 @@ from dataclasses import replace
 
 from pydantic import ValidationError
 
-from .....agents.personal.building import personal_variables
 from .....games import Dataset, PlayerSpec, Space
 from .....games.data.streams import Purpose, spawned_rng
 from .....games.personal import ENSEMBLE, NETWORKS, SAME, Personal
+from .....games.personal_scope import personal_variables
 from .....topology import named, require_name
 from ....storage.model_cache import cached_model, is_cached_name
 from ...experiment import Experiment, ExperimentError

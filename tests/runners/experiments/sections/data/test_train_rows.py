@@ -4,7 +4,7 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from nashgossip.agents.blueprint import model_of
+from nashgossip.agents.parts import model_of
 from nashgossip.runners import ExperimentError, build_game, load_experiment, play
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.sections.data.loading import prepared_data

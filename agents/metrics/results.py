@@ -1,0 +1,96 @@
+"""The results of measuring one player, which engines pass on in their observations."""
+
+from dataclasses import dataclass, field
+from typing import Literal, TypeAlias
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ..models.protocol import State
+from .gains import Gains
+
+Baseline: TypeAlias = bool | Literal["auto", "cheap"]
+"""Whether to compute a player's baseline. The baseline is the player's model trained on the private rows alone.
+
+With `auto`, the baseline is computed for models that are cheap to train or need only one fit. Studies play
+many games, so without test rows they use `cheap`, which leaves out the second group.
+"""
+
+
+@dataclass(frozen=True, slots=True)
+class Scores:
+    """The test metrics of one player. A metric that does not apply is None.
+
+    Arguments:
+        accuracy: the classification accuracy.
+        auc: the area under the ROC curve of p(c = 1). This area is the probability that a row of class 1 ranks above
+            one of class 0. It is None unless there are two classes and both occur in the rows.
+        log_class: the mean log-probability of the true class, in nats per row. It is −∞ if any probability is 0.
+        log_density: the mean log-density of the test rows, in nats per row. It covers the variables that the model may
+            see, and the class if the model has a class variable. It is computed on at most 1,000 evenly spaced rows, or
+            300 texts.
+        bits_per_byte: the code length of the test texts under the model, in bits per byte.
+        untouched: the `bits_per_byte` of the model before any training. It is computed only before the player's first
+            move, and is None if the untrained model cannot score texts.
+        by_part: the `accuracy` on each batch of test rows. It is empty unless the test rows come in several batches.
+        by_byte: the log-probability of each byte of the test texts, for text models; see `HasByteDensity`.
+        r2: the coefficient of determination R² of a numeric target. It is None if all rows have the same target.
+        rmse: the root mean squared error of a numeric target, in the user's unit.
+    """
+
+    accuracy: float | None = None
+    auc: float | None = None
+    log_class: float | None = None
+    log_density: float | None = None
+    bits_per_byte: float | None = None
+    untouched: float | None = None
+    by_part: tuple[float, ...] = field(default=(), repr=False, compare=False)
+    by_byte: NDArray[np.float32] | None = field(default=None, repr=False, compare=False)
+    r2: float | None = None
+    rmse: float | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class RegretEstimate:
+    """An estimate of a player's regret. The estimate is how much a clone of the model gains from further training.
+
+    The gain is in nats, and its expectation is a lower bound on the regret.
+
+    A black-box model may not have reached its best response. A clone of the model is therefore trained for a few more
+    steps on the same mixture. The player could have gained as much as the clone, so its regret is at least the clone's
+    gain. This holds up to the sampling noise of the evaluation rows and the accuracy of the model's log-density.
+
+    Arguments:
+        gain: Σ_k α_k (mean log-density under the clone − mean log-density under the player's model). Each mean is over
+            rows of source k. The further training of the clone did not use these rows. The gain is negative if further
+            training made the model worse.
+        error: the standard error of `gain` over the rows.
+    """
+
+    gain: float
+    error: float
+
+    @property
+    def interval(self) -> tuple[float, float]:
+        """The central 95 % confidence interval of the gain."""
+        return self.gain - 1.96 * self.error, self.gain + 1.96 * self.error
+
+
+@dataclass(frozen=True, eq=False)
+class BaselineResult:
+    """The comparison of one player with its baseline. The comparison is computed where the player runs.
+
+    Arguments:
+        gains: the gains over the baseline, on the player's held-out rows and on its test set.
+        states: the state of the player's model and the state of the baseline. The driver uses them to compare the two
+            models on further rows. The value is None if the model is expensive to train, or if the driver has no rows.
+            No privacy budget covers the state of the baseline.
+        noisy_state: the state of the baseline that was trained under the player's privacy budget. It is None if the
+            player has no budget, or if `states` is None.
+        generator: the comparison of the generator, if it completes that of a personal model; see `generator_scores`.
+    """
+
+    gains: Gains
+    states: tuple[State, State] | None = None
+    noisy_state: State | None = None
+    generator: "BaselineResult | None" = None

@@ -2,6 +2,7 @@
 # Each entry is a test function, of which the first slow case runs, or one case with its parameters in brackets.
 
 # Engines and Ray
+the core without its features: repository/test_core_alone.py::test_a_gaussian_game_converges_without_the_features
 rounds on Ray equal the plain loop: agents/actors/test_actor_rounds.py::test_rounds_are_those_of_the_plain_loop_bit_for_bit
 an actor restarts from its checkpoint: agents/actors/test_actor_failures.py::test_an_actor_that_died_goes_on_from_its_checkpoint_with_higher_numbers
 lost and duplicate messages between actors: agents/actors/test_round_loop.py::test_late_lost_and_duplicate_packets_do_not_change_the_states

@@ -65,7 +65,13 @@ def test_record_names_its_commit_and_an_existing_study_or_script(file):
 
 
 def test_every_benchmark_file_that_the_manual_names_exists():
-    pages = [*ALL_PAGES, *SOURCES.iterdir(), ROOT / "CONTRIBUTING.md", *ROOT.glob("benchmarks/**/README.md")]
+    pages = [
+        *ALL_PAGES,
+        *SOURCES.iterdir(),
+        ROOT / "CONTRIBUTING.md",
+        ROOT / "EXTENDING.md",
+        *ROOT.glob("benchmarks/**/README.md"),
+    ]
     named = {name for page in pages for name in re.findall(r"benchmarks/[\w/-]+\.\w+", page.read_text("utf-8"))}
     assert named
     assert {name for name in named if not (ROOT / name).exists()} == set()

@@ -75,7 +75,13 @@ def anchors_of(page):
 
 @pytest.mark.parametrize(
     "page",
-    [*PAGES, ROOT / "CHANGELOG.md", ROOT / "CONTRIBUTING.md", *sorted(ROOT.glob("benchmarks/**/README.md"))],
+    [
+        *PAGES,
+        ROOT / "CHANGELOG.md",
+        ROOT / "CONTRIBUTING.md",
+        ROOT / "EXTENDING.md",
+        *sorted(ROOT.glob("benchmarks/**/README.md")),
+    ],
     ids=lambda page: page.relative_to(ROOT).as_posix(),
 )
 def test_links_lead_to_existing_files_and_sections(page):
@@ -131,7 +137,7 @@ def test_names_of_the_package_exist() -> None:
     keys = {f"topology.{key}" for key in TopologySection.model_fields}
     missing = [
         (page.name, name)
-        for page in [*PAGES, ROOT / "CONTRIBUTING.md"]
+        for page in [*PAGES, ROOT / "CONTRIBUTING.md", ROOT / "EXTENDING.md"]
         for name in names_that_exist(page.read_text("utf-8"))[1]
         if name.split(".")[0] in PACKAGES and name not in keys and not name.startswith("topology.arguments.")
     ]

@@ -1,4 +1,4 @@
-# Version 3 of the benchmark suite. See "Changing the benchmark" in CONTRIBUTING.md.
+# Version 3 of the benchmark suite. See "Changing the benchmark" in EXTENDING.md.
 version: 3
 
 # Settings of all tasks, which a task may override. Each edge is a link of its own.

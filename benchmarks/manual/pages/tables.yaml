@@ -13,6 +13,27 @@ tables:
       | power plant, R² | {sklearn_alone("power-plant"):.1} | {game("power-plant"):.1} | {sklearn_pooled("power-plant"):.1} | {membership_auc_first("power-plant"):.2} |
       | concrete, R² | {sklearn_alone("concrete"):.1} | {game("concrete"):.1} | {sklearn_pooled("concrete"):.1} | {membership_auc_first("concrete"):.2} |
       | wages (CPS 1988), R² | {sklearn_alone("wages"):.1} | {game("wages"):.1} | {sklearn_pooled("wages"):.1} | {membership_auc_first("wages"):.2} |
+  pairs:
+    record: column-pairs
+    text: |
+      | table | kept, default | kept, plain trees | largest loss, default | largest loss, plain trees |
+      |---|---|---|---|---|
+      | breast cancer | {kept("breast-cancer", "default"):.2} | {kept("breast-cancer", "trees"):.2} | {worst("breast-cancer", "default"):.2} | {worst("breast-cancer", "trees"):.2} |
+      | concrete | {kept("concrete", "default"):.2} | {kept("concrete", "trees"):.2} | {worst("concrete", "default"):.2} | {worst("concrete", "trees"):.2} |
+      | crashes | {kept("crashes", "default"):.2} | {kept("crashes", "trees"):.2} | {worst("crashes", "default"):.2} | {worst("crashes", "trees"):.2} |
+      | Letter Recognition | {kept("letters", "default"):.2} | {kept("letters", "trees"):.2} | {worst("letters", "default"):.2} | {worst("letters", "trees"):.2} |
+      | phonemes | {kept("phonemes", "default"):.2} | {kept("phonemes", "trees"):.2} | {worst("phonemes", "default"):.2} | {worst("phonemes", "trees"):.2} |
+      | power plant | {kept("power-plant", "default"):.2} | {kept("power-plant", "trees"):.2} | {worst("power-plant", "default"):.2} | {worst("power-plant", "trees"):.2} |
+      | Spambase | {kept("spam", "default"):.2} | {kept("spam", "trees"):.2} | {worst("spam", "default"):.2} | {worst("spam", "trees"):.2} |
+      | wages | {kept("wages", "default"):.2} | {kept("wages", "trees"):.2} | {worst("wages", "default"):.2} | {worst("wages", "trees"):.2} |
+      | white Wine Quality | {kept("wine", "default"):.2} | {kept("wine", "trees"):.2} | {worst("wine", "default"):.2} | {worst("wine", "trees"):.2} |
+      | Adult | {kept("adult", "default"):.2} | {kept("adult", "trees"):.2} | {worst("adult", "default"):.2} | {worst("adult", "trees"):.2} |
+      | churn | {kept("churn", "default"):.2} | {kept("churn", "trees"):.2} | {worst("churn", "default"):.2} | {worst("churn", "trees"):.2} |
+      | heart disease | {kept("heart", "default"):.2} | {kept("heart", "trees"):.2} | {worst("heart", "default"):.2} | {worst("heart", "trees"):.2} |
+      | Ames houses | {kept("houses", "default"):.2} | {kept("houses", "trees"):.2} | {worst("houses", "default"):.2} | {worst("houses", "trees"):.2} |
+      | jobs | {kept("jobs", "default"):.2} | {kept("jobs", "trees"):.2} | {worst("jobs", "default"):.2} | {worst("jobs", "trees"):.2} |
+      | salaries | {kept("salaries", "default"):.2} | {kept("salaries", "trees"):.2} | {worst("salaries", "default"):.2} | {worst("salaries", "trees"):.2} |
+      | schools | {kept("schools", "default"):.2} | {kept("schools", "trees"):.2} | {worst("schools", "default"):.2} | {worst("schools", "trees"):.2} |
   quality:
     record: tables-quality
     text: |
@@ -72,4 +93,4 @@ figures:
     - 'gains {gain_auc("listening"):.3±}'
 published:
   owkin/FLamby at edacf54, flamby/results/results_benchmark_fed_heart_disease, means over five seeds: 0.685 0.731
-constants: 0.5
+constants: 0.5 0.2

@@ -7,7 +7,7 @@ from typing import TypeAlias
 
 from ..games import Game, GameError, Gossip, PlayerSpec, Space
 from ..games.exchange.spanning_tree import spanning_tree
-from ..games.game import heard_by
+from ..games.gossip import heard_by
 from ..games.player_spec import with_release, without_rows
 from ..topology._support.machine_limits import usable_cpus
 from .edges import Neighbour

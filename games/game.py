@@ -1,28 +1,23 @@
 """The game, which combines a weighted graph with the specifications of its players."""
 
 import copy
-from collections.abc import Hashable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Hashable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from itertools import compress
 from typing import TYPE_CHECKING, Any
 
-import numpy as np
-
 from .. import topology
-from .adversaries import Defence, FreeRider, Poisoner, SignFlipper, clipped
+from .adversaries import FreeRider, Poisoner, SignFlipper
 from .balancing import require_balanced_edge, require_balanced_sender
-from .errors import GameError
+from .errors import GameError, naming_player
 from .exchange.settings import Exchange
-from .families.base import Array, BoundaryError, ExponentialFamily
-from .gossip import Gossip, Memory
-from .learned_weights import LearnedWeights
-from .model_traits import ModelFactory, ModelTraits, Tabulated, unaccounted_methods
+from .families.base import BoundaryError
+from .gossip import gossip_degrees
+from .model_traits import ModelFactory, Tabulated
 from .player_spec import PlayerSpec, row_spaces
-from .privacy import Privacy, PrivacyError, inferred_columns, row_bound
+from .releases.requirements import require_private
+from .same_encoders import require_same_encoders
 from .space import Space, SpaceError, Variable
-from .stream_noise import stream_correlations
 
 if TYPE_CHECKING:
     import networkx as nx
@@ -73,15 +68,10 @@ class Game:
             raise GameError(
                 f"players {next(iter(self.specs))} and {others[0]} have different exchanges, expected the same for all"
             )
-        _require_private(self.specs)
-        encoded = {
-            f"player {p}": (list(spec.encoders), spec.encoders) for p, spec in self.specs.items() if spec.encoders
-        }
-        if encoded:
-            # Imported late, so that actors start without the data loaders and networkx.
-            from .data.preprocessing.encoders.encoder import require_same_encoders
-
-            require_same_encoders(encoded)
+        require_private(self.specs)
+        require_same_encoders(
+            {f"player {p}": (list(spec.encoders), spec.encoders) for p, spec in self.specs.items() if spec.encoders}
+        )
         alone = [player for player, spec in self.specs.items() if spec.gossip.echo == 1]
         if self.anchored and alone:
             raise GameError(
@@ -254,7 +244,7 @@ class Game:
                     f"`complete`; give it a model with that ability, or rows with {lacking or 'its order of variables'}"
                 )
         if spec.family is not None and not spec.commons:
-            with _naming_player(player, BoundaryError):
+            with naming_player(player, BoundaryError):
                 spec.family.require_interior(spec.private_mean())
 
     def _check_gossip(self, player: Hashable) -> None:
@@ -365,60 +355,6 @@ def with_exchange(game: Game, exchange: Any) -> Game:
     return Game(game.graph, specs, anchored=game.anchored)
 
 
-def weights_change(game: Game) -> bool:
-    """Returns whether any player's weights can change during a run.
-
-    A defence does not count if it only clips weights.
-    """
-    weightings = (spec.weighting for spec in game.specs.values())
-    return any(one is not None and (not isinstance(one, Defence) or one.compares) for one in weightings)
-
-
-def clip_bounds(game: Game) -> dict[Hashable, float]:
-    """Returns the bound of each player whose defence clips weights, if clipping is all that changes the weights.
-
-    The clipped weights then define the equilibrium. The result is empty for a game with attackers, whose equilibrium
-    remains that of the graph's weights; see `lacks_fixed_equilibrium`.
-    """
-    bounds = {
-        player: settings.clip
-        for player, spec in game.specs.items()
-        if isinstance(settings := spec.weighting, Defence) and settings.clip is not None
-    }
-    if not bounds or weights_change(game) or any(spec.conduct is not None for spec in game.specs.values()):
-        return {}
-    return bounds
-
-
-def clipped_graph(game: Game) -> "nx.DiGraph[Any]":
-    """Returns the graph of a game with its weights clipped at the `clip_bounds`."""
-    if not (bounds := clip_bounds(game)):
-        return game.graph
-    graph = game.graph.copy()
-    for player, most in bounds.items():
-        heard = {sender: edge["alpha"] for sender, edge in graph.pred[player].items() if edge["alpha"] > 0}
-        own = heard.pop(player, 0.0)
-        own, shares = clipped(own, np.array(list(heard.values()), np.float64), most)
-        for sender, share in zip(heard, shares.tolist(), strict=True):
-            graph.edges[sender, player]["alpha"] = share
-        if own > 0:
-            graph.edges[player, player]["alpha"] = own
-    return graph
-
-
-def lacks_fixed_equilibrium(game: Game) -> bool:
-    """Returns whether a game has no fixed equilibrium to compare with, because a weighting rule changes its weights.
-
-    In a game with attackers, the equilibrium for the graph's weights remains the reference, because the distance from
-    this equilibrium measures the damage of the attack. A game with the rule `learned` never has a reference
-    equilibrium, because learned weights are not meant to resemble the graph's weights.
-    """
-    specs = game.specs.values()
-    if any(isinstance(spec.rule, LearnedWeights) for spec in specs):
-        return True
-    return any(spec.rule is not None for spec in specs) and all(spec.conduct is None for spec in specs)
-
-
 def sampling_warning(game: Game) -> str | None:
     """Returns a warning about players that are set to send stratified rows although their model cannot generate any.
 
@@ -439,124 +375,6 @@ def sampling_warning(game: Game) -> str | None:
         f"gossip.sampling has no effect on {' and '.join(parts)}, whose rows stay independent; a model or family of "
         "your own opts in with the line `stratifies = True` in its class (docs/reference/methods.md#extensions)"
     )
-
-
-def gossip_degrees(graph: "nx.DiGraph[Any]", player: Hashable, gossip: Gossip) -> dict[str, int]:
-    """Returns a dictionary with the numbers of peers among which a player can choose.
-
-    If the player pushes, the key `listeners` gives the number of its receivers. If it pulls, the key `neighbours` gives
-    the number of its senders.
-    """
-    sides = {"listeners": (gossip.pushes, graph.succ), "neighbours": (gossip.pulls, graph.pred)}
-    return {name: len(side[player].keys() - {player}) for name, (used, side) in sides.items() if used}
-
-
-def privacy_caveats(game: Game) -> tuple[str, ...]:
-    """Returns sentences that state what the players' ε does not cover. Each sentence includes a remedy.
-
-    The sentences come from `Privacy.exclusions`, which an experiment fills in. If a budget lists no exclusions, the
-    caveats are derived from the columns of the player's table. The result is empty if there are no caveats.
-    """
-    sentences: list[str] = []
-    for spec in game.specs.values():
-        if spec.private is not None:
-            sentences += spec.private.exclusions or inferred_columns(spec.columns)
-            if spec.traits is not None and (methods := unaccounted_methods(spec.traits.model_class)):
-                sentences.append(
-                    f"ε does not cover the code with which {spec.traits.name} replaces {', '.join(methods)} of a "
-                    "built-in model; check that only the inherited code uses the private rows and the budget."
-                )
-            if spec.personal is not None:
-                sentences.append(
-                    "ε does not cover personal models and their scores, which use the private rows without noise; "
-                    "share the generated rows, and not the run's folder."
-                )
-            if spec.metrics:
-                sentences.append(
-                    f"the player metrics {', '.join(spec.metrics)} can read private rows, and their values are stored "
-                    "without noise; share the generated rows, and not the run's folder"
-                )
-    return tuple(dict.fromkeys(sentences))
-
-
-def _require_private(specs: Mapping[Any, PlayerSpec]) -> None:
-    """Raises `PrivacyError` if a player's settings would violate its privacy budget.
-
-    This check runs before any statistic of the private rows is released.
-    """
-    seeds: dict[int, Hashable] = {}
-    for player, spec in specs.items():
-        privacy = spec.private
-        if privacy is None:
-            continue
-        if privacy.delta * spec.rows >= 1:
-            raise PrivacyError(
-                f"player {player} has {spec.rows} rows and delta {privacy.delta:g}, expected below 1/{spec.rows}, "
-                "because a larger delta allows a whole row to be disclosed; make delta smaller"
-            )
-        if spec.compares:
-            raise PrivacyError(
-                f"player {player} has privacy, but compares received rows with its private rows, which the budget does "
-                "not cover; leave `screen` and `trust` out of its defence, or leave privacy out"
-            )
-        if spec.verifier is not None and spec.verifier.compares:
-            raise PrivacyError(
-                f"player {player} has privacy, but its verifier uses real rows, which the budget does not cover; use a "
-                "verifier of kind classifier or near, or leave privacy out"
-            )
-        with _naming_player(player, PrivacyError):
-            traits = spec.traits
-        if traits is not None:
-            _require_accounting(player, traits, privacy)
-            continue
-        if privacy.noise is not None:
-            raise PrivacyError(
-                f"player {player} has privacy.noise {privacy.noise:g}, which does not apply to an exponential family, "
-                "as its noise is computed from the budget; leave it out"
-            )
-        assert spec.family is not None  # a player without a model has a family
-        with _naming_player(player, PrivacyError):
-            row_bound(spec.family, privacy)
-        if privacy.secret:
-            continue
-        if privacy.seed in seeds:
-            raise PrivacyError(
-                f"players {seeds[privacy.seed]} and {player} release their statistics with the same noise, which "
-                "others could cancel by subtraction; give each a privacy.seed of its own"
-            )
-        seeds[privacy.seed] = player
-
-
-def _require_accounting(player: Hashable, traits: ModelTraits, privacy: Privacy) -> None:
-    """Raises `PrivacyError` unless a black-box model trains with its player's privacy budget.
-
-    See `agents.models.Accountant`.
-    """
-    own = traits.budget
-    if own is None:
-        raise PrivacyError(
-            f"player {player} has a privacy budget, but its model {traits.name} learns without one; make it with "
-            "the budget, take an exponential family or a model with an `accountant`, or leave privacy out"
-        )
-    if (own.epsilon, own.delta) != (privacy.epsilon, privacy.delta):
-        raise PrivacyError(
-            f"player {player} has a budget of epsilon {privacy.epsilon:g} and delta {privacy.delta:g}, but its model "
-            f"{traits.name} was made with epsilon {own.epsilon:g} and delta {own.delta:g}; give both the same budget"
-        )
-    if own.secret != privacy.secret:
-        raise PrivacyError(
-            f"player {player} has a budget with secret={privacy.secret}, but its model {traits.name} was made with "
-            f"secret={own.secret}; give both the same budget"
-        )
-
-
-@contextmanager
-def _naming_player(player: Hashable, kind: type[ValueError]) -> Iterator[None]:
-    """A context manager that puts the player's name in front of the message of any error of the class `kind`."""
-    try:
-        yield
-    except kind as error:
-        raise kind(f"player {player}: {error}") from None
 
 
 def _is_part(part: Space, whole: Space) -> bool:
@@ -611,118 +429,3 @@ def titles_of(graph: "nx.DiGraph[Any] | None") -> dict[str, str]:
     The dictionary is empty if there is no graph.
     """
     return {} if graph is None else {str(player): title_of(graph, player) for player in graph}
-
-
-# --- the effective training weights -----------------------------------------------------------------------------------
-
-
-def heard_by(graph: "nx.DiGraph[Any]", player: Hashable, gossip: Gossip) -> tuple[float, dict[Hashable, float]]:
-    """Returns the weight of a player's private rows, and the weight of each player that it receives from.
-
-    If a player trains on its own last message (see `Gossip.echo`), it is listed among its own senders.
-
-    >>> import networkx as nx
-    >>> from nashgossip.topology import attach_alpha
-    >>> heard_by(attach_alpha(nx.path_graph(2), 0.5), 0, Gossip(echo=0.5))
-    (0.25, {1: 0.25, 0: 0.5})
-    """
-    own, heard = 0.0, dict[Hashable, float]()
-    for sender, edge in graph.pred[player].items():
-        weight = (1 - gossip.echo) * edge["alpha"]
-        if sender == player:
-            own = weight
-        elif weight > 0:
-            heard[sender] = weight
-    if gossip.echo:
-        heard[player] = gossip.echo
-    return own, heard
-
-
-def own_rows(game: Game) -> Array:
-    """Returns the number of private rows that each player trains on in one move, `[N]`."""
-    specs = [game.specs[player] for player in game.players]
-    return np.array([spec.rows if spec.stream is None else spec.stream.rows for spec in specs], np.float64)
-
-
-def rows_held(memory: Memory, messages: float, rows: Any) -> Any:
-    """Returns the number of rows that a memory keeps from a sender after `messages` messages of `rows` rows each."""
-    if memory.window is not None:
-        return min(memory.window, messages) * rows
-    return messages * rows if memory.budget is None else np.minimum(memory.budget, messages * rows)
-
-
-def weights_with_echo(game: Game, *, sparse: bool) -> tuple[Array, Any]:
-    """Returns the players' training weights, including the weight e that each gives to its own last message (echo).
-
-    The first result is the weights of the private rows, (1 − e) α_ii, `[N]`. The second result is the matrix of message
-    weights, (1 − e) W + e I, `[N, N]`. Both are then clipped at the `clip_bounds`.
-    """
-    graph = game.graph
-    own = topology.self_weights(graph)
-    w: Any = topology.listening_matrix(graph, sparse=True) if sparse else topology.listening_matrix(graph)
-    echo = np.array([game.specs[player].gossip.echo for player in graph], np.float64)
-    if echo.any():
-        from scipy.sparse import diags_array  # imported late, as a process that only builds players needs no SciPy
-
-        own = (1 - echo) * own
-        w = (diags_array(1 - echo) @ w + diags_array(echo)).tocsr() if sparse else np.diag(1 - echo) @ w + np.diag(echo)
-    if bounds := clip_bounds(game):
-        own, w = own.copy(), w.copy()
-        for i, player in enumerate(graph):
-            row = w.data[w.indptr[i] : w.indptr[i + 1]] if sparse else w[i]
-            if player in bounds and (heard := row > 0).any():
-                own[i], row[heard] = clipped(float(own[i]), row[heard], bounds[player])
-    return own, w
-
-
-def learned_weights(game: Game, messages: float = np.inf, *, sparse: bool = False) -> tuple[Array, Any]:
-    """Returns the effective training weights of the private rows, `[N]`, and of the received rows, `[N, N]`.
-
-    Arguments:
-        messages: the number of messages that each player has sent so far. This number matters only for players that
-            give all rows equal weight. If such a player keeps all messages, the weight of its private rows tends to 0.
-        sparse: whether to return the matrix as a `scipy.sparse.csr_array`.
-    """
-    own, w = weights_with_echo(game, sparse=sparse)
-    gossip = [game.specs[player].gossip for player in game.players]
-    by_rows = [k for k, one in enumerate(gossip) if one.weights == "rows"]
-    if not by_rows:
-        return own, w
-    if sparse:
-        raise GameError("gossip.weights are rows, which the theory supports only for up to 2,000 players")
-    private = own_rows(game) * (own > 0)
-    samples = np.array([game.specs[player].samples for player in game.players], np.float64)
-    for k in by_rows:
-        heard = np.asarray(w[k] > 0)
-        held = np.zeros(len(w))
-        held[heard] = rows_held(gossip[k].keeps, messages, samples[heard])
-        if np.isinf(held).any():  # in the limit, private rows vanish and senders are weighted by message size
-            private[k], held[heard] = 0.0, samples[heard]
-        total = private[k] + held.sum()
-        own[k], w[k] = private[k] / total, held / total
-    return own, w
-
-
-def drawing_noise(game: Game, family: ExponentialFamily, anchors: Array) -> Array | None:
-    """Returns the covariance between players of the noise that comes from resampling private rows, `[N, N]`.
-
-    A player with a `Stream` samples new private rows at each move. The noise is the sampling error in the mean
-    statistics of these rows. Its covariance is averaged over the statistics. The result is None if no player has a
-    stream.
-    """
-    streams = [game.specs[player].stream for player in game.players]
-    if not any(streams):
-        return None
-    deviation = np.sqrt(family.variance(anchors).mean(axis=-1) / [np.inf if s is None else s.rows for s in streams])
-    return np.outer(deviation, deviation) * stream_correlations([game.specs[p] for p in game.players], family)
-
-
-def unreached_players(game: Game) -> tuple[Hashable, ...]:
-    """Returns the players that no real data reaches because some player trains only on its own output (`echo` is 1)."""
-    if all(game.specs[player].gossip.echo < 1 for player in game.players):
-        return ()
-    own, w = learned_weights(game)
-    reached = own > 0
-    for _ in range(len(reached)):
-        reached |= w @ reached > 0
-    return tuple(compress(game.players, ~reached))

@@ -1,13 +1,18 @@
 """The gossip policy of a player, and its memory of received messages."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Hashable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Literal
+from typing import TYPE_CHECKING, Any, Literal
+
+import numpy as np
 
 from ..topology._support.plugins import check_reference
 from .messages.encoding import Encoding, require_encoding
 from .peer_sampling import SAMPLERS
 from .space import require_count
+
+if TYPE_CHECKING:
+    import networkx as nx
 
 
 @dataclass(frozen=True)
@@ -197,3 +202,42 @@ class Gossip:
     def pulls(self) -> bool:
         """Whether the player requests messages from its neighbours."""
         return self.style != "push"
+
+
+def gossip_degrees(graph: "nx.DiGraph[Any]", player: Hashable, gossip: Gossip) -> dict[str, int]:
+    """Returns a dictionary with the numbers of peers among which a player can choose.
+
+    If the player pushes, the key `listeners` gives the number of its receivers. If it pulls, the key `neighbours` gives
+    the number of its senders.
+    """
+    sides = {"listeners": (gossip.pushes, graph.succ), "neighbours": (gossip.pulls, graph.pred)}
+    return {name: len(side[player].keys() - {player}) for name, (used, side) in sides.items() if used}
+
+
+def heard_by(graph: "nx.DiGraph[Any]", player: Hashable, gossip: Gossip) -> tuple[float, dict[Hashable, float]]:
+    """Returns the weight of a player's private rows, and the weight of each player that it receives from.
+
+    If a player trains on its own last message (see `Gossip.echo`), it is listed among its own senders.
+
+    >>> import networkx as nx
+    >>> from nashgossip.topology import attach_alpha
+    >>> heard_by(attach_alpha(nx.path_graph(2), 0.5), 0, Gossip(echo=0.5))
+    (0.25, {1: 0.25, 0: 0.5})
+    """
+    own, heard = 0.0, dict[Hashable, float]()
+    for sender, edge in graph.pred[player].items():
+        weight = (1 - gossip.echo) * edge["alpha"]
+        if sender == player:
+            own = weight
+        elif weight > 0:
+            heard[sender] = weight
+    if gossip.echo:
+        heard[player] = gossip.echo
+    return own, heard
+
+
+def rows_held(memory: Memory, messages: float, rows: Any) -> Any:
+    """Returns the number of rows that a memory keeps from a sender after `messages` messages of `rows` rows each."""
+    if memory.window is not None:
+        return min(memory.window, messages) * rows
+    return messages * rows if memory.budget is None else np.minimum(memory.budget, messages * rows)

@@ -14,7 +14,8 @@ from numpy.typing import NDArray
 from ..topology import GraphSequence
 from ..topology.graph import isolated_players
 from ..topology.schemes import keep_company
-from .game import Game, game_on, gossip_degrees
+from .game import Game, game_on
+from .gossip import gossip_degrees
 from .theory.equilibrium import ClosedForm
 from .theory.joint_tables import TableClosedForm, closed_form_or_none
 from .theory.prediction import Prediction, predict

@@ -10,8 +10,7 @@ from numpy.typing import NDArray
 from ..topology._compat.adapters import warn_old
 from ..topology._support.plugins import Reference, load_plugin
 from .adversaries import RULES, Attack, Defence, Screen, Trust, Verifier
-from .data.preprocessing.columns.columns import Column
-from .data.row_groups import RowGroups
+from .columns import Column
 from .errors import GameError
 from .exchange.moments import LabelledRows
 from .exchange.settings import Exchange
@@ -24,6 +23,7 @@ from .model_traits import ModelFactory, ModelTraits, Tabulated, require_adapted
 from .personal import Personal, is_continual, standardises_arrays
 from .privacy import Privacy, PrivacyError, released_mean
 from .releases.kept import Query, Release
+from .row_groups import RowGroups
 from .space import Batch, Space, is_numeric_scalar, require_count
 from .step_size import StepSize
 

@@ -1,7 +1,7 @@
 """Differential privacy: the privacy budget, and the release of mean statistics by the Gaussian mechanism."""
 
 import math
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, fields, is_dataclass
 from functools import lru_cache
 from hashlib import blake2b
@@ -9,8 +9,6 @@ from hashlib import blake2b
 import numpy as np
 
 from ..topology._support.extras import missing_extra
-from .data.preprocessing.columns.columns import Column
-from .data.preprocessing.inferences import of_columns
 from .families.base import Array, ExponentialFamily
 from .releases.queries import Queries, gaussian_mechanism
 from .releases.secret_noise import SecretGenerator
@@ -117,15 +115,6 @@ class PrivacySpent:
     epsilon: float
     delta: float
     exhausted: bool = False
-
-
-def inferred_columns(columns: Iterable[Column]) -> tuple[str, ...]:
-    """Returns a caveat that ε does not cover the column metadata that was inferred from the private rows.
-
-    The caveat is one sentence in a tuple, and names the columns that no reviewed schema declares. The tuple is empty if
-    there is no such column.
-    """
-    return tuple(inference.caveat() for inference in of_columns(columns))
 
 
 def noise_generator(privacy: Privacy, words: Sequence[int], query: object) -> np.random.Generator:

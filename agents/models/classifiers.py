@@ -7,8 +7,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...games import Batch, Space, SpaceError, Variable
-from ...games.data.preprocessing.schemas.grid import PRESENT
 from ...games.exchange.moments import Moments
+from ...games.grid import PRESENT
 from ...games.space import is_numeric_scalar
 from .protocol import Array, Source, State
 

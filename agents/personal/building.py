@@ -11,8 +11,8 @@ from typing import Any, Protocol
 import numpy as np
 
 from ...games import Game, GameError, PlayerSpec, Space
+from ...games.columns import Column
 from ...games.data.errors import abridged
-from ...games.data.preprocessing.columns.columns import Column
 from ...games.model_traits import ModelFactory, building_on_cpu
 from ...games.personal import ENSEMBLE, ONLY_NETWORKS_CONTINUE, Personal, is_continual
 from ...games.player_spec import personal_label, row_spaces

@@ -48,12 +48,13 @@ MODULES: dict[str, str] = {
     "games.data.adult": "games.data.sets.adult",
     "games.data.arrays": "games.data.readers.arrays.conversion",
     "games.data.bundled": "games.data.sets.bundled games.data",
+    "games.data.cache": "topology._support.cache",
     "games.data.cells": "games.data.preprocessing.columns.columns",
     "games.data.census": "games.data.sets.census",
     "games.data.classes": "games.data.preprocessing.classes",
     "games.data.columns": "games.data.preprocessing.columns.columns",
     "games.data.dataset": (
-        "games.data.cache games.data.errors games.data.preprocessing.matching "
+        "topology._support.cache games.data.errors games.data.preprocessing.matching "
         "games.data.readers.tables.column_names games.data.preprocessing.columns.columns"
     ),
     "games.data.dates": "games.data.preprocessing.columns.dates",
@@ -83,8 +84,16 @@ MODULES: dict[str, str] = {
     "games.data.npz": "games.data.readers.arrays.npz",
     "games.data.parquet_images": "games.data.readers.media.parquet_images",
     "games.data.polymnist": "games.data.sets.mnist",
+    "games.data.preprocessing.columns.columns": "games.dates games.columns",
+    "games.data.preprocessing.columns.dates": "games.dates",
+    "games.data.preprocessing.columns.gap_variables": "games.columns",
+    "games.data.preprocessing.encoders.encoder": "games.same_encoders",
+    "games.data.preprocessing.inferences": "games.inferences",
+    "games.data.preprocessing.schemas.grid": "games.grid",
     "games.data.quotes": "games.data.readers.tables.quotes",
+    "games.data.readers.texts": "games.texts",
     "games.data.registry": "games.data.sets.registry games.data.sets.bundled",
+    "games.data.row_groups": "games.row_groups",
     "games.data.schema": "games.data.preprocessing.schemas.schema",
     "games.data.splits": (
         "games.data.partition.splits games.data.partition.dividing games.data.partition.owners "
@@ -113,7 +122,7 @@ MODULES: dict[str, str] = {
     "games.data.tables.files.table_file": "games.data.readers.tables.table_file",
     "games.data.tables.files.value_labels": "games.data.readers.tables.value_labels",
     "games.data.tables.gap_variables": "games.data.preprocessing.columns.gap_variables",
-    "games.data.tables.grid": "games.data.preprocessing.schemas.grid",
+    "games.data.tables.grid": "games.grid",
     "games.data.tables.hugging_face": "games.data.readers.tables.hugging_face",
     "games.data.tables.identifiers": "games.data.preprocessing.columns.identifiers",
     "games.data.tables.inference": "games.data.preprocessing.columns.inference",
@@ -136,10 +145,11 @@ MODULES: dict[str, str] = {
     "games.fleet.arrays": "games.fleet.game",
     "games.fleet.game": "games.fleet.blocks games.fleet.closed_form games.fleet.graphs games.fleet.message_noise",
     "games.fleet.graphs": "games.fleet.game",
+    "games.game": "games.privacy_caveats games.gossip games.training_weights",
     "games.gossip": "games.peer_sampling games._compat.released",
-    "games.grid": "games.data.preprocessing.schemas.grid",
     "games.listening": "games.game",
     "games.player_spec": "games.errors games.gossip games.model_traits games._compat.released games.step_size",
+    "games.privacy": "games.privacy_caveats",
     "games.released": "games._compat.released",
     "games.rounding": "games.messages.rounding",
     "games.rules": "games.data.preprocessing.schemas.rules",

@@ -9,16 +9,12 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ..columns import Column
 from ..space import Batch, describe_variables
 from .coding import Coding
 from .errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, counted, numbered, require_option
 from .origin import Origin
-from .preprocessing.columns.columns import (
-    Column,
-    Table,
-    alike,
-    table_of,
-)
+from .preprocessing.columns.columns import Table, alike, table_of
 from .preprocessing.columns.conversion import Conversion
 from .preprocessing.columns.gap_variables import lacking_cells
 from .preprocessing.columns.selection import select_columns

@@ -7,14 +7,9 @@ from contextlib import suppress
 from pathlib import Path
 
 from ...topology._support.ignored import warn_caller
-
-
-class DatasetError(ValueError):
-    """The base class of all data set errors. It is never raised directly.
-
-    It does not cover `UnknownNameError` (an unknown name of a data set, an option or an array) or `BatchError` (rows
-    that do not fit a space).
-    """
+from ...topology._support.phrases import abridged as abridged
+from ...topology._support.phrases import counted as counted
+from ..errors import DatasetError as DatasetError
 
 
 class DatasetOptionError(DatasetError):
@@ -109,11 +104,6 @@ def refuse_pickle(path: Path) -> None:
         raise DatasetCorrupt(f"{path} is a pickle, and {CONVERT_PICKLE}")
 
 
-def abridged(items: Sequence[str], most: int) -> str:
-    """Joins the first `most` items with commas, and adds an ellipsis if there are more, as in `a, b, …`."""
-    return ", ".join(items[:most]) + ", …" * (len(items) > most)
-
-
 def numbered(words: Sequence[str], most: int = 6) -> str:
     """Returns a text that lists up to `most` category labels with their indices.
 
@@ -123,12 +113,3 @@ def numbered(words: Sequence[str], most: int = 6) -> str:
     if all(word == str(k) for k, word in enumerate(words)):
         return abridged(words, most)
     return abridged([f"{word} as {k}" for k, word in enumerate(words)], most)
-
-
-def counted(count: int, thing: str, plural: str | None = None) -> str:
-    """Returns a count with its noun, in the plural unless the count is 1.
-
-    >>> counted(1, "class", "classes"), counted(2, "class", "classes"), counted(1200, "row")
-    ('1 class', '2 classes', '1,200 rows')
-    """
-    return f"1 {thing}" if count == 1 else f"{count:,} {plural or thing + 's'}"

@@ -9,7 +9,6 @@ from typing import Any, Literal
 from ...topology._support.plugins import check_reference, load_plugin, plugin_name, split_reference
 from ..space import require_count
 from .context import ExchangeMethod
-from .methods import METHODS
 
 SERVER = "server"
 """The name by which a network refers to the server of a federated method."""
@@ -90,7 +89,7 @@ class Exchange:
 
     def __post_init__(self) -> None:
         if self._reference is not None:
-            check_reference(_ROLE, self._reference, METHODS)
+            check_reference(_ROLE, self._reference, _built_in())
         else:
             load_plugin(_ROLE, self.method, options=self.options)
         if self.forwards:
@@ -129,7 +128,7 @@ class Exchange:
                 raise ExchangeError(f"the exchange 'data' has no options, got {', '.join(options)}; see `gossip`")
             return None
         taken = {one.name for one in fields(Exchange) if one.kw_only}
-        if kind not in METHODS:
+        if kind not in _built_in():
             taken.remove("bits")
         training = {name: options.pop(name) for name in taken & options.keys()}
         return Exchange(kind, options, **training)
@@ -142,7 +141,7 @@ class Exchange:
     @cached_property
     def loaded(self) -> ExchangeMethod:
         """The method as a callable, of which each player gets a copy."""
-        return load_plugin(_ROLE, self._reference or self.method, METHODS, options=self.options)
+        return load_plugin(_ROLE, self._reference or self.method, _built_in(), options=self.options)
 
     @property
     def has_server(self) -> bool:
@@ -157,7 +156,7 @@ class Exchange:
     @property
     def forwards(self) -> str | None:
         """What the method forwards, `rows` or `generators`, or None if it merges parameters."""
-        return getattr(METHODS.get(self.name), "forwards", None)
+        return getattr(_built_in().get(self.name), "forwards", None)
 
     @property
     def is_plain(self) -> bool:
@@ -184,3 +183,9 @@ def merges_parameters(given: Any) -> bool:
     """Returns whether a value of `play.exchange` merges parameters. If not, personal models learn from rows."""
     exchange = Exchange.of(given)
     return exchange is not None and not exchange.forwards
+
+
+def _built_in() -> Mapping[str, Callable[..., Any]]:
+    from .methods import METHODS  # Imported late, so that the actors of a game start without the baselines.
+
+    return METHODS

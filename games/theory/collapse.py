@@ -17,10 +17,11 @@ from ..errors import GameError
 from ..families.base import Array, ExponentialFamily
 from ..families.discrete import Bernoulli, Categorical, Poisson
 from ..families.real import Gaussian, GaussianDiagonal, GaussianFull
-from ..game import Game, drawing_noise, learned_weights
+from ..game import Game
 from ..gossip import Gossip
 from ..messages.encoding import is_lossy
 from ..player_spec import PlayerSpec
+from ..training_weights import drawing_noise, learned_weights
 from .equilibrium import NoClosedFormError, anchors_and_start
 from .lattice import LatticeNoise, survival
 from .prediction import lyapunov_series

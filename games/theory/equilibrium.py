@@ -11,9 +11,10 @@ from ...topology import UnanchoredError, self_weights, solve_listening, validate
 from ...topology.matrices import left_eigenvector
 from ..adversaries import Near, Verifier
 from ..families.base import Array, ExponentialFamily
-from ..game import Game, drawing_noise, lacks_fixed_equilibrium, learned_weights, own_rows, unreached_players
+from ..game import Game
 from ..gossip import Memory
 from ..player_spec import PlayerSpec
+from ..training_weights import drawing_noise, lacks_fixed_equilibrium, learned_weights, own_rows, unreached_players
 from .coverage import not_covered
 
 _DENSE = 2000

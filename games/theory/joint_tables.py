@@ -10,8 +10,9 @@ from ...topology import self_weights
 from ..families.base import Array
 from ..families.discrete import Cells, TableSizeError, completed
 from ..families.strata import category_covariance
-from ..game import Game, clipped_graph
+from ..game import Game
 from ..step_size import StepSize
+from ..training_weights import clipped_graph
 from .equilibrium import ClosedForm, NoClosedFormError, require_fixed_weights
 
 _MOST_LINEARISED = 1500

@@ -11,9 +11,10 @@ from ..errors import GameError
 from ..families.base import Array
 from ..families.composite import ClassConditional
 from ..families.discrete import Categorical
-from ..game import Game, clipped_graph
+from ..game import Game
 from ..player_spec import class_shares_among
 from ..space import Space
+from ..training_weights import clipped_graph
 from .equilibrium import ClosedForm, NoClosedFormError
 from .joint_tables import TableClosedForm
 from .replay import MoveLog, expected_means

@@ -13,9 +13,10 @@ from numpy.typing import NDArray
 
 from ..families.base import Array
 from ..former_edges import message_scale
-from ..game import Game, own_rows, rows_held
-from ..gossip import Gossip
+from ..game import Game
+from ..gossip import Gossip, rows_held
 from ..player_spec import PlayerSpec
+from ..training_weights import own_rows
 from .move_log import MoveLog, Senders, senders_by_graph, stack_moves
 
 _Integers: TypeAlias = NDArray[np.int64]

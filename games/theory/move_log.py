@@ -11,7 +11,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..former_edges import IncomingWeights, former_peers, previous_weights
-from ..game import Game, heard_by
+from ..game import Game
+from ..gossip import heard_by
 
 _MOST_MOVES, _MOST_EACH = 2_000_000, 50
 """A run is replayed if it has at most the first number of moves in total, or the second number per player."""

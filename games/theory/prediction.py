@@ -18,8 +18,9 @@ from ...topology import named, spectral_radius
 from ...topology._compat.adapters import warn_old
 from ..families.base import Array
 from ..families.discrete import TableSizeError
-from ..game import Game, heard_by, weights_with_echo
-from ..gossip import Memory
+from ..game import Game
+from ..gossip import Memory, heard_by
+from ..training_weights import weights_with_echo
 from .equilibrium import ClosedForm, NoClosedFormError, is_of_bits, rms
 from .error_process import ErrorProcess, update_matrix
 from .joint_tables import Linearised, TableClosedForm, closed_form_of

@@ -20,7 +20,8 @@ from numpy.typing import NDArray
 
 from ..families.base import Array, ExponentialFamily
 from ..families.composite import ClassConditional
-from ..game import Game, drawing_noise
+from ..game import Game
+from ..training_weights import drawing_noise
 from .equilibrium import ClosedForm, is_of_bits
 from .message_noise import SIMULATED, effective_rows, simulated_errors
 from .move_inputs import MoveInputs, in_parts, ranges

@@ -4,7 +4,8 @@ import numpy as np
 
 from ..families.base import Array, ExponentialFamily
 from ..families.real import GaussianDiagonal, GaussianFull
-from ..game import Game, learned_weights
+from ..game import Game
+from ..training_weights import learned_weights
 from .collapse import closing_family, consensus_weights, is_one_group, location_statistics, period
 from .equilibrium import NoClosedFormError, anchors_and_start
 

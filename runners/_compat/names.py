@@ -8,6 +8,7 @@ from .averaging import loads_averaged_models
 from .old_objects import takes_rules_version, unpickles_old_run, unpickles_without_new_keys
 from .run_writing import with_writing_methods
 from .simulation_state import loads_earlier_states
+from .trace_files import reads_trace_file
 
 MOVED: dict[str, dict[str, str]] = {
     "runners.evaluation.table_metrics": {"runners.evaluation.quality.table_metrics": "tstr_auc=pooled_tstr_auc"},
@@ -404,6 +405,7 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
             old_members(called=True, rules_version="runners._compat.rule_versions.topology_version"),
         ]
     },
+    "runners.network.durations": {"Duration.__post_init__": [reads_trace_file]},
     "runners.playing": {
         "Playthrough": [takes_old(looked="earlier_measurements")],
         "play": [

@@ -17,8 +17,8 @@ from ...agents import ModelError
 from ...agents.models.protocol import limited_threads
 from ...games import Batch, Game, GameError, PlayerSpec, Space
 from ...games.families.composite import ClassConditional
-from ...games.game import privacy_caveats
 from ...games.player_spec import exchangeable_rows
+from ...games.privacy_caveats import privacy_caveats
 from ..engines.published import NoBatchesError, PublishedBatch, PublishedBatches, read_published
 from ..experiments.engine_settings import in_one_process
 from ..experiments.experiment import Experiment

@@ -10,9 +10,9 @@ import numpy as np
 from ...agents.metrics.gains import Gains
 from ...agents.metrics.generator_scores import keeps_generator_scores
 from ...games import FleetGame, Game, Prediction
-from ...games.game import privacy_caveats
 from ...games.phases import Change, Phases
 from ...games.player_spec import numeric_target
+from ...games.privacy_caveats import privacy_caveats
 from ..engines.observation import LazySequence, Measurements, Observation
 from .consensus_summary import consensus_figures
 from .diagnosis.comparison import Array, is_certain

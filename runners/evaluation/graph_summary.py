@@ -9,11 +9,11 @@ from scipy.sparse import diags_array
 from ...games import FleetGame, Game, Prediction, predict
 from ...games.fleet.closed_form import FleetClosedForm
 from ...games.fleet.prediction import FleetSchedule, predict_fleet
-from ...games.game import unreached_players
 from ...games.theory.equilibrium import ClosedForm
 from ...games.theory.joint_tables import closed_form_or_none
 from ...games.theory.prediction import game_radius
 from ...games.theory.schedule import Schedule
+from ...games.training_weights import unreached_players
 from ...topology import (
     UnanchoredError,
     collapsing_players,

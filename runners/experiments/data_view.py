@@ -18,7 +18,6 @@ from ...games.data.pipeline import PreparedData, preprocess
 from ...games.data.preprocessing.classes import class_names
 from ...games.data.preprocessing.columns.identifiers import MOST_CATEGORIES, how_to_keep
 from ...games.data.preprocessing.conversion import are_joined
-from ...games.data.preprocessing.schemas.grid import UNKNOWN, Grid
 from ...games.data.preprocessing.schemas.rules import find_rules
 from ...games.data.readers.arrays.npz import UNUSED_PARTS
 from ...games.data.readers.media.images import media_type
@@ -26,7 +25,9 @@ from ...games.data.readers.media.parquet_images import has_images
 from ...games.data.readers.tables.cells import TABLE_SUFFIXES
 from ...games.data.spec import OWN_FILES, Source
 from ...games.fleet.graphs import ARRAY_GRAPHS
-from ...games.game import player_title, privacy_caveats, title_of
+from ...games.game import player_title, title_of
+from ...games.grid import UNKNOWN, Grid
+from ...games.privacy_caveats import privacy_caveats
 from .conditions import require_game
 from .experiment import Experiment, ExperimentError, inputs_of
 from .files.loading import experiment_of

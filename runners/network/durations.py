@@ -12,11 +12,8 @@ import numpy as np
 from ...agents.plugins import Plugin, is_number
 from ...topology._support.plugins import load_plugin
 from ...topology._support.units import Timed, is_quantity, quantity
-from .timetables import read_trace
 
 _NEEDS = {"constant": (), "exponential": (), "lognormal": ("sigma",), "pareto": ("shape",), "trace": ("trace",)}
-
-_LONGEST_TRACE = 100_000
 
 
 class DurationFunction(Protocol):
@@ -87,17 +84,12 @@ class Duration:
         vars(self).update({"options": {}, **state})  # pickles of released versions lack this field
 
     def __post_init__(self) -> None:
+        # `runners._compat.trace_files` has already read `file` into `trace`.
         if is_quantity(self.kind):
             vars(self).update(kind="constant", mean=self.kind)
         vars(self).update(mean=quantity(self.mean, "time", "the mean of a duration"))
         if self.trace is not None:
             vars(self).update(trace=tuple(quantity(time, "time", "a time of a trace") for time in self.trace))
-        if self.file is not None and self.trace is None:
-            column = read_trace(self.file)[0]
-            times = tuple(map(float if column.kind == "plain" else Timed, column.values.tolist()))
-            if len(times) > _LONGEST_TRACE:
-                raise ValueError(f"{self.file} holds {len(times)} times, expected at most {_LONGEST_TRACE}; cut it")
-            object.__setattr__(self, "trace", times)
         if isinstance(self.kind, str) and self.kind not in _NEEDS and ":" not in self.kind:
             raise ValueError(f"duration kind is {self.kind!r}, expected one of {', '.join(_NEEDS)}, or my_module:Name")
         if self.options and not self.is_custom:

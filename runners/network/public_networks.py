@@ -75,7 +75,7 @@ def public_file(name: str) -> Path:
 
 def is_on_disk(name: str) -> bool:
     """Returns whether the file of a public network is in `$NASHGOSSIP_DATA` or in the user's cache."""
-    from ...games.data.cache import cache_folder, own_folders
+    from ...topology._support.cache import cache_folder, own_folders
 
     network = PUBLIC_NETWORKS[name]
     return any(

@@ -4,9 +4,10 @@ import math
 from collections import Counter
 from collections.abc import Hashable, Mapping
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any, Literal
+from typing import TYPE_CHECKING, Any, Literal, Protocol
 
 import numpy as np
+from numpy.typing import NDArray
 
 from ...games import Game
 from ...games.exchange.settings import SERVER
@@ -15,7 +16,6 @@ from ...games.theory.schedule import Schedule
 from ...topology import GraphSequence
 from ...topology._support.units import Timed, quantity
 from .durations import Duration, DurationLike
-from .routes import Routes
 
 
 @dataclass(frozen=True, init=False)
@@ -115,6 +115,21 @@ class Partition:
         return any((sender in group) != (listener in group) for group in self.groups)
 
 
+@dataclass(frozen=True, init=False, eq=False)
+class PhysicalNetwork(Protocol):
+    """The sites of the players and the routes between them. `Routes` implements it, and describes the fields."""
+
+    sites: Mapping[Any, int]
+    latency: NDArray[np.float64]
+    bandwidth: NDArray[np.float64] | None
+    in_seconds: bool
+    notes: tuple[str, ...]
+
+    def between(self, sender: Hashable, receiver: Hashable) -> tuple[float, float]:
+        """Returns the latency and the bandwidth from one player to another."""
+        ...
+
+
 @dataclass(frozen=True, init=False)
 class Network:
     """The simulated network of the engines `virtual` and `ray`.
@@ -138,7 +153,7 @@ class Network:
             `join` event is absent until that event. A player that leaves does not return. Churn does not end a downtime
             that an event began, and an event does not end a downtime that churn began.
         partitions: time windows in which the network is split.
-        routes: the latency and bandwidth between the sites of the players, in addition to `link` and `links`.
+        routes: the `Routes` between the sites of the players, which apply in addition to `link` and `links`.
         uplink: the upload bandwidth of a player, in bytes per unit of time. All transfers from the player share it
             equally. It is one number for all players, or a mapping from players to bandwidths. The default is no limit.
         downlink: the download bandwidth of a player, in the same form as `uplink`. All transfers to the player share it
@@ -166,7 +181,7 @@ class Network:
     link_churn: Churn | None = None
     events: tuple[tuple[float, Any, str], ...] = ()
     partitions: tuple[Partition, ...] = ()
-    routes: Routes | None = None
+    routes: PhysicalNetwork | None = None
     uplink: float | Mapping[Any, float] | None = None
     downlink: float | Mapping[Any, float] | None = None
     message_size: float | None = None
@@ -185,7 +200,7 @@ class Network:
         events: tuple[tuple[float | str, Any, str], ...] = (),
         partitions: tuple[Partition, ...] = (),
         *,
-        routes: Routes | None = None,
+        routes: PhysicalNetwork | None = None,
         uplink: float | str | Mapping[Any, float | str] | None = None,
         downlink: float | str | Mapping[Any, float | str] | None = None,
         message_size: float | str | None = None,

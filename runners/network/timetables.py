@@ -22,8 +22,11 @@ from ...topology._support.roles import (
     joined,
 )
 from ...topology._support.time_cells import TIME_WORDS, is_date, is_time, is_time_of_day, unix_unit
+from ...topology._support.units import Timed
 from ...topology.formats.contact_columns import finest_clock
 from .time_column import TimeColumn, cell_text, parse_times, unit_in_name
+
+_LONGEST_TRACE = 100_000
 
 T = TypeVar("T")
 
@@ -87,6 +90,14 @@ def read_trace(file: Path) -> tuple[TimeColumn, tuple[str, ...]]:
             duration.
     """
     return _read(file, (), Roles(), _trace)
+
+
+def trace_times(file: Path) -> tuple[float, ...]:
+    """Returns the times of `read_trace` as the `trace` of a `Duration`. Times with a unit are in seconds."""
+    column, _ = read_trace(file)
+    if len(column.values) > _LONGEST_TRACE:
+        raise ValueError(f"{file} holds {len(column.values)} times, expected at most {_LONGEST_TRACE}; cut it")
+    return tuple(map(float if column.kind == "plain" else Timed, column.values.tolist()))
 
 
 class _OtherSeparator(ValueError):

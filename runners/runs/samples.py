@@ -18,8 +18,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...games import Batch, FleetGame, Game, Variable
-from ...games.data.readers.texts import decode_texts
 from ...games.space import is_text
+from ...games.texts import decode_texts
 from ...topology._support.json_text import parse_json
 from ..engines.observation import Observation
 from ..evaluation.colours import COLOURS

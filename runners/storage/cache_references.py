@@ -5,8 +5,9 @@ because the folder of the cache reveals the user's name, and differs between mac
 """
 
 import re
-from pathlib import Path
 from typing import Any
+
+from ...topology._support.cache import cache_folder
 
 _PREFIX = "cache:"
 _FILE = r"(?:datasets|graphs)/\w+-[0-9a-f]{16}\.(?:npz|parquet|graphml)"
@@ -24,7 +25,7 @@ def with_cache_references(value: Any) -> Any:
         return list(map(with_cache_references, value))
     if not isinstance(value, str) or not _ANY_FILE.search(value):  # Finding the cache needs a slow import.
         return value
-    return re.sub(f"{re.escape(str(_cache()))}/(?={_FILE})", _PREFIX, value)
+    return re.sub(f"{re.escape(str(cache_folder('')))}/(?={_FILE})", _PREFIX, value)
 
 
 def with_cache_paths(value: Any) -> Any:
@@ -34,11 +35,5 @@ def with_cache_paths(value: Any) -> Any:
     if isinstance(value, list):
         return list(map(with_cache_paths, value))
     if isinstance(value, str) and (reference := _REFERENCE.fullmatch(value)):
-        return str(_cache() / reference[1])
+        return str(cache_folder(reference[1]))
     return value
-
-
-def _cache() -> Path:
-    from ...games.data.cache import cache_folder  # Actors write journals, and start without the data package.
-
-    return cache_folder("")

@@ -17,7 +17,7 @@ from pathlib import Path
 from types import FunctionType
 from typing import IO, Any, final
 
-from ...games.data.cache import cache_folder
+from ...topology._support.cache import cache_folder
 from ...topology._support.names import UnknownNameError, UntrustedModuleError, trust, trusted
 from ...topology._support.user_code.identity import identify
 from ...topology._support.user_code.ownership import is_users

@@ -15,6 +15,13 @@ ORDER = {
     "games": [
         "errors",
         "space",
+        "texts",
+        "grid",
+        "dates",
+        "columns",
+        "inferences",
+        "row_groups",
+        "same_encoders",
         "messages/stratified",
         "families",
         "messages",
@@ -36,6 +43,8 @@ ORDER = {
         "releases",
         "balancing",
         "game",
+        "privacy_caveats",
+        "training_weights",
         "spreading",
         "game_features",
         "theory",
@@ -87,7 +96,7 @@ ORDER = {
         "cli",
     ],
 }
-DATA = ["space", "families", "data"]
+DATA = [*ORDER["games"][: ORDER["games"].index("messages/stratified")], "families", "data"]
 """What `games/data`, which stands beside the others, may import of `games`."""
 
 

@@ -10,7 +10,7 @@ import torch
 from numpy.typing import ArrayLike, NDArray
 from torch import Tensor, nn
 
-from ....games.data.cache import user_cache
+from ....topology._support.cache import user_cache
 from ..protocol import State
 from .steps import as_arrays, load_arrays, use_threads
 from .tensors import initial_weights

@@ -17,9 +17,10 @@ from numpy.typing import NDArray
 from torch import Tensor, nn
 
 from ....games import Batch, Space, SpaceError
-from ....games.data.readers.texts import decode_texts, encode_texts, load_python_texts, text_variable
+from ....games.data.readers.texts import load_python_texts
 from ....games.model_traits import BUILDING_ON_CPU, ModelTags
 from ....games.space import is_text
+from ....games.texts import decode_texts, encode_texts, text_variable
 from ....topology import require_name
 from ....topology._support.file_locks import has_file_locks
 from ..protocol import Source
@@ -88,7 +89,7 @@ class LanguageModel(TorchModel[nn.Module]):
     Sources: Hu et al., *LoRA: Low-Rank Adaptation of Large Language Models*, 2022; for `top_p` Holtzman et al., *The
     curious case of neural text degeneration*, 2020; Micikevicius et al., *Mixed Precision Training*, 2018.
 
-    >>> from nashgossip.games.data.readers.texts import text_variable
+    >>> from nashgossip.games.texts import text_variable
     >>> space = Space((text_variable(8),))
     >>> model = LanguageModel(space, model={"model_type": "gpt2", "n_embd": 32, "n_layer": 1, "n_head": 2}, rate=0.01)
     >>> rows = space.batch({"text": encode_texts(["ab", "abab"] * 8, 8)})

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ....games.data.preprocessing.schemas.grid import EMPTY, PRESENT, UNKNOWN, Cells
+from ....games.grid import EMPTY, PRESENT, UNKNOWN, Cells
 from ....games.messages.stratified import stratify_by
 from ..protocol import Array
 from .clustered.clusters import ClusteredRows, Clusters

@@ -6,7 +6,7 @@ from typing import final
 import numpy as np
 from numpy.typing import NDArray
 
-from ....games.data.preprocessing.schemas.grid import PRESENT, Cells
+from ....games.grid import PRESENT, Cells
 
 
 @final

@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 from pathlib import Path
 
+from ...inferences import Inference
 from ..dataset import Dataset
-from ..preprocessing.inferences import Inference
 from ..spec import FOLDER, DataSpec, Source
 from .shards import Shard
 

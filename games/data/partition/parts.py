@@ -8,11 +8,11 @@ from typing import Any, final
 
 import numpy as np
 
+from ...inferences import Inference
 from ...space import Variable
 from ..dataset import Dataset
 from ..errors import DataSpecError
 from ..preprocessing.imputation import OWN_MEDIAN, ROW_MEAN, Masks, Medians, cells_to_impute, imputation_notes
-from ..preprocessing.inferences import Inference
 from ..preprocessing.preprocessor import Preprocessor
 from ..readers.options import naming_options
 from ..spec import DataSpec, PlayerData, Source

@@ -9,9 +9,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....topology import require_name
+from ...row_groups import RowGroups
 from ...space import Batch, Space
 from ..errors import DataSpecError
-from ..row_groups import RowGroups
 from ..spec import DataSpec
 from ..streams import Purpose, spawned_rng
 from .parts import Part

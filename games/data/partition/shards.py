@@ -5,9 +5,9 @@ from dataclasses import dataclass, field, replace
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
+from ...columns import Column
 from ...space import Batch
 from ..dataset import Dataset
-from ..preprocessing.columns.columns import Column
 from .splits import Rows, SplitError, largest_remainders
 
 

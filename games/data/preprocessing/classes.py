@@ -8,13 +8,14 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ...columns import Column
 from ...space import Space, Variable, batch_with_pixels
 from ..dataset import Dataset, values_of
 from ..errors import DatasetCorrupt, DatasetOptionError, abridged, counted, numbered
 from ..origin import Origin
 from ..spec import DataSpec
 from ..values import Values, batch_with_gaps
-from .columns.columns import Column, alike
+from .columns.columns import alike
 from .schemas.declared_rules import recoded_rules
 
 _INTEGER = "integer"

@@ -6,6 +6,8 @@ from typing import Any
 
 import numpy as np
 
+from ...inferences import Inference
+from ...same_encoders import require_same_encoders
 from ...space import is_text
 from ..dataset import Dataset
 from ..errors import abridged, warn_misread
@@ -23,8 +25,7 @@ from .agreement.pixel_scales import scaled_like
 from .columns.columns import Table, key_of
 from .columns.known_columns import table_like
 from .conversion import converted
-from .encoders.encoder import require_same_encoders
-from .inferences import Inference, inferences_of
+from .inferences import inferences_of
 from .matching import with_known_words, with_parts
 from .noise import with_noise
 from .targets import target_like

@@ -5,12 +5,12 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, fields, replace
 from typing import Any
 
+from ...columns import Column
+from ...inferences import Inference
 from ...space import Space, Variable
 from ..coding import Coding, Scale
 from ..dataset import Dataset
 from ..spec import DataSpec, Preprocessing
-from .columns.columns import Column
-from .inferences import Inference
 from .preprocessor import Preprocessor
 
 

@@ -6,6 +6,7 @@ from dataclasses import replace
 import numpy as np
 from numpy.typing import NDArray
 
+from ...columns import Column, with_units
 from ...space import Units, Variable
 from ..dataset import Dataset, values_of
 from ..errors import DataSpecError, abridged
@@ -13,9 +14,8 @@ from ..origin import Origin
 from ..spec import DataSpec
 from ..values import Values, batch_with_gaps
 from .classes import renamed
-from .columns.columns import Column, Numbers, decimals_of, number_in
+from .columns.columns import Numbers, decimals_of, number_in
 from .columns.encoding import standardised
-from .columns.gap_variables import with_units
 
 
 def with_same_target(datasets: Sequence[Dataset], spec: DataSpec) -> list[Dataset]:

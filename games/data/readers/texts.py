@@ -15,13 +15,13 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
-from numpy.typing import ArrayLike, NDArray
 
 from ....topology import require_name
 from ....topology._support.encodings import encoding_of
 from ....topology._support.extras import missing_extra
-from ...space import TEXT_BYTES, Space, Variable
+from ...space import Space, Variable
 from ...space import is_text as is_text  # a released version had it here
+from ...texts import cut_bytes, encode_texts, text_variable
 from ..class_count import require_few_classes
 from ..dataset import Dataset, label_column
 from ..errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option, unreadable
@@ -35,36 +35,6 @@ from .tables.cells import TABLE_SUFFIXES, read_cells
 
 _MOST_BYTES = 1_000_000_000
 """The maximum total size of all text rows, in bytes. In memory, the rows take four times this size."""
-
-
-def text_variable(length: int, name: str = "text") -> Variable:
-    """Returns the variable for a text of at most `length` UTF-8 bytes. A row contains the bytes, padded with zeros.
-
-    Using bytes lets players with different tokenizers exchange texts.
-    """
-    return Variable(name, "categorical", (length,), categories=TEXT_BYTES)
-
-
-def encode_texts(texts: Sequence[str], length: int) -> NDArray[np.int32]:
-    """Encodes texts as rows of bytes, `[n, length]`. A longer text is truncated after the last character that fits.
-
-    >>> encode_texts(["né", "abcd"], 3).tolist()
-    [[110, 195, 169], [97, 98, 99]]
-    """
-    rows = np.zeros((len(texts), length), np.int32)
-    for row, text in zip(rows, texts, strict=True):
-        raw = _cut(text.replace("\0", "").encode("utf-8", "replace"), length)
-        row[: len(raw)] = np.frombuffer(raw, np.uint8)
-    return rows
-
-
-def decode_texts(rows: ArrayLike) -> list[str]:
-    """Decodes rows of bytes, `[n, length]`, to texts. Invalid UTF-8 becomes `�`.
-
-    >>> decode_texts([[110, 195, 169, 0]])
-    ['né']
-    """
-    return [row.tobytes().partition(b"\0")[0].decode("utf-8", "replace") for row in np.asarray(rows).astype(np.uint8)]
 
 
 # --- a user's texts ---------------------------------------------------------------------------------------------------
@@ -404,7 +374,7 @@ def _text_dataset(
         for piece in _pieces(text, by, length):
             raw = piece.encode("utf-8", "replace")
             longer += len(raw) > length
-            parts = _split(raw, length) if long == "split" else [_cut(raw, length).decode()]
+            parts = _split(raw, length) if long == "split" else [cut_bytes(raw, length).decode()]
             rows += parts
             sources += [number] * len(parts)
     if not rows:
@@ -452,14 +422,9 @@ def _split(raw: bytes, length: int) -> list[str]:
     while len(raw) - start > length:
         window = raw[start : start + length + 1]
         space = max(window.rfind(b" ", 1), window.rfind(b"\n", 1))
-        part = window[:space] if space > 0 else _cut(window, length) or window[:length]
+        part = window[:space] if space > 0 else cut_bytes(window, length) or window[:length]
         pieces.append(part.decode("utf-8", "replace"))
         start += len(part)
         while raw[start : start + 1].isspace():
             start += 1
     return [*pieces, raw[start:].decode("utf-8", "replace")] if start < len(raw) else pieces
-
-
-def _cut(raw: bytes, length: int) -> bytes:
-    """Truncates UTF-8 bytes to at most `length` without splitting a character."""
-    return raw[:length].decode("utf-8", "ignore").encode() if len(raw) > length else raw

@@ -4,7 +4,7 @@ import os
 from pathlib import Path
 from typing import Any
 
-from ..cache import own_folders
+from ....topology._support.cache import own_folders
 from ..dataset import Dataset, dataset_of
 from ..errors import DatasetCorrupt, require_option
 from .downloads import locate

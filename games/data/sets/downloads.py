@@ -4,7 +4,7 @@ import os
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from ..cache import cache_folder, own_folders
+from ....topology._support.cache import cache_folder, own_folders
 from ..errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError
 
 

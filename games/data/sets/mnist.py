@@ -15,9 +15,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....topology import require_name
+from ....topology._support.cache import cache_folder, own_folders, user_cache
 from ....topology._support.extras import install_command
 from ...space import Space, Variable
-from ..cache import cache_folder, own_folders, user_cache
 from ..dataset import Dataset
 from ..errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option, unreadable
 from ..readers.arrays.npz import read_archive

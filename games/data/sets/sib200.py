@@ -9,9 +9,9 @@ import numpy as np
 
 from ....topology import require_name
 from ...space import Space, Variable
+from ...texts import encode_texts, text_variable
 from ..dataset import Dataset, label_column
 from ..errors import DatasetCorrupt, is_whole, require_option
-from ..readers.texts import encode_texts, text_variable
 from .downloads import locate
 
 _URL = "https://raw.githubusercontent.com/dadelani/sib-200/593cea88519930f776c1a4a1980b6a35b39dca57/data/annotated"

@@ -10,10 +10,11 @@ import numpy as np
 from scipy.sparse import csr_array, diags_array
 
 from ....games import BoundaryError, FleetGame, Game, GameError, PlayerSpec, Prediction, predict
-from ....games.game import title_of, unreached_players
+from ....games.game import title_of
 from ....games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ....games.theory.prediction import prompt_rate
 from ....games.theory.schedule import Schedule
+from ....games.training_weights import unreached_players
 from ....topology import UnanchoredError, listening_matrix, validate
 from ...engines.observation import LazySequence, PlayerArrays
 from ..trace import Record

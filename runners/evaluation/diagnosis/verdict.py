@@ -8,12 +8,12 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import FleetGame, Game, Prediction, predict
-from ....games.game import learned_weights
 from ....games.phases import Phases
 from ....games.theory.equilibrium import ClosedForm, row_rms
 from ....games.theory.noise_bounds import variance_bound
 from ....games.theory.replay import Replay
 from ....games.theory.schedule import Schedule
+from ....games.training_weights import learned_weights
 from ...engines.observation import LazySequence, PlayerArrays
 from ..monitor import Monitor, average
 from ..quality.examiner import Examiner

@@ -10,7 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, FleetGame, Game, PlayerSpec
-from ....games.data.preprocessing.columns.columns import Column
+from ....games.columns import Column
 from ....games.game import title_of
 from ....games.player_spec import exchangeable_rows, row_spaces
 from ....topology.graph import names_of

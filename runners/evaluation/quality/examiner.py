@@ -7,7 +7,7 @@ from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from importlib.util import find_spec
-from typing import Any, Protocol, final
+from typing import TYPE_CHECKING, Any, Protocol, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -18,15 +18,14 @@ from ....agents.metrics.scores import Scores, bits_together
 from ....agents.models.text_judge import distinct_ngrams, self_similarity
 from ....agents.weighting.guard import energy_test, features
 from ....games import Batch, Game, GameError, Space
-from ....games.data.preprocessing.columns.columns import Column
-from ....games.data.preprocessing.schemas.grid import PRESENT, UNKNOWN
-from ....games.data.readers.texts import decode_texts
-from ....games.data.sets.words import Alphabet
-from ....games.game import lacks_fixed_equilibrium
+from ....games.columns import Column
+from ....games.grid import PRESENT, UNKNOWN
 from ....games.player_spec import class_histogram, class_shares_among, label_of, numeric_target
 from ....games.space import is_text
+from ....games.texts import decode_texts
 from ....games.theory.coverage import not_covered
 from ....games.theory.mixtures import predicted_mixtures, private_mixtures, total_variation
+from ....games.training_weights import lacks_fixed_equilibrium
 from ....topology import UnanchoredError
 from ...engines.observation import Observation
 from .class_presence import ClassPresence
@@ -34,6 +33,9 @@ from .grouped_gains import DesignEffects, with_design_effects
 from .pooled_gains import with_pooled_gains
 from .table_rows import table_columns as table_columns
 from .table_rows import table_rows
+
+if TYPE_CHECKING:
+    from ....games.data.sets.words import Alphabet
 
 
 @dataclass(frozen=True, slots=True)
@@ -252,7 +254,7 @@ class Examiner:
     game: Game
     references: Labeller | None = None
     label: str | None = None
-    alphabets: Mapping[str, Alphabet] = field(default_factory=dict)
+    alphabets: Mapping[str, "Alphabet"] = field(default_factory=dict)
     _design_effects: DesignEffects | None = field(default=None, kw_only=True, repr=False)
     """The factors for evaluation rows that come in groups, which experiments with `data.group` set."""
 
@@ -560,7 +562,7 @@ class PrivateTexts:
 
     Only the driver has access to the texts of all players.
 
-    >>> from nashgossip.games.data.readers.texts import encode_texts
+    >>> from nashgossip.games.texts import encode_texts
     >>> PrivateTexts([encode_texts(["one two three four five six"], 40)]).copied(["zero one two three four five six"])
     0.5
     """

@@ -8,12 +8,12 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from ....games import Batch, Game
-from ....games.data.errors import abridged
-from ....games.data.preprocessing.schemas.grid import PRESENT, UNKNOWN
-from ....games.data.preprocessing.schemas.rules import breaks, find_rules
-from ....games.game import title_of, weights_change
+from ....games.game import title_of
+from ....games.grid import PRESENT, UNKNOWN
 from ....games.player_spec import numeric_target
+from ....games.training_weights import weights_change
 from ....topology import UnanchoredError, influence
+from ....topology._support.phrases import abridged
 from .table_metrics import Metric, detector_auc, nearest_is_training, pooled_tstr_auc, pooled_tstr_r2
 from .table_rows import Sample, TableRows, table_columns, table_rows
 
@@ -198,6 +198,8 @@ def _tstr(rows: TableRows, label: str | None) -> _Result:
 
 
 def _rules(rows: TableRows) -> tuple[tuple[BrokenRule, ...], _Result]:
+    from ....games.data.preprocessing.schemas.rules import breaks, find_rules  # Only tables need the data package.
+
     reference = rows.training.cells
     rules = [rule for rule in find_rules(rows.fields, reference) if rule.significant]
     if not rules:

@@ -8,9 +8,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, FleetGame, Game, Space
-from ....games.data.preprocessing.columns.columns import Column
-from ....games.data.preprocessing.columns.gap_variables import with_units
-from ....games.data.preprocessing.schemas.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field, Grid
+from ....games.columns import Column, with_units
+from ....games.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field, Grid
 
 MOST_COLUMNS = 60
 """The maximum number of columns that are compared, since the number of pairs grows quadratically."""

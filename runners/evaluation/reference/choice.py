@@ -11,7 +11,7 @@ from ....agents.exchange.plan import SharedNetwork
 from ....games import Exchange, FleetGame, Game, Prediction, predict
 from ....games.fleet.closed_form import FleetClosedForm
 from ....games.fleet.prediction import FleetSchedule, predict_fleet
-from ....games.game import clip_bounds, game_on, weights_change
+from ....games.game import game_on
 from ....games.phases import Phases
 from ....games.theory.costs import honest_players
 from ....games.theory.coverage import not_covered
@@ -19,6 +19,7 @@ from ....games.theory.joint_tables import closed_form_or_none
 from ....games.theory.long_run import LongRun
 from ....games.theory.prediction import game_radius, schedule_of
 from ....games.theory.schedule import Schedule
+from ....games.training_weights import clip_bounds, weights_change
 from ....topology import GraphSequence
 from ....topology._support.machine_limits import usable_cpus
 from ...engines.observation import LazySequence

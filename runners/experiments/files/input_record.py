@@ -15,7 +15,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from ....games.data.cache import cache_folder
+from ....topology._support.cache import cache_folder
 from ....topology._support.json_text import load_json
 from ...storage.atomic import write_whole
 from ...storage.cache_references import with_cache_paths, with_cache_references

@@ -6,12 +6,12 @@ from typing import Any
 
 import numpy as np
 
-from ....games.data.cache import cache_folder
 from ....games.data.coding import numbered_alike, renumbered
 from ....games.data.dataset import has_items
 from ....games.data.readers.arrays.items import arrays_of_items, class_numbers, warn_of_numberings
 from ....games.data.readers.strings import array_of_cells
 from ....games.data.readers.tables.hugging_face import class_names, is_hugging_face, is_tabular
+from ....topology._support.cache import cache_folder
 from ....topology._support.extras import is_instance
 from ...storage.atomic import private_file
 from ..experiment import ExperimentError

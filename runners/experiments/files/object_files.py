@@ -13,9 +13,9 @@ from typing import Any
 
 import networkx as nx
 
-from ....games.data.cache import cache_folder
 from ....games.data.readers.tables.hugging_face import frame_of, is_hugging_face
 from ....topology import write_graph
+from ....topology._support.cache import cache_folder
 from ....topology._support.extras import is_instance
 from ...storage.atomic import private_file
 from ...storage.model_cache import cache_model

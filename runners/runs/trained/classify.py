@@ -17,7 +17,7 @@ from ....games.data.coding import Scale
 from ....games.data.errors import warn_misread
 from ....games.data.new_rows import NewRows, Rows
 from ....games.data.preprocessing.classes import class_names
-from ....games.data.preprocessing.encoders.encoder import EncoderError, load_encoder
+from ....games.data.preprocessing.encoders.encoder import load_encoder
 from ....games.data.preprocessing.imputation import (
     ROW_MEAN,
     Medians,
@@ -26,6 +26,7 @@ from ....games.data.preprocessing.imputation import (
 )
 from ....games.data.spec import Preprocessing
 from ....games.data.values import batch_with_gaps
+from ....games.same_encoders import EncoderError
 from ....games.space import Units
 from ....topology import require_name
 from ....topology.graph import first_names

@@ -10,9 +10,11 @@ import numpy as np
 
 from ....agents import GenerativeModel
 from ....games import Batch, Space, Variable
+from ....games.columns import Column
 from ....games.data.errors import abridged
-from ....games.data.preprocessing.columns.columns import EPOCH, Column, key_of, number_in
-from ....games.data.preprocessing.schemas.grid import EMPTY
+from ....games.data.preprocessing.columns.columns import key_of, number_in
+from ....games.dates import EPOCH
+from ....games.grid import EMPTY
 from ....topology import require_name
 from .synthetic import GenerationError
 

@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 
 from ....games import Batch, Space
-from ....games.data.preprocessing.columns.columns import Column
+from ....games.columns import Column
 from ....games.data.sets.words import Alphabet
 from ....topology import require_name
 from ....topology.graph import first_names

@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 
 from ....games import FleetGame, Game
-from ....games.data.preprocessing.columns.columns import Column
+from ....games.columns import Column
 from ....games.data.preprocessing.preprocessor import Preprocessor
 from ....games.data.preprocessing.stored import as_json, from_json
 from ....topology._support.json_text import load_json

@@ -12,7 +12,7 @@ from ....agents import Commons, ExponentialFamilyModel, GenerativeModel
 from ....agents.blueprint import model_of
 from ....agents.garbage import allocating_in_bulk
 from ....games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space, Variable, family_for
-from ....games.data.preprocessing.columns.columns import Column
+from ....games.columns import Column
 from ....games.data.preprocessing.columns.gap_variables import without_gaps
 from ..._compat.upgrade import upgraded_checkpoint
 from ...engines.observation import Observation

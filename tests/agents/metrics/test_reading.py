@@ -6,7 +6,7 @@ import pytest
 from nashgossip.agents import NgramModel, Source
 from nashgossip.agents.metrics.scores import bits_per_byte, bits_together, score_model
 from nashgossip.games import Space
-from nashgossip.games.data.readers.texts import decode_texts, encode_texts, text_variable
+from nashgossip.games.texts import decode_texts, encode_texts, text_variable
 
 TEXTS = ["the cat sat", "a dog ran", "the mat is red", "naïve café"]
 SPACE = Space((text_variable(14),))

@@ -8,7 +8,8 @@ import pytest
 from nashgossip.agents.models import TextJudge
 from nashgossip.agents.models.text_judge import distinct_ngrams, self_similarity
 from nashgossip.games import Dataset
-from nashgossip.games.data.readers.texts import encode_texts, load_python_texts
+from nashgossip.games.data.readers.texts import load_python_texts
+from nashgossip.games.texts import encode_texts
 
 
 @pytest.fixture(scope="module")

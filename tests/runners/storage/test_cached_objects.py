@@ -14,11 +14,11 @@ import pytest
 from typer.testing import CliRunner
 
 from nashgossip import read_run, run_experiment, study
-from nashgossip.games.data.cache import cache_folder
 from nashgossip.runners import build_game, compare, write_report
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.storage.cache_references import with_cache_paths
 from nashgossip.runners.storage.model_cache import cache_model, cached_model
+from nashgossip.topology._support.cache import cache_folder
 
 from ..cli.pictures import no_layout as no_layout
 from ..cli.pictures import no_pictures as no_pictures

@@ -3,13 +3,13 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
+from ....columns import Column
 from ....space import Space, batch_with_pixels
 from ...coding import numbered_alike, renumbered
 from ...dataset import Dataset
 from ...readers.arrays.items import warn_of_numberings
 from ...spec import DataSpec
 from ..classes import class_names, with_classes
-from ..columns.columns import Column
 
 
 def with_same_numbers(datasets: Sequence[Dataset], spec: DataSpec) -> list[Dataset]:

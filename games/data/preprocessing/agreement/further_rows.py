@@ -4,13 +4,13 @@ from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import Any
 
+from ....same_encoders import require_same_encoders
 from ...dataset import Dataset, values_of
 from ...errors import DatasetCorrupt, DataSpecError, abridged
 from ...reading_rules import DataRule
 from ...spec import DataSpec
 from ...values import batch_with_gaps
 from ..classes import class_names, with_classes, without_label
-from ..encoders.encoder import require_same_encoders
 from ..matching import coded_like, with_known_words, with_number_types, with_same_words
 from ..targets import with_same_target
 from .class_numbers import named_like, numbered_like

@@ -3,11 +3,11 @@
 from collections.abc import Hashable, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from ....columns import Column
+from ....same_encoders import require_same_encoders
 from ....space import Variable
 from ...dataset import Dataset
 from ...errors import DataSpecError, abridged
-from ..columns.columns import Column
-from ..encoders.encoder import require_same_encoders
 
 
 class Holding(NamedTuple):

@@ -6,15 +6,16 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
+from ....columns import Column, with_units
 from ...class_count import require_few_classes
 from ...errors import DatasetCorrupt, EmptyLabel, warn_misread
 from ...readers.strings import array_of_cells
 from ...reading_rules import DataRule, DataRules
 from ...values import Values
 from ..schemas.rule_check import add_rules
-from .columns import Column, Conventions, NumberReader, Table, conventions_of, key_of, words_of
+from .columns import Conventions, NumberReader, Table, conventions_of, key_of, words_of
 from .encoding import as_declared, with_constant
-from .gap_variables import gap_variable, with_units
+from .gap_variables import gap_variable
 from .identifiers import MOST_CATEGORIES, how_to_keep, is_saved_index
 from .inference import UndeclaredColumn
 from .selection import Selection

@@ -2,17 +2,16 @@
 
 import re
 from collections.abc import Sequence
-from datetime import datetime, timedelta
+from datetime import timedelta
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from .....topology._support.time_zones import split_zone, utc_offset
+from ....dates import CLOCKS, DAY, EPOCH
 from ...errors import DatasetCorrupt
 from ...reading_rules import ALL_DATA_RULES, DataRule, DataRules
-
-EPOCH = datetime(1970, 1, 1)
 
 DAY_OR_MONTH_FIRST = (
     ("%d/%m/%Y", "%m/%d/%Y"),
@@ -26,14 +25,13 @@ _DATES = (
     *("%d.%m.%Y", "%d.%m.%y", "%Y/%m/%d", "%Y.%m.%d", "%d %b %Y", "%d %B %Y", "%b %d, %Y", "%B %d, %Y", "%b %d %Y"),
     *("%d-%b-%Y", "%d-%b-%y", "%d. %B %Y", "%a, %d %b %Y"),
 )
-_CLOCKS = ("%H:%M", "%H:%M:%S", "%I:%M %p")
 _FORMS = (
     *(
         tuple(form + time for form in forms)
         for forms in (*DAY_OR_MONTH_FIRST, *((form,) for form in _DATES))
         for time in ("", " %H:%M", " %H:%M:%S", " %I:%M %p", " %I:%M:%S %p")
     ),
-    *((form,) for form in _CLOCKS),
+    *((form,) for form in CLOCKS),
 )
 _SAS_AND_STATA_FORMS = tuple(
     (day + time,) for day in ("%d%b%Y", "%d%b%y") for time in ("", ":%H:%M", ":%H:%M:%S", " %H:%M", " %H:%M:%S")
@@ -42,26 +40,8 @@ _ISO = re.compile(r"\d{4}-\d\d?-\d\d?(?:([T ])\d\d:\d\d(:\d\d(?:[.,]\d+)?)?\s?(Z
 
 _NEARLY_ALL = 0.9
 _SAMPLE = 200
-_DAY = 86_400
-_FIRST_SECOND, _LAST_SECOND = ((end - EPOCH) // timedelta(seconds=1) for end in (datetime.min, datetime.max))
-
 _LATEST_YEAR = 2040
 """The latest year that a two-digit year can stand for. It is fixed, so that parsing does not depend on today's date."""
-
-
-def date_text(days: float, form: str) -> str:
-    """Formats a number of days since 1970 as a date, rounded to the smallest time unit that the format shows.
-
-    >>> date_text(0.9, "%d.%m.%Y"), date_text(0.49999, "%H:%M")
-    ('02.01.1970', '12:00')
-    """
-    units = ((1, "%[STXcfrs]"), (60, "%[MR]"), (3600, "%[HI]"))
-    step = next((seconds for seconds, directives in units if re.search(directives, form)), _DAY)
-    # A time of day must not be rounded up to the midnight of the next day.
-    last = _DAY - 1 if form in _CLOCKS and days < 1 else _LAST_SECOND
-    seconds = round(min(max(days * _DAY, _FIRST_SECOND), last - last % step) / step) * step
-    stamp = EPOCH + timedelta(seconds=seconds)
-    return stamp.strftime(form.replace("%Y", f"{stamp.year:04}"))  # the C library does not pad years before 1000
 
 
 def coarsest_form(form: str, days: NDArray[np.float64]) -> str:
@@ -73,10 +53,10 @@ def coarsest_form(form: str, days: NDArray[np.float64]) -> str:
     >>> coarsest_form("%Y-%m-%d %H:%M:%S", np.array([1.0, 2.0])), coarsest_form("%Y-%m-%d %H:%M:%S", np.array([0.5]))
     ('%Y-%m-%d 00:00:00', '%Y-%m-%d %H:%M:00')
     """
-    seconds = np.round(days[np.isfinite(days)] * _DAY)
-    if form in _CLOCKS or (seconds % 60).any():
+    seconds = np.round(days[np.isfinite(days)] * DAY)
+    if form in CLOCKS or (seconds % 60).any():
         return form
-    return re.sub("%S" if (seconds % _DAY).any() else "%[HIMSp]", lambda match: EPOCH.strftime(match[0]), form)
+    return re.sub("%S" if (seconds % DAY).any() else "%[HIMSp]", lambda match: EPOCH.strftime(match[0]), form)
 
 
 def parse_dates(
@@ -190,7 +170,7 @@ def _days(words: Any, form: str, *, find_century: bool = False) -> NDArray[np.fl
         shifts = last - (last - years) % 100 - years
         for shift in set(shifts.dropna()) - {0}:
             stamps = stamps.mask(shifts == shift, stamps + pd.DateOffset(years=int(shift)))
-    origin = pd.Timestamp("1900-01-01" if form in _CLOCKS else "1970-01-01")
+    origin = pd.Timestamp("1900-01-01" if form in CLOCKS else "1970-01-01")
     days: NDArray[np.float64] = ((stamps - origin) / pd.Timedelta(days=1)).to_numpy(np.float64)
     return days
 

@@ -9,19 +9,14 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ....columns import Column
+from ....dates import date_text
 from ....space import Variable
 from ...errors import DatasetCorrupt, DatasetOptionError, abridged, counted, numbered
 from ...reading_rules import DataRules
 from ...values import Values
 from ..schemas.schema import DeclaredColumn, unscaled_meaning
-from .columns import (
-    Column,
-    Numbers,
-    Table,
-    Words,
-    alike,
-)
-from .dates import date_text
+from .columns import Numbers, Table, Words, alike
 from .identifiers import MOST_CATEGORIES
 
 _FAR_BELOW_THE_MEAN = 100

@@ -12,10 +12,11 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ....space import Batch, Space, Units, Variable
+from ....columns import Column
+from ....grid import EMPTY, PRESENT
+from ....space import Batch, Space, Variable
 from ..schemas.declared_rules import breaks_rules
-from ..schemas.grid import EMPTY, PRESENT
-from .columns import BOUND_SIGNS, Column, clean
+from .columns import BOUND_SIGNS, clean
 
 _REPEATED, _MOST_TEXTS = 3, 20
 """The thresholds at which a text such as `<5` becomes a category of a numeric column's missing-value indicator.
@@ -32,36 +33,6 @@ The test applies if all of the group's cells in that column are empty.
 The probability that all these cells are empty by chance is computed from the fraction of filled cells in the other
 rows.
 """
-
-
-def with_units(variable: Variable, column: Column) -> Variable:
-    """Returns a copy of a numeric variable that records the resolution, scale and bounds of its column as `Units`.
-
-    Other variables are returned unchanged.
-    """
-    if variable.kind not in ("real", "count"):
-        return variable
-    exact = column.date is not None or ((column.decimals or 0) <= 9 and column.offset is None)
-    step = resolution(column) if exact else 0.0
-
-    def scaled(bound: float | None) -> float | None:
-        if bound is None or (column.offset is not None and column.most is None):
-            return None
-        return (
-            float((bound if column.offset is None else np.log(bound + column.offset)) - column.mean) / column.deviation
-        )
-
-    unit = "date" if column.date else column.unit
-    return replace(
-        variable, units=Units(step, column.mean, column.deviation, unit, scaled(column.least), scaled(column.most))
-    )
-
-
-def resolution(column: Column) -> float:
-    """Returns the smallest difference between two numbers of a column. For dates, it is in days."""
-    if column.date is None:
-        return float(10.0 ** -(column.decimals or 0))
-    return 1 / 86_400 if any(part in column.date for part in ("%S", "%T")) else 1 / 1440 if "%M" in column.date else 1.0
 
 
 def gap_variable(

@@ -7,10 +7,11 @@ from typing import Any, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
+from ....columns import Column
 from ...errors import DatasetCorrupt
 from ...reading_rules import DataRule
 from ...values import Values
-from .columns import Column, Conventions, NumberReader, Numbers, Table, Words, is_gap, word_of, words_of
+from .columns import Conventions, NumberReader, Numbers, Table, Words, is_gap, word_of, words_of
 from .dates import coarsest_form, compact_dates
 from .encoding import as_numbers, as_words
 from .identifiers import MOST_CATEGORIES, names_codes, why_numbers_identify, why_texts_identify

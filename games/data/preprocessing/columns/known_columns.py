@@ -7,6 +7,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ....columns import Column
 from ....space import Variable
 from ...dataset import Dataset
 from ...errors import DatasetCorrupt, abridged, warn_misread
@@ -15,7 +16,6 @@ from ...reading_rules import DataRule
 from ...values import Values
 from ..schemas.schema import DeclaredColumn
 from .columns import (
-    Column,
     Conventions,
     NumberReader,
     Numbers,

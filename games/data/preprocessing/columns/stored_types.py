@@ -13,7 +13,8 @@ from typing import Any
 
 import numpy as np
 
-from .columns import Column, Table, word_of
+from ....columns import Column
+from .columns import Table, word_of
 
 _INFERRED = {
     **{name: name for name in ("boolean", "integer", "date", "time", "datetime")},

@@ -2,7 +2,7 @@
 
 import json
 import logging
-from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, fields, is_dataclass
 from importlib.metadata import version
 from typing import Any
@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 from .....topology import UnknownNameError
 from .....topology._support.plugins import Reference, load_plugin, split_reference
 from .....topology._support.user_code.identity import CodeIdentity, accept_side_effects, identify
-from ...errors import DatasetError
+from ....same_encoders import EncoderError
 from ...readers.media.values import RawValues
 from .feature_cache import FeatureCache
 from .log_mel import LogMel
@@ -28,13 +28,6 @@ _MOST_ROWS, _MOST_VALUES = 32, 20_000_000
 """An encoder is called as soon as this many rows, or this many decoded values, are waiting."""
 
 _PLURALS = {"audio": "recordings", "image": "images", "text": "texts", "array": "arrays"}
-
-
-class EncoderError(DatasetError):
-    """An encoder cannot be loaded, fails, or differs from that of another player.
-
-    It differs from `DatasetCorrupt`: the files may be valid.
-    """
 
 
 @dataclass(frozen=True)
@@ -168,24 +161,6 @@ def load_encoder(given: Reference, known: Mapping[str, Any] | None = None) -> En
     texts = {name: json.dumps(value, sort_keys=True, default=str).strip('"') for name, value in options.items()}
     listed = ", ".join(f"{name}={texts[name]}" for name in sorted(texts) if options[name] is not None)
     return Encoder(f"{kind}({listed})" if listed else kind, function, identify(function))
-
-
-def require_same_encoders(holders: Mapping[Any, tuple[Sequence[str], Mapping[str, str]]]) -> None:
-    """Raises `EncoderError` if the rows of two holders have one variable from different encoders.
-
-    Arguments:
-        holders: for each player or file, the variables of its rows and the identities of their encoders.
-    """
-    first: dict[str, tuple[Hashable, str]] = {}
-    for holder, (variables, encoders) in holders.items():
-        for name in variables:
-            own = encoders.get(name, "no encoder")
-            other, theirs = first.setdefault(name, (holder, own))
-            if own != theirs:
-                raise EncoderError(
-                    f"variable {name!r} has {theirs} for {other}, but {own} for {holder}, so its values cannot be "
-                    f"compared; name one encoder in data.encoders.{name}, or give the variables different names"
-                )
 
 
 def _chunks(values: RawValues, rows: Sequence[int]) -> Iterator[tuple[list[int], list[Any]]]:

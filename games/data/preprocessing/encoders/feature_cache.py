@@ -13,7 +13,7 @@ from typing import final
 import numpy as np
 from numpy.typing import NDArray
 
-from ...cache import cache_folder
+from .....topology._support.cache import cache_folder
 
 
 @final

@@ -12,8 +12,8 @@ from typing import Any, NamedTuple, final
 import numpy as np
 from numpy.typing import NDArray
 
+from ....grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
 from .declared_rules import Array, DeclaredRules, Mask, Spans
-from .grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
 from .rule_syntax import Clause
 
 Domains = dict[int, Mask]

@@ -12,9 +12,9 @@ from typing import Any, NamedTuple, TypeAlias, final
 import numpy as np
 from numpy.typing import NDArray
 
+from ....columns import Column
+from ....grid import EMPTY, PRESENT, UNKNOWN, Cells, Field, Grid
 from ....space import Batch, Space, Variable
-from ..columns.columns import Column
-from .grid import EMPTY, PRESENT, UNKNOWN, Cells, Field, Grid
 from .rule_syntax import Check, Clause, number_of
 
 Array: TypeAlias = NDArray[np.float64]

@@ -3,14 +3,14 @@
 import numpy as np
 from numpy.typing import NDArray
 
+from ....columns import resolution
+from ....grid import EMPTY, PRESENT, Cells, Field
 from ....space import Variable
 from ...errors import DatasetOptionError
 from ...values import Values
 from ..columns.columns import Table
-from ..columns.gap_variables import resolution
 from .allowed import satisfiable
 from .declared_rules import DeclaredRules, with_rules
-from .grid import EMPTY, PRESENT, Cells, Field
 from .schema import Schema
 
 

@@ -15,8 +15,9 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, final
 
+from ....columns import Column
 from ...errors import DatasetOptionError, abridged
-from ..columns.columns import Column, key_of
+from ..columns.columns import key_of
 
 _OPPOSITES = {"<": ">=", ">": "<=", "=": "!=", "in": "not in", "missing": "present"}
 _OPPOSITES |= {second: first for first, second in _OPPOSITES.items()}

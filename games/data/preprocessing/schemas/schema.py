@@ -11,9 +11,11 @@ from numpy.typing import NDArray
 
 from .....topology import require_name
 from .....topology._support.time_zones import split_zone, utc_offset
+from ....columns import Column
+from ....dates import EPOCH
 from ...errors import DatasetOptionError, counted, numbered, require_option
 from ...reading_rules import ALL_DATA_RULES, DataRule, DataRules
-from ..columns.columns import EPOCH, Column, clean, key_of, number_in, word_of, words_of
+from ..columns.columns import clean, key_of, number_in, word_of, words_of
 from ..columns.identifiers import MOST_CATEGORIES
 from .rule_syntax import Clause, parse_rules
 

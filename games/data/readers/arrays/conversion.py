@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....topology import require_name
+from ....columns import Column
 from ....space import INTEGERS, WHITE, Batch, BatchError, Variable, holds_integers
 from ...class_count import require_few_classes
 from ...coding import Coding, Scale
@@ -16,7 +17,7 @@ from ...dataset import Dataset, owner_names
 from ...errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, counted, is_whole, numbered, require_option
 from ...origin import Origin
 from ...preprocessing.classes import integer_codes, with_integer_names
-from ...preprocessing.columns.columns import Column, alike
+from ...preprocessing.columns.columns import alike
 from ...values import Values, batch_with_gaps
 from ..media.images import check_binarize, shades
 

@@ -8,12 +8,12 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ....columns import with_units
 from ....space import Variable
 from ...coding import INTENSITIES
 from ...dataset import Dataset, dataset_of, values_of
 from ...errors import DatasetCorrupt, is_whole, require_option
 from ...preprocessing.columns.columns import Table, key_of
-from ...preprocessing.columns.gap_variables import with_units
 from ...preprocessing.encoders.encoder import Encoder
 from ...values import Values, batch_with_gaps
 from ..tables.table import OF_FILES, cells_of

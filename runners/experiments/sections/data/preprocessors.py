@@ -4,7 +4,7 @@ from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import replace
 
 from .....games import Dataset, FleetGame, Game, Space, Variable
-from .....games.data.preprocessing.columns.columns import Column
+from .....games.columns import Column
 from .....games.data.preprocessing.preprocessor import Preprocessor
 from .....games.data.spec import DataSpec, Source
 from ...experiment import Experiment

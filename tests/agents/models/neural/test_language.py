@@ -18,9 +18,9 @@ from nashgossip.agents.models.neural import (
     train_language_model,
 )
 from nashgossip.games import Privacy, Space, SpaceError, Variable
-from nashgossip.games.data.readers.texts import decode_texts, encode_texts, text_variable
 from nashgossip.games.model_traits import ModelFactory
 from nashgossip.games.privacy import PrivacyError
+from nashgossip.games.texts import decode_texts, encode_texts, text_variable
 
 pytest.importorskip("transformers")
 

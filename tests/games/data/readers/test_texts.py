@@ -10,14 +10,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from nashgossip.games.data.errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError
-from nashgossip.games.data.readers.texts import (
-    decode_texts,
-    encode_texts,
-    is_text,
-    load_python_texts,
-    load_texts,
-    text_variable,
-)
+from nashgossip.games.data.readers.texts import is_text, load_python_texts, load_texts
+from nashgossip.games.texts import decode_texts, encode_texts, text_variable
 from nashgossip.topology import UnknownNameError
 
 LETTERS = st.characters(exclude_characters="\0", exclude_categories=["Cs"])

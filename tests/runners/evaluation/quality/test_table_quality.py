@@ -11,7 +11,7 @@ import pytest
 from nashgossip.agents import TreeModel
 from nashgossip.games import Dataset, Game, PlayerSpec, Privacy
 from nashgossip.games.data.partition.private_rows import by_variables
-from nashgossip.games.data.preprocessing.schemas.grid import EMPTY, PRESENT
+from nashgossip.games.grid import EMPTY, PRESENT
 from nashgossip.games.player_spec import without_rows
 from nashgossip.runners.evaluation.quality.examiner import Examiner, resemblance_of
 from nashgossip.runners.evaluation.quality.table_quality import TableQuality, table_quality

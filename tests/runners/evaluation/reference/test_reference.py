@@ -8,9 +8,9 @@ import pytest
 
 from nashgossip.games import Defence, Game, Gaussian, Gossip, PlayerSpec, equilibrium, predict
 from nashgossip.games.adversaries import Poisoner, Screen, Trust
-from nashgossip.games.game import clipped_graph, learned_weights
 from nashgossip.games.game_features import FEATURES, Feature
 from nashgossip.games.theory.coverage import THEORY
+from nashgossip.games.training_weights import clipped_graph, learned_weights
 from nashgossip.runners import Link, Monitor, Network, Rounds, Virtual, play, rounds
 from nashgossip.runners._compat.released import random_table_game
 from nashgossip.runners.evaluation.conclusion import conclude

@@ -18,11 +18,11 @@ from sklearn.preprocessing import FunctionTransformer
 
 from nashgossip import PlayerSpec, load_experiment, play, read_run, run_experiment, study
 from nashgossip.games import GameError
-from nashgossip.games.data.cache import cache_folder
 from nashgossip.runners import ExperimentError, build_game, load_personal
 from nashgossip.runners.storage.model_cache import cached_model
 from nashgossip.runners.studies.reuse.sources import Sources
 from nashgossip.topology._support import names
+from nashgossip.topology._support.cache import cache_folder
 
 LABELS = np.arange(60) % 2
 X = np.random.default_rng(0).normal(size=(60, 2)) + 20 * LABELS[:, None]

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from nashgossip.games import Space, Variable
-from nashgossip.games.data.preprocessing.columns.columns import Column
+from nashgossip.games.columns import Column
 from nashgossip.games.data.readers.arrays.npz import load_npz
 from nashgossip.games.data.readers.media.images import load_images
 from nashgossip.games.data.readers.texts import load_texts

@@ -5,8 +5,8 @@ import pandas as pd
 import pytest
 
 from nashgossip.games import Dataset
+from nashgossip.games.columns import Column
 from nashgossip.games.data.errors import DatasetOptionError
-from nashgossip.games.data.preprocessing.columns.columns import Column
 from nashgossip.games.data.preprocessing.columns.stored_types import typed_frame
 from nashgossip.games.data.readers.tables.table import load_table
 

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ....space import Batch, Space, SpaceError, Units, Variable
+from .space import Batch, Space, SpaceError, Units, Variable
 
 PRESENT, UNKNOWN, EMPTY = 0, 1, 2
 """The state codes of a table cell. They are also the categories of a missing-value indicator.

@@ -1,0 +1,156 @@
+"""The weights with which players train, which echoes, memories and defences derive from those of the graph."""
+
+from collections.abc import Hashable
+from itertools import compress
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from .. import topology
+from .adversaries import Defence, clipped
+from .errors import GameError
+from .families.base import Array, ExponentialFamily
+from .game import Game
+from .gossip import rows_held
+from .learned_weights import LearnedWeights
+from .stream_noise import stream_correlations
+
+if TYPE_CHECKING:
+    import networkx as nx
+
+
+def weights_change(game: Game) -> bool:
+    """Returns whether any player's weights can change during a run.
+
+    A defence does not count if it only clips weights.
+    """
+    weightings = (spec.weighting for spec in game.specs.values())
+    return any(one is not None and (not isinstance(one, Defence) or one.compares) for one in weightings)
+
+
+def clip_bounds(game: Game) -> dict[Hashable, float]:
+    """Returns the bound of each player whose defence clips weights, if clipping is all that changes the weights.
+
+    The clipped weights then define the equilibrium. The result is empty for a game with attackers, whose equilibrium
+    remains that of the graph's weights; see `lacks_fixed_equilibrium`.
+    """
+    bounds = {
+        player: settings.clip
+        for player, spec in game.specs.items()
+        if isinstance(settings := spec.weighting, Defence) and settings.clip is not None
+    }
+    if not bounds or weights_change(game) or any(spec.conduct is not None for spec in game.specs.values()):
+        return {}
+    return bounds
+
+
+def clipped_graph(game: Game) -> "nx.DiGraph[Any]":
+    """Returns the graph of a game with its weights clipped at the `clip_bounds`."""
+    if not (bounds := clip_bounds(game)):
+        return game.graph
+    graph = game.graph.copy()
+    for player, most in bounds.items():
+        heard = {sender: edge["alpha"] for sender, edge in graph.pred[player].items() if edge["alpha"] > 0}
+        own = heard.pop(player, 0.0)
+        own, shares = clipped(own, np.array(list(heard.values()), np.float64), most)
+        for sender, share in zip(heard, shares.tolist(), strict=True):
+            graph.edges[sender, player]["alpha"] = share
+        if own > 0:
+            graph.edges[player, player]["alpha"] = own
+    return graph
+
+
+def lacks_fixed_equilibrium(game: Game) -> bool:
+    """Returns whether a game has no fixed equilibrium to compare with, because a weighting rule changes its weights.
+
+    In a game with attackers, the equilibrium for the graph's weights remains the reference, because the distance from
+    this equilibrium measures the damage of the attack. A game with the rule `learned` never has a reference
+    equilibrium, because learned weights are not meant to resemble the graph's weights.
+    """
+    specs = game.specs.values()
+    if any(isinstance(spec.rule, LearnedWeights) for spec in specs):
+        return True
+    return any(spec.rule is not None for spec in specs) and all(spec.conduct is None for spec in specs)
+
+
+def own_rows(game: Game) -> Array:
+    """Returns the number of private rows that each player trains on in one move, `[N]`."""
+    specs = [game.specs[player] for player in game.players]
+    return np.array([spec.rows if spec.stream is None else spec.stream.rows for spec in specs], np.float64)
+
+
+def weights_with_echo(game: Game, *, sparse: bool) -> tuple[Array, Any]:
+    """Returns the players' training weights, including the weight e that each gives to its own last message (echo).
+
+    The first result is the weights of the private rows, (1 − e) α_ii, `[N]`. The second result is the matrix of message
+    weights, (1 − e) W + e I, `[N, N]`. Both are then clipped at the `clip_bounds`.
+    """
+    graph = game.graph
+    own = topology.self_weights(graph)
+    w: Any = topology.listening_matrix(graph, sparse=True) if sparse else topology.listening_matrix(graph)
+    echo = np.array([game.specs[player].gossip.echo for player in graph], np.float64)
+    if echo.any():
+        from scipy.sparse import diags_array  # imported late, as a process that only builds players needs no SciPy
+
+        own = (1 - echo) * own
+        w = (diags_array(1 - echo) @ w + diags_array(echo)).tocsr() if sparse else np.diag(1 - echo) @ w + np.diag(echo)
+    if bounds := clip_bounds(game):
+        own, w = own.copy(), w.copy()
+        for i, player in enumerate(graph):
+            row = w.data[w.indptr[i] : w.indptr[i + 1]] if sparse else w[i]
+            if player in bounds and (heard := row > 0).any():
+                own[i], row[heard] = clipped(float(own[i]), row[heard], bounds[player])
+    return own, w
+
+
+def learned_weights(game: Game, messages: float = np.inf, *, sparse: bool = False) -> tuple[Array, Any]:
+    """Returns the effective training weights of the private rows, `[N]`, and of the received rows, `[N, N]`.
+
+    Arguments:
+        messages: the number of messages that each player has sent so far. This number matters only for players that
+            give all rows equal weight. If such a player keeps all messages, the weight of its private rows tends to 0.
+        sparse: whether to return the matrix as a `scipy.sparse.csr_array`.
+    """
+    own, w = weights_with_echo(game, sparse=sparse)
+    gossip = [game.specs[player].gossip for player in game.players]
+    by_rows = [k for k, one in enumerate(gossip) if one.weights == "rows"]
+    if not by_rows:
+        return own, w
+    if sparse:
+        raise GameError("gossip.weights are rows, which the theory supports only for up to 2,000 players")
+    private = own_rows(game) * (own > 0)
+    samples = np.array([game.specs[player].samples for player in game.players], np.float64)
+    for k in by_rows:
+        heard = np.asarray(w[k] > 0)
+        held = np.zeros(len(w))
+        held[heard] = rows_held(gossip[k].keeps, messages, samples[heard])
+        if np.isinf(held).any():  # in the limit, private rows vanish and senders are weighted by message size
+            private[k], held[heard] = 0.0, samples[heard]
+        total = private[k] + held.sum()
+        own[k], w[k] = private[k] / total, held / total
+    return own, w
+
+
+def drawing_noise(game: Game, family: ExponentialFamily, anchors: Array) -> Array | None:
+    """Returns the covariance between players of the noise that comes from resampling private rows, `[N, N]`.
+
+    A player with a `Stream` samples new private rows at each move. The noise is the sampling error in the mean
+    statistics of these rows. Its covariance is averaged over the statistics. The result is None if no player has a
+    stream.
+    """
+    streams = [game.specs[player].stream for player in game.players]
+    if not any(streams):
+        return None
+    deviation = np.sqrt(family.variance(anchors).mean(axis=-1) / [np.inf if s is None else s.rows for s in streams])
+    return np.outer(deviation, deviation) * stream_correlations([game.specs[p] for p in game.players], family)
+
+
+def unreached_players(game: Game) -> tuple[Hashable, ...]:
+    """Returns the players that no real data reaches because some player trains only on its own output (`echo` is 1)."""
+    if all(game.specs[player].gossip.echo < 1 for player in game.players):
+        return ()
+    own, w = learned_weights(game)
+    reached = own > 0
+    for _ in range(len(reached)):
+        reached |= w @ reached > 0
+    return tuple(compress(game.players, ~reached))

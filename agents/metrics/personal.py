@@ -18,12 +18,8 @@ from .baseline import BASELINE_OFF, NO_ROWS, compare_on_own_rows, gets_baseline
 from .comparison import compare
 from .gains import Gains
 from .generator_scores import generator_stands_in, has_default_predictor, joined_scores
-from .results import Baseline, BaselineResult, Scores
+from .results import FAILED, FAILED_ALONE, Baseline, BaselineResult, Scores
 from .scores import score_model, visible_variables
-
-FAILED = "the personal model failed:"
-FAILED_ALONE = "the personal model failed when trained alone:"
-"""The beginnings of the notes on failures."""
 
 _CHEAP_VALUES = 1_000_000
 """A scikit-learn estimator gets a baseline by default if the private rows hold at most this many values."""

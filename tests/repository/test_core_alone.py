@@ -30,6 +30,7 @@ class _Watch:
     def find_spec(self, name, path, target=None):
         if name.removeprefix("nashgossip.").replace(".", "/") in {deleted!r}:
             (pathlib.Path(__file__).parents[1] / "attempted" / name).touch()
+            raise ModuleNotFoundError(name)  # An editable installation would find it in the checkout.
 
 sys.meta_path.insert(0, _Watch())
 """
@@ -51,7 +52,7 @@ for i in graph:
     specs[i] = PlayerSpec(family, data=data, holdout=holdout, metrics={"in_the_copy": in_the_copy})
 for engine in (Rounds(), Virtual(), Cluster(mode="synchronous"), Cluster(clock="simulated"), Cluster()):
     outcome = play(Game(graph, specs), engine, seed=1, moves=100, measure=20)
-    assert [player.metrics["in_the_copy"] for player in outcome.players] == [1, 1, 1]
+    assert [player.figures["in_the_copy"] for player in outcome.players] == [1, 1, 1]
     assert outcome.summary() and str(outcome)
     print(outcome.outcome)
 """
@@ -87,5 +88,5 @@ def test_a_gaussian_game_converges_without_the_features(copy):
 
 @pytest.mark.slow
 def test_a_caught_import_of_a_feature_is_noticed(copy):
-    code = "try:\n    import nashgossip.games.data\nexcept ImportError:\n    print('missing')"
-    assert run(code, copy) == (["missing"], ["nashgossip.games.data"])
+    code = "try:\n    import nashgossip.agents.personal\nexcept ImportError:\n    print('missing')"
+    assert run(code, copy) == (["missing"], ["nashgossip.agents.personal"])

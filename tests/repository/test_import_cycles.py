@@ -104,6 +104,7 @@ DATA = [*ORDER["games"][: ORDER["games"].index("messages/stratified")], "familie
 
 CORE = [
     "topology",
+    "topology/_compat/adapters",
     "games",
     "agents",
     *(f"agents/models/{name}" for name in ("accounting", "checkpoints", "exponential_family", "protocol", "sampling")),
@@ -111,7 +112,9 @@ CORE = [
     *(f"agents/metrics/{name}" for name in ("view_table", "views")),
     "agents/weighting/rules",
     "runners/engines",
-    "runners/network",
+    "runners/network/durations",
+    "runners/network/settings",
+    "runners/plain_values",
     "runners/storage",
 ]
 FEATURES = [
@@ -120,9 +123,7 @@ FEATURES = [
     "games/data",
     *(f"agents/{name}" for name in ("metrics", "models", "personal", "weighting")),
     *(f"agents/exchange/{name}" for name in ("forwarding", "parameters", "requirements", "unused_settings")),
-    *(f"runners/network/{name}" for name in ("contact_times", "latency_lists", "latency_tables", "maps")),
-    *(f"runners/network/{name}" for name in ("public_networks", "time_column", "timetables")),
-    "runners/storage/cache_references",
+    "runners/network",
     "runners/storage/model_cache",
     *(f"{layer}/_compat" for layer in ("topology", "games", "agents")),
 ]

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from ....agents.metrics.baseline import IS_COMMONS
-from ....agents.metrics.personal import FAILED, FAILED_ALONE
+from ....agents.metrics.results import FAILED, FAILED_ALONE
 from ....topology.graph import names_of
 from .honest_scores import honest
 

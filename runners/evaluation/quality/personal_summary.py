@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from ....agents.metrics.generator_scores import GENERATOR_INSTEAD
-from ....agents.metrics.personal import FAILED
+from ....agents.metrics.results import FAILED
 from ....topology.graph import first_names
 from .honest_scores import honest
 

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from ....agents.metrics.measures import own_metrics
-from ....agents.metrics.personal import FAILED_ALONE
+from ....agents.metrics.results import FAILED_ALONE
 from ....games.game import titles_of
 from ....topology.graph import names_of
 from ...evaluation.columns import examined_players, outcome_rows

@@ -15,7 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 from threadpoolctl import threadpool_limits
 
-from ....agents.metrics.personal import FAILED as FAILED_PERSONAL
+from ....agents.metrics.results import FAILED as FAILED_PERSONAL
 from ....agents.personal.trial_fit import require_fit
 from ....games import FleetGame, Game
 from ....topology._support.ignored import IgnoredSettingWarning

@@ -5,6 +5,7 @@ from .blueprint import Blueprint as Blueprint
 from .blueprint import blueprints as blueprints
 from .messages import Message as Message
 from .metrics.context import MetricContext as MetricContext
+from .models.conditional_gaussian import ConditionalGaussianModel as ConditionalGaussianModel
 from .models.conformance import ConformanceError as ConformanceError
 from .models.conformance import check_model as check_model
 from .models.estimators import Commons as Commons
@@ -26,7 +27,6 @@ from .models.protocol import HasParameters as HasParameters
 from .models.protocol import ModelError as ModelError
 from .models.protocol import Source as Source
 from .models.protocol import State as State
-from .models.tables import ConditionalGaussianModel as ConditionalGaussianModel
 from .models.tables import JointTable as JointTable
 from .models.tables import NaiveBayesModel as NaiveBayesModel
 from .models.trees.model import TreeModel as TreeModel

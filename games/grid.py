@@ -10,7 +10,7 @@ from typing import Any, NamedTuple, final
 import numpy as np
 from numpy.typing import NDArray
 
-from .space import Batch, Space, SpaceError, Units, Variable
+from .space import Batch, Space, Units, Variable, require_known
 
 PRESENT, UNKNOWN, EMPTY = 0, 1, 2
 """The state codes of a table cell. They are also the categories of a missing-value indicator.
@@ -115,8 +115,7 @@ class Grid:
         values, states, start = np.zeros(shape, order="F"), np.full(shape, UNKNOWN, order="F"), 0
         for batch in batches:
             rows, arrays = slice(start, start := start + len(batch)), batch.arrays
-            if foreign := [name for name in arrays if name not in self.space]:
-                raise SpaceError(f"rows hold {', '.join(foreign)}, but the model is over {', '.join(self.space.names)}")
+            require_known(self.space, batch)
             for name, place in self.places.items():
                 if name in arrays:
                     values[rows, place], states[rows, place] = (

@@ -645,6 +645,13 @@ def require_real(space: Space, model: str) -> None:
         )
 
 
+def require_known(space: Space, batch: Batch) -> None:
+    """Raises `SpaceError` if a batch has a variable that the space of a model lacks."""
+    unknown = [name for name in batch.space.names if name not in space]
+    if unknown:
+        raise SpaceError(f"rows hold {', '.join(unknown)}, but the model is over {', '.join(space.names)}")
+
+
 def to_matrix(space: Space, batch: Batch) -> NDArray[np.float64]:
     """Returns the rows as a matrix `[n, d]`, with the variables flattened and concatenated in the order of `space`.
 

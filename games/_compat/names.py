@@ -84,7 +84,10 @@ MODULES: dict[str, str] = {
     "games.data.npz": "games.data.readers.arrays.npz",
     "games.data.parquet_images": "games.data.readers.media.parquet_images",
     "games.data.polymnist": "games.data.sets.mnist",
-    "games.data.preprocessing.columns.columns": "games.dates games.columns",
+    "games.data.preprocessing.columns.columns": (
+        "games.dates games.columns games.data.preprocessing.columns.number_cells "
+        "games.data.preprocessing.columns.number_reader games.data.preprocessing.columns.frames"
+    ),
     "games.data.preprocessing.columns.dates": "games.dates",
     "games.data.preprocessing.columns.gap_variables": "games.columns",
     "games.data.preprocessing.encoders.encoder": "games.same_encoders",
@@ -95,6 +98,7 @@ MODULES: dict[str, str] = {
     "games.data.registry": "games.data.sets.registry games.data.sets.bundled",
     "games.data.row_groups": "games.row_groups",
     "games.data.schema": "games.data.preprocessing.schemas.schema",
+    "games.data.sets.mnist": "games.data.sets.medmnist games.data.sets.polymnist",
     "games.data.splits": (
         "games.data.partition.splits games.data.partition.dividing games.data.partition.owners "
         "games.data.partition.shards"
@@ -159,6 +163,7 @@ MODULES: dict[str, str] = {
     "games.theory.design": "games.theory.graph_design.design",
     "games.theory.error_model": "games.theory.graph_design.error_model",
     "games.theory.noise_floor": "games.theory.prediction",
+    "games.theory.prediction": "games.theory.covariance games.theory.simulated_floor",
     "games.theory.real_share": "games.theory.collapse",
     "games.theory.regret_noise": "games.theory.prediction",
     "games.theory.tables": "games.theory.joint_tables",

@@ -19,10 +19,10 @@ from .sets.bundled import load_digits as load_digits
 from .sets.bundled import load_random_tables as load_random_tables
 from .sets.census import load_census as load_census
 from .sets.heart_disease import load_heart_disease as load_heart_disease
-from .sets.mnist import load_built_polymnist as load_built_polymnist
-from .sets.mnist import load_medmnist as load_medmnist
+from .sets.medmnist import load_medmnist as load_medmnist
 from .sets.mnist import load_mnist_format as load_mnist_format
-from .sets.mnist import load_published_polymnist as load_published_polymnist
+from .sets.polymnist import load_built_polymnist as load_built_polymnist
+from .sets.polymnist import load_published_polymnist as load_published_polymnist
 from .sets.words import Alphabet as Alphabet
 from .sets.words import Lexicon as Lexicon
 from .sets.words import WordError as WordError

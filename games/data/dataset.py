@@ -14,8 +14,9 @@ from ..space import Batch, describe_variables
 from .coding import Coding
 from .errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, counted, numbered, require_option
 from .origin import Origin
-from .preprocessing.columns.columns import Table, alike, table_of
+from .preprocessing.columns.columns import Table, alike
 from .preprocessing.columns.conversion import Conversion
+from .preprocessing.columns.frames import table_of
 from .preprocessing.columns.gap_variables import lacking_cells
 from .preprocessing.columns.selection import select_columns
 from .preprocessing.columns.stored_types import with_types

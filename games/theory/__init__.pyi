@@ -11,6 +11,7 @@ from .costs import poisoned_equilibrium as poisoned_equilibrium
 from .costs import predict_curation as predict_curation
 from .costs import predict_poisoned as predict_poisoned
 from .costs import predict_privacy as predict_privacy
+from .covariance import expected_regrets as expected_regrets
 from .equilibrium import ClosedForm as ClosedForm
 from .equilibrium import NoClosedFormError as NoClosedFormError
 from .graph_design.design import Design as Design
@@ -27,6 +28,5 @@ from .message_size import rows_for_error as rows_for_error
 from .mixtures import predicted_mixtures as predicted_mixtures
 from .mixtures import total_variation as total_variation
 from .prediction import Mode as Mode
-from .prediction import expected_regrets as expected_regrets
 from .prediction import predict_tables as predict_tables
 from .schedule import Schedule as Schedule

@@ -22,9 +22,9 @@ from ..gossip import Gossip
 from ..messages.encoding import is_lossy
 from ..player_spec import PlayerSpec
 from ..training_weights import drawing_noise, learned_weights
+from .covariance import lyapunov_series
 from .equilibrium import NoClosedFormError, anchors_and_start
 from .lattice import LatticeNoise, survival
-from .prediction import lyapunov_series
 from .replay import choice_variance
 
 _MOST_STEPS = 100_000

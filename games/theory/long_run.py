@@ -19,9 +19,10 @@ from ...topology import listening_matrix, self_weights
 from ...topology.recurring import Cycle, Draws, Recurrence
 from ..families.base import Array
 from ..game import Game
+from .covariance import lyapunov_series, solve_affine
 from .equilibrium import ClosedForm, is_of_bits, rms
 from .message_noise import effective_rows
-from .prediction import ABOVE_NOISE, Mode, Prediction, lasts, lyapunov_series, solve_affine
+from .prediction import ABOVE_NOISE, Mode, Prediction, lasts
 from .schedule import Schedule
 
 MOST_PLAYERS = 1000

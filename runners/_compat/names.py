@@ -129,6 +129,10 @@ MODULES: dict[str, str] = {
     "runners.evaluation.prediction": (
         "runners.evaluation.reference.prediction runners.evaluation.graph_summary runners._compat.released"
     ),
+    "runners.evaluation.quality.examiner": (
+        "runners.evaluation.quality.resemblance runners.evaluation.quality.variety "
+        "runners.evaluation.quality.table_rows"
+    ),
     "runners.evaluation.resemblance": "runners.evaluation.quality.examiner",
     "runners.evaluation.senders": "runners.evaluation.diagnosis.comparison",
     "runners.evaluation.signatures": "runners.evaluation.diagnosis.signatures",

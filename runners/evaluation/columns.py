@@ -28,10 +28,10 @@ from ...games.player_spec import numeric_target
 from ..engines.observation import LazySequence, total_moves
 from .player_outcome import PlayerOutcome
 from .quality.constant_answer import constant_means
-from .quality.examiner import Variety
 from .quality.gain_summary import ROWS, gains_as_json
 from .quality.honest_scores import honest
 from .quality.personal_summary import scored_personal
+from .quality.variety import Variety
 from .results import RunResults
 from .trace import RECORD_METRICS
 

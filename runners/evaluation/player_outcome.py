@@ -13,7 +13,8 @@ from ...agents.metrics.scores import Scores
 from ...games.game import player_title
 from ...games.privacy import PrivacySpent
 from ...games.theory.mixtures import total_variation
-from .quality.examiner import Quality, Variety
+from .quality.examiner import Quality
+from .quality.variety import Variety
 
 CAN_GENERATE = 0.005
 """The smallest share of a player's generated rows at which a class counts as generated."""

@@ -6,7 +6,8 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from ...games.data.preprocessing.columns.columns import Table, is_gap
+from ...games.data.preprocessing.columns.columns import Table
+from ...games.data.preprocessing.columns.number_cells import is_gap
 from ...topology._support.roles import Places, Roles, column_text, joined, name_words
 from ...topology._support.time_cells import is_time
 from ...topology.formats.assembly import is_number

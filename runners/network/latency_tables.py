@@ -11,7 +11,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...games.data.errors import abridged
-from ...games.data.preprocessing.columns.columns import Table, is_gap, number_in
+from ...games.data.preprocessing.columns.columns import Table
+from ...games.data.preprocessing.columns.number_cells import is_gap, number_in
 from ...games.data.readers.tables.cells import parse_cells
 from ...topology._support.bounded_files import read_bounded
 from ...topology._support.delimited import find_separator

@@ -10,8 +10,8 @@ from typing import Any, Literal
 import numpy as np
 from numpy.typing import NDArray
 
-from ...games.data.preprocessing.columns.columns import number_in
 from ...games.data.preprocessing.columns.dates import parse_dates
+from ...games.data.preprocessing.columns.number_cells import number_in
 from ...topology._support.reading_rules import GraphRule
 from ...topology._support.roles import Roles, name_words
 from ...topology._support.time_cells import is_date, unix_unit

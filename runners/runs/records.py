@@ -26,7 +26,8 @@ from ...games.theory.replay import Replay
 from ...topology._compat.adapters import warn_old
 from ..engines.observation import PlayerArrays
 from ..evaluation.outcome import Outcome
-from ..evaluation.quality.examiner import Measurement, Variety
+from ..evaluation.quality.examiner import Measurement
+from ..evaluation.quality.variety import Variety
 from ..evaluation.shares import shares_of
 from ..evaluation.trace import RECORD_METRICS, Record
 from ..storage.directory import format_of, require_readable

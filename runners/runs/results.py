@@ -8,7 +8,7 @@ import pyarrow as pa
 
 from ..evaluation.columns import outcome_rows
 from ..evaluation.outcome import Outcome
-from ..evaluation.quality.examiner import resemblance_of
+from ..evaluation.quality.resemblance import resemblance_of
 from .directory import QUALITY, RESEMBLANCE
 from .records import (
     MOST_PLAYERS,

@@ -19,8 +19,9 @@ from ...topology import read_graph
 from ..engines.clocks import Clock
 from ..evaluation.columns import OPTIONAL_COLUMNS, PLAYER_COLUMNS, RUN_COLUMNS
 from ..evaluation.outcome import metric_lines, short_html
-from ..evaluation.quality.examiner import Measurement, Resemblance
+from ..evaluation.quality.examiner import Measurement
 from ..evaluation.quality.honest_scores import without_scores
+from ..evaluation.quality.resemblance import Resemblance
 from ..evaluation.quality.table_quality import TableQuality
 from ..evaluation.shares import weights_frame
 from ..evaluation.wording import outcome_label

@@ -34,7 +34,7 @@ FAULTS = {
         ("regrets(game, state).max()", "regrets(game, state).mean()"),
         ("noise * np.outer(own, own)", "noise * own"),
     ],
-    ("games/theory/prediction.py", "games/theory/test_prediction.py games/theory/test_schedule.py"): [
+    ("games/theory/covariance.py", "games/theory/test_prediction.py games/theory/test_schedule.py"): [
         ("np.diag(w**2 @ noise) if fresh", "np.diag(w @ noise) if fresh"),
         ("eta[:, None] * heard * eta", "eta[:, None] * heard"),
         ("2 * (w * heard).sum(axis=1)", "(w * heard).sum(axis=1)"),

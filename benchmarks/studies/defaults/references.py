@@ -11,7 +11,7 @@ from sklearn.metrics import get_scorer
 from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import StandardScaler
 
-from nashgossip.games.data.preprocessing.columns.columns import table_of
+from nashgossip.games.data.preprocessing.columns.frames import table_of
 from nashgossip.runners import Outcome
 
 RARE = 0.1

@@ -8,7 +8,7 @@ import numpy as np
 import pandas as pd
 
 from nashgossip.games import Batch, Dataset
-from nashgossip.games.data.preprocessing.columns.columns import table_of
+from nashgossip.games.data.preprocessing.columns.frames import table_of
 from nashgossip.games.data.preprocessing.schemas.declared_rules import breaks_rules
 from nashgossip.games.data.sets.census_schema import census_schema
 from nashgossip.runners import Outcome

@@ -8,7 +8,7 @@ from ..dataset import Dataset
 from ..errors import abridged, counted
 from ..pipeline import PreparedData
 from ..preprocessing.classes import class_names
-from ..preprocessing.columns.columns import number_in
+from ..preprocessing.columns.number_cells import number_in
 from ..preprocessing.equal_rows import features_of
 from ..preprocessing.targets import target_numbers
 from ..readers.amounts import are_amounts

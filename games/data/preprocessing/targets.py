@@ -14,8 +14,9 @@ from ..origin import Origin
 from ..spec import DataSpec
 from ..values import Values, batch_with_gaps
 from .classes import renamed
-from .columns.columns import Numbers, decimals_of, number_in
 from .columns.encoding import standardised
+from .columns.number_cells import decimals_of, number_in
+from .columns.number_reader import Numbers
 
 
 def with_same_target(datasets: Sequence[Dataset], spec: DataSpec) -> list[Dataset]:

@@ -8,7 +8,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..errors import DatasetCorrupt, DataSpecError
-from ..preprocessing.columns.columns import Conventions, NumberReader, key_of
+from ..preprocessing.columns.columns import key_of
+from ..preprocessing.columns.number_reader import Conventions, NumberReader
 from ..preprocessing.columns.selection import NUMERIC_KINDS
 from ..preprocessing.schemas.schema import Schema
 from ..spec import OWN_FILES, DataSpec, Source, Task

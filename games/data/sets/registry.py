@@ -15,8 +15,10 @@ from .bundled import load_breast_cancer, load_digits, load_random_tables, load_z
 from .census import load_census
 from .fsdd import load_fsdd
 from .heart_disease import load_heart_disease
+from .medmnist import load_medmnist
 from .mfeat import load_mfeat
-from .mnist import load_built_polymnist, load_medmnist, load_mnist_format, load_published_polymnist
+from .mnist import load_mnist_format
+from .polymnist import load_built_polymnist, load_published_polymnist
 from .sib200 import load_sib200
 from .spoken_mnist import load_spoken_mnist
 from .words import load_words

@@ -9,9 +9,9 @@ from ...families.base import Array, ExponentialFamily
 from ...game import Game
 from ...player_spec import PlayerSpec
 from ...privacy import release_noise
+from ..covariance import lyapunov_series
 from ..equilibrium import ClosedForm
 from ..message_noise import balanced_variance, rounding_variances, typical_spread
-from ..prediction import lyapunov_series
 from .true_means import estimate_true_means
 
 Objective: TypeAlias = Literal["own", "pooled"]

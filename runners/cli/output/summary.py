@@ -11,7 +11,7 @@ from rich.text import Text
 from ....games.data.errors import counted
 from ....games.game import titles_of
 from ....games.theory import NoClosedFormError, expected_regrets
-from ....games.theory.prediction import MOST_SOLVED
+from ....games.theory.covariance import MOST_SOLVED
 from ....topology.graph import names_of
 from ...engines.observation import LazySequence
 from ...evaluation.columns import examined_players, outcome_rows

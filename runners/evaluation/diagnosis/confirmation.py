@@ -16,10 +16,10 @@ from ....games import FleetGame, Game, PlayerSpec, predict
 from ....games.fleet.closed_form import FleetClosedForm
 from ....games.model_traits import building_on_cpu
 from ....games.rounding_warning import inflates_variances
+from ....games.theory.covariance import floor_limits
 from ....games.theory.equilibrium import ClosedForm, row_rms
 from ....games.theory.message_noise import has_plain_noise, message_variances
 from ....games.theory.noise_bounds import regret_bound, variance_bound
-from ....games.theory.prediction import floor_limits
 from ....games.training_weights import learned_weights
 from ....topology.graph import names_of
 from ..monitor import average

@@ -12,7 +12,7 @@ from itertools import pairwise
 import numpy as np
 
 from ....games import FleetGame, Game, Prediction
-from ....games.theory.prediction import floor_limits
+from ....games.theory.covariance import floor_limits
 from ....topology.graph import names_of
 from ..reference.costs import has_hostile
 from ..trace import Record

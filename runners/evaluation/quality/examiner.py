@@ -1,11 +1,8 @@
-"""Evaluation of generated rows against real rows.
+"""Evaluates generated rows against real rows: their class shares, `Variety` and `Quality`."""
 
-`Examiner` computes class shares, `Variety` and `Quality`. For tables, `resemblance_of` compares the columns.
-"""
-
-from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Hashable, Mapping
 from dataclasses import dataclass, field, replace
-from functools import cached_property, partial
+from functools import cached_property
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any, Protocol, final
 
@@ -16,10 +13,7 @@ from ....agents.metrics.gains import Gains
 from ....agents.metrics.regret import RegretEstimate
 from ....agents.metrics.scores import Scores, bits_together
 from ....agents.models.text_judge import distinct_ngrams, self_similarity
-from ....agents.weighting.guard import energy_test, features
-from ....games import Batch, Game, GameError, Space
-from ....games.columns import Column
-from ....games.grid import PRESENT, UNKNOWN
+from ....games import Batch, Game, GameError
 from ....games.player_spec import class_histogram, class_shares_among, label_of, numeric_target
 from ....games.space import is_text
 from ....games.texts import decode_texts
@@ -31,34 +25,10 @@ from ...engines.observation import Observation
 from .class_presence import ClassPresence
 from .grouped_gains import DesignEffects, with_design_effects
 from .pooled_gains import with_pooled_gains
-from .table_rows import table_columns as table_columns
-from .table_rows import table_rows
+from .variety import COMPARED_ROWS, PrivateTexts, RealRows, Variety
 
 if TYPE_CHECKING:
     from ....games.data.sets.words import Alphabet
-
-
-@dataclass(frozen=True, slots=True)
-class Variety:
-    """The diversity of generated rows, relative to the pooled private rows of all players.
-
-    Arguments:
-        diversity: the variance of generated rows divided by that of real rows, summed over features that are scaled by
-            their real standard deviation. It is 1 if both vary equally, and 0 if all generated rows are the same.
-        distance: the energy coefficient between generated and real rows, from 0 (same distribution) to 1.
-        lost: the number of classes whose share of the generated rows is below a tenth of their share of the real rows,
-            or None if there are no classes. Errors of an evaluation classifier can hide a lost class.
-        distinct: for texts, the share of distinct word bigrams among all bigrams. It is 1 if none is repeated.
-        copied: for texts, the share of generated six-word passages that also occur in a private text.
-        unknown: for texts, the share that the evaluation classifier assigns to none of the classes.
-    """
-
-    diversity: float
-    distance: float
-    lost: int | None
-    distinct: float | None = None
-    copied: float | None = None
-    unknown: float | None = None
 
 
 @dataclass(frozen=True, eq=False)
@@ -307,7 +277,7 @@ class Examiner:
             return None
         references, specs = self.references, [self.game.specs[p] for p in self.game.players]
         if isinstance(references, References):
-            chosen = np.random.default_rng(0).permutation(len(references.labels))[:_ROWS]
+            chosen = np.random.default_rng(0).permutation(len(references.labels))[:COMPARED_ROWS]
             owned = [spec.class_shares for spec in specs if spec.class_shares is not None]
             classes = np.mean(owned, axis=0) if owned else np.bincount(references.labels) / len(references.labels)
             return RealRows(references.features[chosen], references.view, classes)
@@ -461,282 +431,3 @@ class Examiner:
         texts = decode_texts(batch[real.variable])
         errors = None if shares is None else real.judge.share_errors(shares, len(batch)).tolist()
         return replace(quality, distinct=distinct_ngrams(texts), similarity=self_similarity(texts), share_errors=errors)
-
-
-# --- diversity relative to the pooled private rows --------------------------------------------------------------------
-
-_ROWS = 300
-"""The number of real rows that are sampled to measure diversity, and the maximum number of generated rows used."""
-
-_MOST_FEATURES = 5000
-"""Without an evaluation classifier, diversity is measured only if a row has at most this many raw features."""
-
-_LOST = 0.1
-"""A class counts as lost if its share of the generated rows is below this fraction of its share of the real rows."""
-
-
-@final
-class RealRows:
-    """A pooled sample of all players' private rows, used as the reference for the diversity of generated rows.
-
-    Only the driver (the main process of the run) has access to the rows of all players.
-
-    Arguments:
-        rows: the rows as feature vectors, `[n, d]`.
-        view: a function that converts a generated batch to such vectors, or returns None if the batch lacks a variable
-            that is compared.
-        classes: the real share of each class, `[k]`, or None if the classes are unknown.
-        images: the features that are the pixels of one image each. A pixel at the border is almost constant, so that
-            its rare values would dominate all others. Its scale is therefore at least a tenth of that of the image.
-    """
-
-    def __init__(
-        self,
-        rows: NDArray[Any],
-        view: Callable[[Batch], NDArray[Any] | None],
-        classes: NDArray[np.float64] | None,
-        images: Sequence[slice] = (),
-    ) -> None:
-        self._scale = rows.std(axis=0)
-        for pixels in images:
-            self._scale[pixels] = self._scale[pixels].clip(min=0.1 * np.sqrt((self._scale[pixels] ** 2).mean()))
-        self._scale[self._scale == 0] = 1.0
-        self._rows, self._view, self._classes = rows / self._scale, view, classes
-
-    @staticmethod
-    def of(game: Game, classes: NDArray[np.float64] | None) -> "RealRows | None":
-        """Draws a sample of all players' private rows, restricted to the variables that all of these rows have.
-
-        The result is None if there is no such variable, or if the variables have too many features.
-        """
-        parts = [part for player in game.players for part in game.specs[player].parts]
-        space = parts[0].space if parts else None
-        for part in parts[1:]:
-            space = None if space is None else space.intersection(part.space)
-        variables = tuple(v for v in space or () if v.gap_of is None)
-        if not variables or sum(v.size * (v.categories or 1) for v in variables) > _MOST_FEATURES:
-            return None
-        space = Space(variables)
-        rng = np.random.default_rng(0)
-        sizes = np.array([len(part) for part in parts])
-        drawn = [  # every row has the same probability
-            part.restrict(space).select(rng.integers(len(part), size=count))
-            for part, count in zip(parts, rng.multinomial(_ROWS, sizes / sizes.sum()), strict=True)
-        ]
-        ends = np.cumsum([v.size * (v.categories or 1) for v in variables]).tolist()
-        places = [slice(end - v.size, end) for v, end in zip(variables, ends, strict=True)]
-        images = [place for v, place in zip(variables, places, strict=True) if v.kind == "real" and len(v.shape) > 1]
-        return RealRows(features(Batch.concatenate(drawn), space), partial(_features_over, space), classes, images)
-
-    def compare(self, batch: Batch | None, shares: NDArray[np.float64] | None) -> Variety | None:
-        """Measures the diversity of a batch of generated rows, relative to the real rows.
-
-        The result is None if the batch has fewer than two rows, or lacks a variable that is compared.
-
-        Arguments:
-            batch: the rows that a player generated.
-            shares: their class shares, `[k]`.
-        """
-        generated = None if batch is None or len(batch) < 2 else self._view(batch.select(slice(_ROWS)))
-        if generated is None:
-            return None
-        generated = generated / self._scale
-        real, varied = self._rows.var(axis=0).sum(), generated.var(axis=0).sum()
-        lost = None
-        if shares is not None and self._classes is not None and len(shares) == len(self._classes):
-            lost = int(((self._classes > 0) & (shares < _LOST * self._classes)).sum())
-        return Variety(float(varied / real) if real else 1.0, energy_test(self._rows, generated).coefficient, lost)
-
-
-def _features_over(space: Space, batch: Batch) -> NDArray[Any] | None:
-    return features(batch, space) if all(name in batch.space for name in space.names) else None
-
-
-_PASSAGE = 6
-"""The number of consecutive words in a passage. Copied text is detected passage by passage."""
-
-
-@final
-class PrivateTexts:
-    """All passages of six consecutive words in the players' private texts, used to detect copied text.
-
-    Only the driver has access to the texts of all players.
-
-    >>> from nashgossip.games.texts import encode_texts
-    >>> PrivateTexts([encode_texts(["one two three four five six"], 40)]).copied(["zero one two three four five six"])
-    0.5
-    """
-
-    def __init__(self, texts: Sequence[NDArray[Any]]) -> None:
-        self._passages = {passage for rows in texts for passage in _passages(decode_texts(rows))}
-
-    @staticmethod
-    def of(game: Game) -> "PrivateTexts | None":
-        """Collects the word passages of all private texts in a game, or returns None if no player has texts."""
-        parts = [part for player in game.players for part in game.specs[player].parts]
-        texts = [part[v.name] for part in parts for v in part.space if is_text(v)]
-        return PrivateTexts(texts) if texts else None
-
-    def copied(self, texts: Sequence[str]) -> float | None:
-        """Returns the share of the six-word passages in `texts` that also occur in a player's private text.
-
-        The result is None if every text has fewer than six words.
-        """
-        matches = [passage in self._passages for passage in _passages(texts)]
-        return sum(matches) / len(matches) if matches else None
-
-
-def _passages(texts: Sequence[str]) -> Iterator[tuple[str, ...]]:
-    for text in texts:
-        words = text.split()
-        yield from (tuple(words[k : k + _PASSAGE]) for k in range(len(words) - _PASSAGE + 1))
-
-
-# --- resemblance: the columns of tables -------------------------------------------------------------------------------
-
-_BINS = 10
-"""The number of bins for a numeric column whose joint distribution with another column is compared."""
-
-
-@dataclass(frozen=True, eq=False)
-class Resemblance:
-    """Similarity scores of synthetic and real tables, from 0 to 1, where 1 means that they are alike.
-
-    A numeric column scores 1 − D, where D is the Kolmogorov-Smirnov statistic, and a categorical column scores 1 minus
-    the total variation distance. A pair of numeric columns without missing values scores 1 − |r − r'| / 2, where r is
-    Pearson's correlation. Any other pair scores 1 minus the total variation distance of the joint categories, with
-    numbers divided into ten bins. A missing value is treated as larger than all other values. The scores are not
-    comparable with those of the quality report of SDMetrics. That report treats missing values, dates and weakly
-    related pairs differently.
-
-    Arguments:
-        names: the names of the columns, at most the first 60.
-        scores: a matrix, `[k, k]`. The diagonal holds the score of each column, and the other entries hold the score of
-            each pair of columns. An entry is NaN if there is nothing to compare.
-    """
-
-    names: tuple[str, ...]
-    scores: NDArray[np.float64]
-
-    @property
-    def columns(self) -> float:
-        """The mean score of the columns."""
-        return float(np.nanmean(np.diag(self.scores)))
-
-    @property
-    def pairs(self) -> float | None:
-        """The mean score of the pairs of columns, or None if there is one column or no pair has a score."""
-        scores = self.scores[np.triu_indices(len(self.names), 1)]
-        return float(np.nanmean(scores)) if np.isfinite(scores).any() else None
-
-    def frame(self) -> Any:
-        """Returns a pandas frame with one row for each column of the table.
-
-        A row holds the column's `score`, the lowest score of any pair that includes the column (`worst_pair`), and the
-        other column of that pair (`with`).
-        """
-        import pandas as pd
-
-        pairs = np.where(np.eye(len(self.names), dtype=bool) | np.isnan(self.scores), np.inf, self.scores)
-        worst = pairs.argmin(axis=1)
-        rows = [
-            (name, score, row[k], self.names[k]) if np.isfinite(row[k]) else (name, score, None, None)
-            for name, score, row, k in zip(self.names, np.diag(self.scores), pairs, worst, strict=True)
-        ]
-        return pd.DataFrame(rows, columns=["column", "score", "worst_pair", "with"])
-
-    def as_json(self) -> dict[str, Any]:
-        """Returns the names and scores as plain values for a JSON file."""
-        return {"columns": list(self.names), "scores": self.scores.tolist()}
-
-    @classmethod
-    def from_json(cls, stored: Mapping[str, Any]) -> "Resemblance":
-        """Restores the scores from the result of `as_json`."""
-        return cls(tuple(stored["columns"]), np.array(stored["scores"], np.float64))
-
-
-def resemblance_of(game: Game, generated: Mapping[Hashable, Batch | None]) -> Resemblance | None:
-    """Compares the players' final generated rows with all real rows, including held-out rows.
-
-    Each player is weighted by its number of real rows. The result is None if the data is not a table, or if real or
-    generated rows are missing.
-    """
-    rows = table_rows(game, generated)
-    if rows is None or _only_labels_arrays(rows.columns, generated):
-        return None
-    training, held_out, synthetic = (
-        np.select([states == PRESENT, states == UNKNOWN], [values, np.nan], np.inf)
-        for (values, states), _ in (rows.training, rows.held_out, rows.generated)
-    )
-    return resemblance(rows.columns, np.concatenate([training, held_out]), synthetic)
-
-
-def _only_labels_arrays(columns: Sequence[Column], generated: Mapping[Hashable, Batch | None]) -> bool:
-    """Returns whether the only column is the class of images or other arrays, of whose quality it says nothing."""
-    has_arrays = any(variable.shape for rows in generated.values() if rows for variable in rows.space)
-    return has_arrays and len(columns) == 1 and columns[0].kind in ("binary", "categorical")
-
-
-def resemblance(columns: Sequence[Column], real: NDArray[np.float64], synthetic: NDArray[np.float64]) -> Resemblance:
-    """Scores how closely synthetic rows, `[m, k]`, resemble real rows, `[n, k]`; see `Resemblance`.
-
-    In both arrays, infinity marks a missing value, and NaN marks a cell that is to be ignored.
-
-    >>> columns = [Column("illness", "illness", "categorical", words=("cold", "flu"))]
-    >>> resemblance(columns, np.array([[0.0], [1.0]]), np.array([[0.0], [0.0], [0.0], [1.0]])).columns
-    0.75
-    """
-    numbers = [column.kind in ("count", "real") for column in columns]
-    gaps = np.asarray(np.isinf(real).any(axis=0) | np.isinf(synthetic).any(axis=0))
-    codes = [_coded(real[:, k], synthetic[:, k], cut=numeric) for k, numeric in enumerate(numbers)]
-    scores = np.full((len(columns), len(columns)), np.nan)
-    for i, of_numbers in enumerate(numbers):
-        for j in range(i, len(columns)):
-            here, there = (~np.isnan(rows[:, [i, j]]).any(axis=1) for rows in (real, synthetic))
-            if not here.any() or not there.any():
-                continue
-            if i == j and of_numbers:
-                score = 1 - _kolmogorov_smirnov(real[here, i], synthetic[there, i])
-            elif of_numbers and numbers[j] and not gaps[i] and not gaps[j]:
-                score = 1 - abs(_correlation(real[here], i, j) - _correlation(synthetic[there], i, j)) / 2
-            else:
-                width = max(int(code.max()) for code in codes[j]) + 1
-                joint = [a * width + b for a, b in zip(codes[i], codes[j], strict=True)]
-                score = 1 - _variation(joint[0][here], joint[1][there])
-            scores[i, j] = scores[j, i] = score
-    return Resemblance(tuple(column.name for column in columns), scores)
-
-
-def _coded(real: NDArray[np.float64], synthetic: NDArray[np.float64], *, cut: bool) -> list[NDArray[np.int64]]:
-    """Encodes one column of the real and the synthetic table as integer codes from 0, and returns the two arrays.
-
-    Each distinct value gets its own code. If `cut` is true, each bin of values gets one code instead. The bins divide
-    the range that the column has in the real table.
-    """
-    filled, both = real[np.isfinite(real)], np.concatenate([real, synthetic])
-    if cut and len(filled):
-        both = np.where(np.isinf(both), both, np.digitize(both, np.histogram_bin_edges(filled, _BINS)[1:-1]))
-    _, place = np.unique(both, return_inverse=True)
-    return np.split(place, [len(real)])
-
-
-def _kolmogorov_smirnov(real: NDArray[np.float64], synthetic: NDArray[np.float64]) -> float:
-    """Returns the largest difference between the two empirical distribution functions."""
-    at = np.concatenate([real, synthetic])
-    shares = [np.searchsorted(np.sort(rows), at, "right") / len(rows) for rows in (real, synthetic)]
-    return float(np.abs(shares[0] - shares[1]).max())
-
-
-def _correlation(rows: NDArray[np.float64], i: int, j: int) -> float:
-    """Returns Pearson's correlation of two columns, or NaN if one of them is constant."""
-    x, y = rows[:, i] - rows[:, i].mean(), rows[:, j] - rows[:, j].mean()
-    scale = np.sqrt((x @ x) * (y @ y))
-    return float(x @ y / scale) if scale > 0 else np.nan
-
-
-def _variation(real: NDArray[np.int64], synthetic: NDArray[np.int64]) -> float:
-    """Returns the total variation distance between the empirical distributions of two samples."""
-    kinds, place = np.unique(np.concatenate([real, synthetic]), return_inverse=True)
-    parts = np.split(place, [len(real)])
-    shares = [np.bincount(part, minlength=len(kinds)) / len(part) for part in parts]
-    return total_variation(*shares)

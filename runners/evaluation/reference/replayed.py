@@ -9,9 +9,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Game, Prediction
+from ....games.theory.covariance import MOST_SOLVED
 from ....games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ....games.theory.mixtures import expected_mixtures, total_variation
-from ....games.theory.prediction import MOST_SOLVED, Mode
+from ....games.theory.prediction import Mode
 from ....games.theory.replay import Replay, ReplayError, replay
 from ....games.theory.schedule import settling_time
 from ...engines.observation import PlayerArrays

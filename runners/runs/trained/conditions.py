@@ -12,7 +12,8 @@ from ....agents import GenerativeModel
 from ....games import Batch, Space, Variable
 from ....games.columns import Column
 from ....games.data.errors import abridged
-from ....games.data.preprocessing.columns.columns import key_of, number_in
+from ....games.data.preprocessing.columns.columns import key_of
+from ....games.data.preprocessing.columns.number_cells import number_in
 from ....games.dates import EPOCH
 from ....games.grid import EMPTY
 from ....topology import require_name

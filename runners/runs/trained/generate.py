@@ -14,7 +14,7 @@ from ....games.data.sets.words import Alphabet
 from ....topology import require_name
 from ....topology.graph import first_names
 from ...evaluation.outcome import Outcome
-from ...evaluation.quality.examiner import table_columns
+from ...evaluation.quality.table_rows import table_columns
 from ...experiments.sections.data.loading import lexicon_of
 from ...storage.stored import Stored
 from ..leaks.caveats import caveats_on_rows

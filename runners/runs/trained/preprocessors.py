@@ -11,7 +11,7 @@ from ....games.columns import Column
 from ....games.data.preprocessing.preprocessor import Preprocessor
 from ....games.data.preprocessing.stored import as_json, from_json
 from ....topology._support.json_text import load_json
-from ...evaluation.quality.examiner import table_columns
+from ...evaluation.quality.table_rows import table_columns
 from ...experiments.building import game_and_data
 from ...experiments.experiment import Experiment, read_in_driver
 from ...experiments.sections.data.spec import data_spec

@@ -16,7 +16,7 @@ from ....games.columns import Column
 from ....games.data.preprocessing.columns.gap_variables import without_gaps
 from ..._compat.upgrade import upgraded_checkpoint
 from ...engines.observation import Observation
-from ...evaluation.quality.examiner import table_columns
+from ...evaluation.quality.table_rows import table_columns
 from ...experiments.building import build_game
 from ...experiments.experiment import Experiment
 from ...experiments.files.inputs import GAME_INPUTS

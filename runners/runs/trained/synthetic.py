@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 
 from ....games import Batch, Space, Variable
 from ....games.columns import Column
-from ....games.data.preprocessing.columns.columns import table_of
+from ....games.data.preprocessing.columns.frames import table_of
 from ....games.data.preprocessing.columns.stored_types import typed_frame
 from ....games.data.sets.words import Alphabet
 from ....games.space import is_text

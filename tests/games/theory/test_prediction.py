@@ -290,6 +290,7 @@ def test_large_games_have_the_same_figures_by_other_means(
     specs = {i: PlayerSpec(family, data=family.sample(rng.normal(size=2), 20, rng), start=start) for i in graph}
     small = predict(Game(graph, specs), schedule)
     monkeypatch.setattr("nashgossip.games.theory.prediction._SMALL", 0)
+    monkeypatch.setattr("nashgossip.games.theory.covariance._MOST_DECOMPOSED", 0)
     large = predict(Game(graph, specs), schedule)
     np.testing.assert_allclose(large.floors, small.floors, rtol=1e-9)
     assert (large.rate, large.samples_factor) == pytest.approx((small.rate, small.samples_factor))

@@ -9,8 +9,9 @@ import pytest
 
 from nashgossip.games import Game, Gaussian, Gossip, PlayerSpec, StepSize, predict
 from nashgossip.games.theory import ClosedForm, Schedule
-from nashgossip.games.theory.prediction import simulate_schedule, stationary_covariance
+from nashgossip.games.theory.covariance import stationary_covariance
 from nashgossip.games.theory.schedule import mode_rates
+from nashgossip.games.theory.simulated_floor import simulate_schedule
 from nashgossip.topology import UnknownNameError, attach_alpha
 
 
@@ -96,7 +97,7 @@ def test_the_floor_of_clocks_is_what_a_long_schedule_comes_to(
     step: float, fresh: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The replay of one schedule is exact; over time its noise has the stationary variance."""
-    monkeypatch.setattr("nashgossip.games.theory.prediction._MOST", 1000)
+    monkeypatch.setattr("nashgossip.games.theory.simulated_floor._MOST", 1000)
     game, schedule = star(step=StepSize(step), gossip=Gossip(fresh=fresh)), Schedule("poisson", fresh=fresh)
     found = simulate_schedule(game, ClosedForm.of(game), schedule)
     assert found == pytest.approx(predict(game, schedule).floors, rel=0.07)

@@ -10,7 +10,7 @@ import pytest
 from matplotlib.figure import Figure
 from typer.testing import CliRunner
 
-from nashgossip.agents.models.tables import ConditionalGaussianModel
+from nashgossip.agents.models.conditional_gaussian import ConditionalGaussianModel
 from nashgossip.games import Game, PlayerSpec, Space, Variable
 from nashgossip.games.player_spec import without_rows
 from nashgossip.runners import build_game, draw_samples, load_experiment, play

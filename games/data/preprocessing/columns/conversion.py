@@ -13,11 +13,12 @@ from ...readers.strings import array_of_cells
 from ...reading_rules import DataRule, DataRules
 from ...values import Values
 from ..schemas.rule_check import add_rules
-from .columns import Conventions, NumberReader, Table, conventions_of, key_of, words_of
+from .columns import Table, key_of, words_of
 from .encoding import as_declared, with_constant
 from .gap_variables import gap_variable
 from .identifiers import MOST_CATEGORIES, how_to_keep, is_saved_index
 from .inference import UndeclaredColumn
+from .number_reader import Conventions, NumberReader, conventions_of
 from .selection import Selection
 from .stored_types import typed_column
 

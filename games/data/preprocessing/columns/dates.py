@@ -1,4 +1,4 @@
-"""Converts the dates and times in a table's cells to days since 1970, and back to text."""
+"""Converts the dates and times in a table's cells to days since 1970."""
 
 import re
 from collections.abc import Sequence

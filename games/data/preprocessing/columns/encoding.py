@@ -16,8 +16,9 @@ from ...errors import DatasetCorrupt, DatasetOptionError, abridged, counted, num
 from ...reading_rules import DataRules
 from ...values import Values
 from ..schemas.schema import DeclaredColumn, unscaled_meaning
-from .columns import Numbers, Table, Words, alike
+from .columns import Table, Words, alike
 from .identifiers import MOST_CATEGORIES
+from .number_reader import Numbers
 
 _FAR_BELOW_THE_MEAN = 100
 """The divisor that gives the offset of a log transform.

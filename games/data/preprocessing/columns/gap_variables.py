@@ -16,7 +16,8 @@ from ....columns import Column
 from ....grid import EMPTY, PRESENT
 from ....space import Batch, Space, Variable
 from ..schemas.declared_rules import breaks_rules
-from .columns import BOUND_SIGNS, clean
+from .columns import clean
+from .number_cells import BOUND_SIGNS
 
 _REPEATED, _MOST_TEXTS = 3, 20
 """The thresholds at which a text such as `<5` becomes a category of a numeric column's missing-value indicator.

@@ -11,10 +11,12 @@ from ....columns import Column
 from ...errors import DatasetCorrupt
 from ...reading_rules import DataRule
 from ...values import Values
-from .columns import Conventions, NumberReader, Numbers, Table, Words, is_gap, word_of, words_of
+from .columns import Table, Words, word_of, words_of
 from .dates import coarsest_form, compact_dates
 from .encoding import as_numbers, as_words
 from .identifiers import MOST_CATEGORIES, names_codes, why_numbers_identify, why_texts_identify
+from .number_cells import is_gap
+from .number_reader import Conventions, NumberReader, Numbers
 
 _FEW = 10
 """The largest number of distinct integers for which a column is read as categorical."""

@@ -15,20 +15,11 @@ from ...readers.tables.table import reading_options
 from ...reading_rules import DataRule
 from ...values import Values
 from ..schemas.schema import DeclaredColumn
-from .columns import (
-    Conventions,
-    NumberReader,
-    Numbers,
-    Table,
-    clean,
-    conventions_of,
-    is_gap,
-    key_of,
-    number_in,
-    word_of,
-)
+from .columns import Table, clean, key_of, word_of
 from .dates import DAY_OR_MONTH_FIRST, compact_dates
 from .gap_variables import gap_states
+from .number_cells import is_gap, number_in
+from .number_reader import Conventions, NumberReader, Numbers, conventions_of
 
 
 def table_like(known: Dataset, table: Table, options: Mapping[str, Any]) -> dict[str, Values]:

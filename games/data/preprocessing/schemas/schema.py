@@ -15,8 +15,9 @@ from ....columns import Column
 from ....dates import EPOCH
 from ...errors import DatasetOptionError, counted, numbered, require_option
 from ...reading_rules import ALL_DATA_RULES, DataRule, DataRules
-from ..columns.columns import clean, key_of, number_in, word_of, words_of
+from ..columns.columns import clean, key_of, word_of, words_of
 from ..columns.identifiers import MOST_CATEGORIES
+from ..columns.number_cells import number_in
 from .rule_syntax import Clause, parse_rules
 
 _KEYS = {

@@ -15,7 +15,8 @@ from ...errors import (
     refuse_pickle,
     unreadable,
 )
-from ...preprocessing.columns.columns import Table, are_codes, number_in
+from ...preprocessing.columns.columns import Table, are_codes
+from ...preprocessing.columns.number_cells import number_in
 from ...preprocessing.columns.stored_types import with_types
 from ...reading_rules import ALL_DATA_RULES, DataRule
 from ..parsed_files import parsed

@@ -18,8 +18,9 @@ from .....topology._support.delimited import (
     is_blank,
     usual_width,
 )
-from ...preprocessing.columns.columns import Table, clean, is_gap, key_of, number_in
+from ...preprocessing.columns.columns import Table, clean, key_of
 from ...preprocessing.columns.identifiers import is_saved_index
+from ...preprocessing.columns.number_cells import is_gap, number_in
 from .column_names import distinct
 from .table_file import TableFile
 

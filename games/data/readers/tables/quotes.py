@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from itertools import chain
 from statistics import multimode
 
-from ...preprocessing.columns.columns import is_gap
+from ...preprocessing.columns.number_cells import is_gap
 
 _NUMERIC = re.compile(r"[-+.,:/ ]*\d[-+.,:/ \dTZeE%]*")
 """Matches a number, a date or a time."""

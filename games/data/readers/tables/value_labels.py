@@ -6,7 +6,8 @@ from typing import Any
 
 from ....columns import Column
 from ...errors import abridged
-from ...preprocessing.columns.columns import is_gap, number_in, word_of
+from ...preprocessing.columns.columns import word_of
+from ...preprocessing.columns.number_cells import is_gap, number_in
 
 _NO_ANSWER = re.compile(
     r"refus|declin|missing|unknown|inapplic|invalid|skip|unsure|\b(?:dk|na|n/a|nap|iap|niu)\b|\bno (?:answer|resp|data)"

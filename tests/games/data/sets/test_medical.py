@@ -18,7 +18,7 @@ from nashgossip.games.data import (
     load_digits,
     load_medmnist,
 )
-from nashgossip.games.data.sets.mnist import _MEDICAL
+from nashgossip.games.data.sets.medmnist import _MD5, _URL
 from nashgossip.topology import UnknownNameError
 
 # --- breast cancer ---------------------------------------------------------------------------------------------
@@ -177,7 +177,7 @@ def test_only_the_published_x_rays_are_downloaded_and_their_checksum_is_verified
         load_medmnist("mine/pneumoniamnist.npz")
     with pytest.raises(DatasetCorrupt, match="published checksum"):
         load_medmnist("pneumoniamnist.npz")
-    monkeypatch.setitem(_MEDICAL.md5, "pneumoniamnist.npz", hashlib.md5(content).hexdigest())
+    monkeypatch.setitem(_MD5, "pneumoniamnist.npz", hashlib.md5(content).hexdigest())
     assert len(load_medmnist("pneumoniamnist.npz")) == 120
     assert len(load_medmnist("pneumoniamnist.npz", part="val")) == 20
-    assert asked == 2 * [f"{_MEDICAL.url}pneumoniamnist.npz"]
+    assert asked == 2 * [f"{_URL}pneumoniamnist.npz"]

@@ -11,7 +11,7 @@ import pooch
 import pytest
 from PIL import Image
 
-import nashgossip.games.data.sets.mnist as building
+import nashgossip.games.data.sets.polymnist as building
 from nashgossip.games import Dataset, load_dataset
 from nashgossip.games.data import (
     DatasetCorrupt,

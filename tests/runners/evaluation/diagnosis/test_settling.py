@@ -4,7 +4,7 @@ import networkx as nx
 import numpy as np
 import pytest
 
-from nashgossip.agents.models.tables import ConditionalGaussianModel
+from nashgossip.agents.models.conditional_gaussian import ConditionalGaussianModel
 from nashgossip.games import Game, Gaussian, Gossip, PlayerSpec, Space, Variable
 from nashgossip.runners import Measurements, play
 from nashgossip.topology import attach_alpha

@@ -5,7 +5,7 @@ import pytest
 
 from nashgossip.agents import EmpiricalModel
 from nashgossip.games import Batch, Game, PlayerSpec, Space, Variable
-from nashgossip.runners.evaluation.quality.examiner import RealRows
+from nashgossip.runners.evaluation.quality.variety import RealRows
 from nashgossip.topology import attach_alpha, generate_graph
 
 SPACE = Space((Variable("c", "categorical", categories=3), Variable("x", "real", (2,))))

@@ -6,7 +6,7 @@ from PIL import Image
 
 from nashgossip.games.columns import Column
 from nashgossip.runners import build_game, load_experiment
-from nashgossip.runners.evaluation.quality.examiner import Resemblance, resemblance, resemblance_of
+from nashgossip.runners.evaluation.quality.resemblance import Resemblance, resemblance, resemblance_of
 
 COLUMNS = [
     Column(name, name, kind)

@@ -13,7 +13,8 @@ from nashgossip.games import Dataset, Game, PlayerSpec, Privacy
 from nashgossip.games.data.partition.private_rows import by_variables
 from nashgossip.games.grid import EMPTY, PRESENT
 from nashgossip.games.player_spec import without_rows
-from nashgossip.runners.evaluation.quality.examiner import Examiner, resemblance_of
+from nashgossip.runners.evaluation.quality.examiner import Examiner
+from nashgossip.runners.evaluation.quality.resemblance import resemblance_of
 from nashgossip.runners.evaluation.quality.table_quality import TableQuality, table_quality
 from nashgossip.runners.evaluation.quality.table_rows import table_rows
 from nashgossip.topology import attach_alpha, generate_graph

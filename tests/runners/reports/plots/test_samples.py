@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 from matplotlib.figure import Figure
 
-from nashgossip.agents.models.tables import ConditionalGaussianModel
+from nashgossip.agents.models.conditional_gaussian import ConditionalGaussianModel
 from nashgossip.games import Game, PlayerSpec, Space, Variable
 from nashgossip.runners import draw_samples, play
 from nashgossip.runners.runs.samples import plan_sheet

@@ -6,12 +6,15 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
+import numpy as np
+
 from .. import topology
+from ..topology._support.phrases import first_names
 from .adversaries import FreeRider, Poisoner, SignFlipper
 from .balancing import require_balanced_edge, require_balanced_sender
 from .errors import GameError, naming_player
 from .exchange.settings import Exchange
-from .families.base import BoundaryError
+from .families.base import Array, BoundaryError
 from .gossip import gossip_degrees
 from .model_traits import ModelFactory, Tabulated
 from .player_spec import PlayerSpec, row_spaces
@@ -322,6 +325,16 @@ class Game:
             )
 
 
+def specs_of(game: Game) -> list[PlayerSpec]:
+    """Returns the specifications of the players, in the order of `Game.players`."""
+    return [game.specs[player] for player in game.players]
+
+
+def step_sizes(game: Game) -> Array:
+    """Returns the initial step size η of each player, `[N]`."""
+    return np.array([spec.step.size for spec in specs_of(game)])
+
+
 def game_on(game: Game, graph: "nx.DiGraph[Any]") -> Game:
     """Returns a game with the same players on another graph. `topology.validate` must have accepted that graph.
 
@@ -369,8 +382,7 @@ def sampling_warning(game: Game) -> str | None:
         return None
     parts = []
     for model, names in players.items():
-        more = f" and {len(names) - _MOST_NAMED:,} more" if len(names) > _MOST_NAMED else ""
-        parts.append(f"{model} (player{'s' * (len(names) > 1)} {', '.join(names[:_MOST_NAMED])}{more})")
+        parts.append(f"{model} (player{'s' * (len(names) > 1)} {first_names(names, _MOST_NAMED)})")
     return (
         f"gossip.sampling has no effect on {' and '.join(parts)}, whose rows stay independent; a model or family of "
         "your own opts in with the line `stratifies = True` in its class (docs/reference/methods.md#extensions)"

@@ -5,8 +5,9 @@ from collections.abc import Iterable, Iterator
 
 import numpy as np
 
+from ..topology._support.phrases import first_names
 from .families.base import Array, ExponentialFamily
-from .families.composite import ClassConditional, Product
+from .families.composite import ClassConditional, Product, block_parts
 from .families.real import Exponential, Gaussian, GaussianDiagonal, GaussianFull
 from .messages.byte_grid import ByteGrid
 from .messages.encoding import Encoding
@@ -49,10 +50,9 @@ def warn_of_rounding(specs: Iterable[PlayerSpec]) -> None:
             for name, harm in _harms(spec):
                 found.setdefault((spec.gossip.encoding, harm), {})[name] = None
     for (encoding, harm), names in found.items():
-        more = f" and {len(names) - _MOST_NAMED} more" if len(names) > _MOST_NAMED else ""
         wider = "compact" if encoding == "compact-32" else "compact-32 or compact"
         warnings.warn(
-            f"gossip.encoding={encoding} is too coarse for {', '.join([*names][:_MOST_NAMED])}{more}: {harm}; set "
+            f"gossip.encoding={encoding} is too coarse for {first_names([*names], _MOST_NAMED)}: {harm}; set "
             f"gossip.encoding={wider}",
             RoundingWarning,
             stacklevel=3,
@@ -70,8 +70,7 @@ def inflates_variances(family: ExponentialFamily, mu: Array, encoding: Encoding)
     The messages are sampled from the distribution of `family` with the mean parameters `mu`.
     """
     if isinstance(family, Product):
-        parts = np.split(mu, np.cumsum([block.size for block in family.blocks])[:-1], axis=-1)
-        return any(inflates_variances(block, part, encoding) for block, part in zip(family.blocks, parts, strict=True))
+        return any(inflates_variances(block, part, encoding) for block, part in block_parts(family, mu))
     if isinstance(family, ClassConditional):
         return inflates_variances(family.family, family.members(mu)[1], encoding)
     if not isinstance(family, GaussianDiagonal | GaussianFull):

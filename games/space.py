@@ -13,6 +13,8 @@ import numpy as np
 from numpy.lib.mixins import NDArrayOperatorsMixin
 from numpy.typing import NDArray
 
+from ..topology._support.phrases import first_names
+
 Result = TypeVar("Result")
 
 Kind = Literal["binary", "categorical", "count", "real"]
@@ -621,8 +623,8 @@ def describe_variables(space: Space, most: int = 6) -> str:
     >>> describe_variables(Space((Variable("x", "binary", (8, 8)), Variable("c", "categorical", categories=3))))
     'x (8×8), c'
     """
-    named = [f"{v.name} ({'×'.join(map(str, v.shape))})" if v.shape else v.name for v in space.variables[:most]]
-    return ", ".join(named) + (f" and {len(space.variables) - most} more" if len(space.variables) > most else "")
+    named = [f"{v.name} ({'×'.join(map(str, v.shape))})" if v.shape else v.name for v in space]
+    return first_names(named, most)
 
 
 def require_real(space: Space, model: str) -> None:
@@ -682,7 +684,7 @@ def from_matrix(space: Space, matrix: NDArray[np.float64]) -> Batch:
 
 
 def is_text(variable: Variable) -> bool:
-    """Returns whether a variable stores text as bytes, like those from `data.texts.text_variable`."""
+    """Returns whether a variable stores text as bytes, like those from `games.texts.text_variable`."""
     return variable.kind == "categorical" and len(variable.shape) == 1 and variable.categories == TEXT_BYTES
 
 

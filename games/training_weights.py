@@ -10,7 +10,7 @@ from .. import topology
 from .adversaries import Defence, clipped
 from .errors import GameError
 from .families.base import Array, ExponentialFamily
-from .game import Game
+from .game import Game, specs_of
 from .gossip import rows_held
 from .learned_weights import LearnedWeights
 from .stream_noise import stream_correlations
@@ -75,7 +75,7 @@ def lacks_fixed_equilibrium(game: Game) -> bool:
 
 def own_rows(game: Game) -> Array:
     """Returns the number of private rows that each player trains on in one move, `[N]`."""
-    specs = [game.specs[player] for player in game.players]
+    specs = specs_of(game)
     return np.array([spec.rows if spec.stream is None else spec.stream.rows for spec in specs], np.float64)
 
 
@@ -112,14 +112,14 @@ def learned_weights(game: Game, messages: float = np.inf, *, sparse: bool = Fals
         sparse: whether to return the matrix as a `scipy.sparse.csr_array`.
     """
     own, w = weights_with_echo(game, sparse=sparse)
-    gossip = [game.specs[player].gossip for player in game.players]
+    gossip = [spec.gossip for spec in specs_of(game)]
     by_rows = [k for k, one in enumerate(gossip) if one.weights == "rows"]
     if not by_rows:
         return own, w
     if sparse:
         raise GameError("gossip.weights are rows, which the theory supports only for up to 2,000 players")
     private = own_rows(game) * (own > 0)
-    samples = np.array([game.specs[player].samples for player in game.players], np.float64)
+    samples = np.array([spec.samples for spec in specs_of(game)], np.float64)
     for k in by_rows:
         heard = np.asarray(w[k] > 0)
         held = np.zeros(len(w))
@@ -138,16 +138,16 @@ def drawing_noise(game: Game, family: ExponentialFamily, anchors: Array) -> Arra
     statistics of these rows. Its covariance is averaged over the statistics. The result is None if no player has a
     stream.
     """
-    streams = [game.specs[player].stream for player in game.players]
+    streams = [spec.stream for spec in specs_of(game)]
     if not any(streams):
         return None
     deviation = np.sqrt(family.variance(anchors).mean(axis=-1) / [np.inf if s is None else s.rows for s in streams])
-    return np.outer(deviation, deviation) * stream_correlations([game.specs[p] for p in game.players], family)
+    return np.outer(deviation, deviation) * stream_correlations(specs_of(game), family)
 
 
 def unreached_players(game: Game) -> tuple[Hashable, ...]:
     """Returns the players that no real data reaches because some player trains only on its own output (`echo` is 1)."""
-    if all(game.specs[player].gossip.echo < 1 for player in game.players):
+    if all(spec.gossip.echo < 1 for spec in specs_of(game)):
         return ()
     own, w = learned_weights(game)
     reached = own > 0

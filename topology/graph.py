@@ -6,7 +6,7 @@ An edge (j, i) with the attribute `alpha` means that i learns from j with weight
 
 import math
 from collections import defaultdict
-from collections.abc import Collection, Hashable, Iterable, Sequence
+from collections.abc import Collection, Hashable, Iterable
 from dataclasses import dataclass
 from itertools import compress
 from numbers import Real
@@ -16,6 +16,7 @@ import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
+from ._support.phrases import first_names as first_names
 from ._support.scalars import plain_number
 
 Array: TypeAlias = NDArray[np.float64]
@@ -116,11 +117,6 @@ def names_of(players: Iterable[Hashable]) -> str:
     """Formats players for a message, as `player 3` or `players 0, 1, 2, 3, 4 and 2 more`."""
     names = [str(p) for p in players]
     return f"player {names[0]}" if len(names) == 1 else f"players {first_names(names, 5)}"
-
-
-def first_names(names: Sequence[str], most: int) -> str:
-    """Joins the first `most` names with commas, and appends the number of omitted names."""
-    return ", ".join(names[:most]) + (f" and {len(names) - most} more" if len(names) > most else "")
 
 
 def _counted(noun: str, names: Collection[object]) -> str:

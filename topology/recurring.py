@@ -12,6 +12,7 @@ import networkx as nx
 import numpy as np
 
 from ._support.names import require_name
+from ._support.phrases import counted
 from .changing import GraphSequence, SequenceError, sequence
 from .changing import Recurrence as Recurrence
 from .graph import AnyGraph, DiGraph, is_nonnegative, name_some
@@ -191,7 +192,7 @@ class Cycle:
     @property
     def description(self) -> str:
         """A description of the graphs, for reports."""
-        return f"a cycle of {len(self.graphs)} graph{'s' * (len(self.graphs) > 1)}"
+        return f"a cycle of {counted(len(self.graphs), 'graph')}"
 
 
 @final

@@ -51,9 +51,6 @@ class Product(ExponentialFamily):
         ends = np.cumsum([block.size for block in self.blocks])
         self._slices = [slice(int(end) - block.size, int(end)) for end, block in zip(ends, self.blocks, strict=True)]
 
-    def _parts(self, mu: Array) -> list[tuple[ExponentialFamily, Array]]:
-        return [(block, mu[..., part]) for block, part in zip(self.blocks, self._slices, strict=True)]
-
     def statistics(self, batch: Batch) -> Array:
         return np.concatenate([block.statistics(batch) for block in self.blocks], axis=-1)
 
@@ -61,51 +58,56 @@ class Product(ExponentialFamily):
         return np.concatenate([block.group_means(batch, groups) for block in self.blocks], axis=-1)
 
     def natural(self, mu: Array) -> Array:
-        return np.concatenate([block.natural(part) for block, part in self._parts(mu)], axis=-1)
+        return np.concatenate([block.natural(part) for block, part in block_parts(self, mu)], axis=-1)
 
     def mean(self, theta: Array) -> Array:
-        return np.concatenate([block.mean(part) for block, part in self._parts(theta)], axis=-1)
+        return np.concatenate([block.mean(part) for block, part in block_parts(self, theta)], axis=-1)
 
     def log_partition(self, theta: Array) -> Array:
-        return np.asarray(np.stack([block.log_partition(part) for block, part in self._parts(theta)]).sum(axis=0))
+        return np.asarray(np.stack([block.log_partition(part) for block, part in block_parts(self, theta)]).sum(axis=0))
 
     def log_base(self, batch: Batch) -> Array:
         return np.asarray(np.stack([block.log_base(batch) for block in self.blocks]).sum(axis=0))
 
     def kl(self, mu: Array, other: Array) -> Array:
-        pairs = zip(self._parts(mu), self._parts(other), strict=True)
+        pairs = zip(block_parts(self, mu), block_parts(self, other), strict=True)
         return np.asarray(np.stack([block.kl(part, theirs) for (block, part), (_, theirs) in pairs]).sum(axis=0))
 
     def variance(self, mu: Array) -> Array:
-        return np.concatenate([block.variance(part) for block, part in self._parts(mu)], axis=-1)
+        return np.concatenate([block.variance(part) for block, part in block_parts(self, mu)], axis=-1)
 
     def covariance(self, mu: Array) -> Array:
         full = np.zeros((*mu.shape, self.size))
-        for (block, part), place in zip(self._parts(mu), self._slices, strict=True):
+        for (block, part), place in zip(block_parts(self, mu), self._slices, strict=True):
             full[..., place, place] = block.covariance(part)
         return full
 
     def interior(self, mu: Array) -> NDArray[np.bool_]:
-        return np.asarray(np.stack([block.interior(part) for block, part in self._parts(mu)]).all(axis=0))
+        return np.asarray(np.stack([block.interior(part) for block, part in block_parts(self, mu)]).all(axis=0))
 
     def bound(self, point: Array) -> float:
-        return float(np.linalg.norm([block.bound(part) for block, part in self._parts(point)]))
+        return float(np.linalg.norm([block.bound(part) for block, part in block_parts(self, point)]))
 
     def project(self, mu: Array) -> Array:
-        return np.concatenate([block.project(part) for block, part in self._parts(mu)], axis=-1)
+        return np.concatenate([block.project(part) for block, part in block_parts(self, mu)], axis=-1)
 
     def draw(self, mu: Array, n: int, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
         rows: dict[str, NDArray[Any]] = {}
-        for block, part in self._parts(mu):
+        for block, part in block_parts(self, mu):
             rows |= block.draw(part, n, rng)
         return rows
 
     def sample_mean(self, mu: Array, n: int | NDArray[np.int64], rng: np.random.Generator) -> Array:
-        return np.concatenate([block.sample_mean(part, n, rng) for block, part in self._parts(mu)], axis=-1)
+        return np.concatenate([block.sample_mean(part, n, rng) for block, part in block_parts(self, mu)], axis=-1)
 
     def stratified_variance(self, mu: Array, n: Rows, spread: Array | float = 0.0) -> Array:
-        parts = zip(self._parts(mu), self._parts(np.broadcast_to(spread, mu.shape)), strict=True)
+        parts = zip(block_parts(self, mu), block_parts(self, np.broadcast_to(spread, mu.shape)), strict=True)
         return np.concatenate([block.stratified_variance(part, n, own) for (block, part), (_, own) in parts], axis=-1)
+
+
+def block_parts(product: Product, mu: Array) -> list[tuple[ExponentialFamily, Array]]:
+    """Returns each block of a product with its part of the parameters `mu`, `[..., size]`."""
+    return [(block, mu[..., part]) for block, part in zip(product.blocks, product._slices, strict=True)]
 
 
 @final

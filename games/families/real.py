@@ -143,16 +143,27 @@ class Exponential(IndependentValues):
         return mu**2 * (exponential_share(count) * scale)
 
 
+class _UnknownVariance(SingleVariable):
+    """The base class of the Gaussians over `_k` values whose statistics include second moments."""
+
+    kind = "real"
+    drawn_at_once = stratifies = True
+    _k: int
+
+    def group_means(self, batch: Batch, groups: int) -> Array:
+        return mean_of_groups(self.statistics(batch), groups)
+
+    def log_base(self, batch: Batch) -> Array:
+        return np.full(len(batch), -0.5 * self._k * np.log(2 * np.pi))
+
+
 @final
-class GaussianDiagonal(SingleVariable):
+class GaussianDiagonal(_UnknownVariance):
     """Independent normal values of unknown mean m and variance v: φ(x) = (x, x²), μ = (m, m² + v).
 
     The natural parameters are θ = (m/v, −1/2v), and the log-partition function is A(θ) = Σ m²/2v + ½ log v. The base
     measure is h = (2π)^(−k/2) for k values.
     """
-
-    kind = "real"
-    drawn_at_once = stratifies = True
 
     def __init__(self, shape: tuple[int, ...] = (), *, variable: str | Variable = "x") -> None:
         super().__init__("gaussian-diagonal", variable, shape)
@@ -168,9 +179,6 @@ class GaussianDiagonal(SingleVariable):
         x = batch.matrix(self.space.names)
         return np.concatenate([x, x**2], axis=-1)
 
-    def group_means(self, batch: Batch, groups: int) -> Array:
-        return mean_of_groups(self.statistics(batch), groups)
-
     def natural(self, mu: Array) -> Array:
         m, v = self._moments(mu)
         with np.errstate(divide="ignore", invalid="ignore"):
@@ -185,9 +193,6 @@ class GaussianDiagonal(SingleVariable):
         v = -0.5 / theta[..., self._k :]
         value: Array = (0.5 * theta[..., : self._k] ** 2 * v + 0.5 * np.log(v)).sum(axis=-1)
         return value
-
-    def log_base(self, batch: Batch) -> Array:
-        return np.full(len(batch), -0.5 * self._k * np.log(2 * np.pi))
 
     def kl(self, mu: Array, other: Array) -> Array:
         inside = self.interior(other)
@@ -252,16 +257,13 @@ def _farthest(low: float, high: float, p: float, q: float) -> float:
 
 
 @final
-class GaussianFull(SingleVariable):
+class GaussianFull(_UnknownVariance):
     """A normal vector of unknown mean m and covariance Σ: φ(x) = (x, x_a x_b for a ≤ b), μ = (m, Σ + mmᵀ).
 
     The natural parameters are θ = (Λm, −½Λ_aa, −Λ_ab for a < b), with the precision matrix Λ = Σ⁻¹. The log-partition
     function is A(θ) = ½ mᵀΛm + ½ log det Σ, and the base measure is h = (2π)^(−k/2). An array with several axes,
     such as an image, is treated as the vector of its k values.
     """
-
-    kind = "real"
-    drawn_at_once = stratifies = True
 
     def __init__(self, dimension: int | None = None, *, variable: str | Variable = "x") -> None:
         super().__init__("gaussian-full", variable, (dimension or 1,))
@@ -296,9 +298,6 @@ class GaussianFull(SingleVariable):
         """Returns the sum of φ, `[size]`, over the rows `x`, `[n, k]`, without computing φ for each row."""
         return np.concatenate([x.sum(axis=0), (x.T @ x)[self._a, self._b]])
 
-    def group_means(self, batch: Batch, groups: int) -> Array:
-        return mean_of_groups(self.statistics(batch), groups)
-
     def natural(self, mu: Array) -> Array:
         inside = self.interior(mu)[..., None]
         m, sigma = self._moments(np.where(inside, mu, self.reference))
@@ -318,9 +317,6 @@ class GaussianFull(SingleVariable):
         m, sigma = self._from_natural(theta)
         value: Array = 0.5 * ((theta[..., : self._k] * m).sum(axis=-1) + np.linalg.slogdet(sigma).logabsdet)
         return value
-
-    def log_base(self, batch: Batch) -> Array:
-        return np.full(len(batch), -0.5 * self._k * np.log(2 * np.pi))
 
     def kl(self, mu: Array, other: Array) -> Array:
         inside = self.interior(other)

@@ -14,7 +14,7 @@ from ...topology.graph import name_some
 from ..errors import GameError
 from ..families.base import Array, BoundaryError, ExponentialFamily
 from ..families.registry import FAMILIES, synthetic_anchor
-from ..game import Game
+from ..game import Game, specs_of, step_sizes
 from ..game_features import FEATURES
 from ..messages.encoding import Encoding, is_lossy, message_bytes, require_encoding
 from ..player_spec import PlayerSpec
@@ -205,7 +205,7 @@ class FleetGame:
 
 def as_arrays(game: Game) -> FleetGame:
     """Converts a game to arrays. The caller must have checked its features against `AS_ARRAYS`."""
-    specs = [game.specs[p] for p in game.players]
+    specs = specs_of(game)
     family = _common_family(game.players, specs)
     if len({spec.stratified for spec in specs}) > 1:
         raise NoShortcutError(
@@ -226,7 +226,7 @@ def as_arrays(game: Game) -> FleetGame:
         anchors,
         start,
         samples=_scalar_if_equal(np.array([s.samples for s in specs])),
-        step_sizes=_scalar_if_equal(np.array([s.step.size for s in specs])),
+        step_sizes=_scalar_if_equal(step_sizes(game)),
         horizons=_scalar_if_equal(horizons),
         anchored=game.anchored,
         stratified=specs[0].stratified,

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from ..families.base import Array, ExponentialFamily
-from ..families.composite import ClassConditional, Product
+from ..families.composite import ClassConditional, Product, block_parts
 from ..families.real import Exponential, Gaussian, GaussianDiagonal, GaussianFull
 from ..space import Batch, BatchError, Variable
 from .byte_grid import ByteGrid
@@ -119,8 +119,7 @@ def rounding_variance(family: ExponentialFamily, mu: Array, encoding: Encoding) 
     if encoding == "compact-8":  # the grid depends on the values of all classes
         return np.apply_along_axis(lambda member: _simulated(family, member, encoding), -1, mu)
     if isinstance(family, Product):
-        parts = np.split(mu, np.cumsum([block.size for block in family.blocks])[:-1], axis=-1)
-        blocks = zip(family.blocks, parts, strict=True)
+        blocks = block_parts(family, mu)
         return np.concatenate([rounding_variance(block, part, encoding) for block, part in blocks], axis=-1)
     if isinstance(family, ClassConditional):
         shares, means = family.members(mu)

@@ -17,7 +17,7 @@ from ..errors import GameError
 from ..families.base import Array, ExponentialFamily
 from ..families.discrete import Bernoulli, Categorical, Poisson
 from ..families.real import Gaussian, GaussianDiagonal, GaussianFull
-from ..game import Game
+from ..game import Game, specs_of, step_sizes
 from ..gossip import Gossip
 from ..messages.encoding import is_lossy
 from ..player_spec import PlayerSpec
@@ -127,10 +127,10 @@ def predict_collapse(game: Game, rounds: int) -> Collapse:
     >>> bool(np.isclose(predicted.drift[-1, 0] + predicted.variance[-1, 0] + predicted.error[-1, 0], 0.5, atol=0.25))
     True
     """
-    specs = [game.specs[player] for player in game.players]
+    specs = specs_of(game)
     family = closing_family(specs)
     real, w = learned_weights(game)
-    samples, step = np.array([spec.samples for spec in specs]), np.array([spec.step.size for spec in specs])
+    samples, step = np.array([spec.samples for spec in specs]), step_sizes(game)
     stratified = np.array([spec.stratified and spec.samples > 1 for spec in specs])  # one row has a single stratum
     anchors, start = anchors_and_start(specs, family)
     mean, moment, coupling = _moment_statistics(family, start)
@@ -272,9 +272,9 @@ class _Memories:
 
     def __init__(self, game: Game, w: Array, step: Array, samples: Array) -> None:
         self._game, self._step, self._samples = game, step, samples
-        by_rows = any(game.specs[p].gossip.weights == "rows" for p in game.players)
+        by_rows = any(spec.gossip.weights == "rows" for spec in specs_of(game))
         self._constant = None if by_rows else learned_weights(game)
-        self._keeps = [game.specs[p].gossip.keeps for p in game.players]
+        self._keeps = [spec.gossip.keeps for spec in specs_of(game)]
         self._edges = [(int(i), int(j)) for i, j in zip(*np.nonzero(w), strict=True)]
         self._places: dict[_Place, int] = {}
         for i, j in self._edges:

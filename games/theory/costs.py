@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 from ...topology import blend, influence
 from ..adversaries import Attack, Defence, Flooder, FreeRider, Liar, Mute, Near, Poisoner, clipped
 from ..families.base import Array, ExponentialFamily
-from ..game import Game
+from ..game import Game, specs_of
 from ..player_spec import PlayerSpec
 from ..privacy import clipped_mean, release_noise, row_bound
 from .collapse import location_statistics
@@ -191,7 +191,7 @@ def _effective_weights(game: Game, listening: Array, own: Array) -> tuple[Array,
     If a sender delivers no valid messages, its weight is redistributed among the receiver's other sources. Defences
     then clip the weights.
     """
-    listening = np.where([_silent(game.specs[player].conduct) for player in game.players], 0.0, listening)
+    listening = np.where([_silent(spec.conduct) for spec in specs_of(game)], 0.0, listening)
     total = own + listening.sum(axis=1)
     if not (total > 0).all():
         raise NoClosedFormError("a player without data receives no messages, so it keeps its initial state")
@@ -425,7 +425,7 @@ def wanted_distances(game: Game, means: Array) -> Array:
     Raises:
         NoClosedFormError: no player has a verifier that prefers rows near a point.
     """
-    verifiers = [game.specs[player].verifier for player in game.players]
+    verifiers = [spec.verifier for spec in specs_of(game)]
     points = [v.score.point if v is not None and isinstance(v.score, Near) else np.nan for v in verifiers]
     family = game.specs[game.players[0]].family
     if family is None or np.isnan(points).all():

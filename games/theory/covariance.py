@@ -6,7 +6,7 @@ from typing import Any
 import numpy as np
 
 from ..families.base import Array
-from ..game import Game
+from ..game import Game, specs_of, step_sizes
 from ..gossip import Memory
 from .equilibrium import ClosedForm, NoClosedFormError
 from .message_noise import effective_rows, message_covariances, message_variances
@@ -197,13 +197,13 @@ def expected_regrets(game: Game, schedule: Schedule | None = None) -> Array | No
         NoClosedFormError: the game has no closed form.
     """
     closed_form, schedule = ClosedForm.of(game), schedule or Schedule("rounds")
-    specs = [game.specs[player] for player in game.players]
+    specs = specs_of(game)
     plain = all(s.step.horizon is None and s.gossip.keeps == Memory.of("replace") and not s.commons for s in specs)
     steady = all(s.gossip.weights == "alpha" and s.stream is None and s.weighting is None for s in specs)
     if len(specs) > _MOST_SENDERS or not (plain and steady) or not schedule.prompt or closed_form.verifiers:
         return None
     w = closed_form.listening  # dense, of so few players
-    eye, eta = np.eye(len(specs)), np.array([spec.step.size for spec in specs])
+    eye, eta = np.eye(len(specs)), step_sizes(game)
     shares = np.empty_like(w)
     for sender, noise in enumerate(eye):
         covariance = stationary_covariance(eta, noise, w, schedule)
@@ -231,7 +231,7 @@ def floor_limits(game: Game) -> tuple[float, float] | None:
         The lower bound and the upper bound, as root mean squares. The result is None for more than 300 players, a game
         without a closed form, decreasing step sizes, an echo or streams of new rows.
     """
-    specs = [game.specs[p] for p in game.players]
+    specs = specs_of(game)
     if len(specs) > _MOST_LIMITED or any(
         spec.step.horizon is not None or spec.stream is not None or spec.gossip.echo for spec in specs
     ):
@@ -242,7 +242,7 @@ def floor_limits(game: Game) -> tuple[float, float] | None:
         return None
     if closed_form.limit is not None:
         return None
-    w, eta = np.asarray(closed_form.listening), np.array([spec.step.size for spec in specs])
+    w, eta = np.asarray(closed_form.listening), step_sizes(game)
     noise = closed_form.family.variance(closed_form.equilibrium).mean(axis=-1) / effective_rows(game, closed_form)
     independent = eta[:, None] * w**2
     lower = np.linalg.solve(np.diag(2 - eta) - independent, independent @ noise)

@@ -11,7 +11,7 @@ from ...topology import UnanchoredError, self_weights, solve_listening, validate
 from ...topology.matrices import left_eigenvector
 from ..adversaries import Near, Verifier
 from ..families.base import Array, ExponentialFamily
-from ..game import Game
+from ..game import Game, specs_of
 from ..gossip import Memory
 from ..player_spec import PlayerSpec
 from ..training_weights import drawing_noise, lacks_fixed_equilibrium, learned_weights, own_rows, unreached_players
@@ -123,7 +123,7 @@ class ClosedForm:
                 raise NoClosedFormError(f"there is no unique equilibrium: {error}") from None
             if unreached_players(game):
                 raise NoClosedFormError("there is no unique equilibrium: a player learns from its own output alone")
-        specs = [game.specs[p] for p in game.players]
+        specs = specs_of(game)
         families = [s.family for s in specs if s.family is not None and s.model is None]
         if len(families) < len(specs):
             raise NoClosedFormError("a player is not an exponential family: the equilibrium has no closed form")
@@ -309,7 +309,7 @@ def _pooled_limit(game: Game, listening: Array, anchors: Array) -> Array:
     Raises:
         NoClosedFormError: not all players pool their rows, or consensus is not guaranteed.
     """
-    specs = [game.specs[player] for player in game.players]
+    specs = specs_of(game)
     pools = all(s.gossip.weights == "rows" and s.gossip.keeps == Memory() for s in specs)
     weights = left_eigenvector(listening, 1.0) if pools else np.zeros(1)
     if not pools or not (weights > 0).all() or not np.allclose(weights @ listening, weights):

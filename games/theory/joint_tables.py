@@ -10,7 +10,7 @@ from ...topology import self_weights
 from ..families.base import Array
 from ..families.discrete import Cells, TableSizeError, completed
 from ..families.strata import category_covariance
-from ..game import Game
+from ..game import Game, specs_of
 from ..step_size import StepSize
 from ..training_weights import clipped_graph
 from .equilibrium import ClosedForm, NoClosedFormError, require_fixed_weights
@@ -96,7 +96,7 @@ class TableGame:
         others = [player for player in game.players if player not in models]
         if others:
             raise NoClosedFormError(f"player {others[0]} is no joint table: the game has no exact map over tables")
-        if any(game.specs[p].gossip.echo or game.specs[p].gossip.weights == "rows" for p in game.players):
+        if any(spec.gossip.echo or spec.gossip.weights == "rows" for spec in specs_of(game)):
             raise NoClosedFormError(
                 "the exact map of tables covers only the weights α, not gossip.echo or gossip.weights=rows"
             )
@@ -118,9 +118,9 @@ class TableGame:
             cells=tuple(cells.values()),
             sources=tuple(sources),
             start=tuple(np.array(models[p].probabilities) for p in game.players),
-            knows=tuple(game.specs[p].start == "reference" for p in game.players),
+            knows=tuple(spec.start == "reference" for spec in specs_of(game)),
             steps=tuple(models[p].step for p in game.players),
-            samples=tuple(game.specs[p].samples for p in game.players),
+            samples=tuple(spec.samples for spec in specs_of(game)),
             openings=tuple(openings),
             stratified=frozenset(k for k, p in enumerate(game.players) if game.specs[p].stratified),
         )
@@ -326,7 +326,7 @@ def closed_form_of(game: Game) -> ClosedForm | TableClosedForm:
         NoClosedFormError: the game has no closed form.
     """
     require_fixed_weights(game)
-    if game.tables and any(game.specs[p].verifier is not None for p in game.players):
+    if game.tables and any(spec.verifier is not None for spec in specs_of(game)):
         raise NoClosedFormError("the exact map of tables does not cover a verifier")
     return TableClosedForm.of(game) if game.tables else ClosedForm.of(game)
 

@@ -18,7 +18,7 @@ import numpy as np
 from ...topology import listening_matrix, self_weights
 from ...topology.recurring import Cycle, Draws, Recurrence
 from ..families.base import Array
-from ..game import Game
+from ..game import Game, specs_of, step_sizes
 from .covariance import lyapunov_series, solve_affine
 from .equilibrium import ClosedForm, is_of_bits, rms
 from .message_noise import effective_rows
@@ -74,7 +74,7 @@ def long_run_in_rounds(
         The prediction, or None if no formula applies. There is no formula for other schedules, for gossip other than
         plain push, and for random graphs other than a new regular graph or matching in each round.
     """
-    specs = [game.specs[player] for player in game.players]
+    specs = specs_of(game)
     plain = all(
         s.stream is None and not s.gossip.echo and s.gossip.fan_out is None and s.gossip.weights == "alpha"
         for s in specs
@@ -97,7 +97,7 @@ def long_run_in_rounds(
     if decreasing == {True}:  # Ever smaller steps average over all graphs, and over the noise.
         return long_run_of(closed_form, closed_form.equilibrium, np.zeros(len(specs)), None, schedule, "formula")
 
-    eta = np.array([spec.step.size for spec in specs])
+    eta = step_sizes(game)
     if isinstance(recurrence, Cycle):
         if (orbit := _periodic(game, closed_form, weights, eta, fresh=schedule.fresh)) is None:
             return None
@@ -159,7 +159,7 @@ def _message_noise(game: Game, closed_form: ClosedForm) -> tuple[Array, Array]:
     binary or categorical variables, and 0 otherwise.
     """
     inverse = 1 / effective_rows(game, closed_form)
-    independent = np.array([not (game.specs[p].stratified or game.specs[p].balanced) for p in game.players])
+    independent = np.array([not (spec.stratified or spec.balanced) for spec in specs_of(game)])
     return inverse, inverse * independent * is_of_bits(closed_form)
 
 

@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 
 from ..families.base import Array, ExponentialFamily, IndependentValues, stratified_means
 from ..families.composite import ClassConditional
-from ..game import Game
+from ..game import Game, specs_of
 from ..messages.balanced import balanced_counts
 from ..messages.rounding import rounding_variance
 from ..player_spec import PlayerSpec
@@ -57,7 +57,7 @@ def effective_rows(game: Game, closed_form: ClosedForm) -> Array:
     accuracy is evaluated at the equilibrium and averaged over the statistics. The size is infinite for a message
     without noise.
     """
-    specs = [game.specs[player] for player in game.players]
+    specs = specs_of(game)
     rows = np.array([spec.samples for spec in specs], np.float64)
     if has_plain_noise(game):
         return rows
@@ -77,7 +77,7 @@ def message_variances(game: Game, closed_form: ClosedForm) -> Array:
 
     The variance includes sampling and rounding. It assumes that the players' models are near the equilibrium.
     """
-    specs = [game.specs[player] for player in game.players]
+    specs = specs_of(game)
     family, at = closed_form.family, closed_form.equilibrium
     settings = tuple((s.samples, s.stratified, s.step.size, s.gossip.encoding, s.balanced) for s in specs)
     if settings not in closed_form.known_variances:

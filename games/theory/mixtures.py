@@ -11,7 +11,7 @@ from ..errors import GameError
 from ..families.base import Array
 from ..families.composite import ClassConditional
 from ..families.discrete import Categorical
-from ..game import Game
+from ..game import Game, specs_of
 from ..player_spec import class_shares_among
 from ..space import Space
 from ..training_weights import clipped_graph
@@ -29,7 +29,7 @@ def predicted_mixtures(game: Game, label: str | None = None, *, carrier: str | N
     The arguments and the exceptions are the same as for `private_mixtures`, and the result is NaN for the same players.
     A `GameError` is also raised if a player has a verifier, because a verifier can prefer some classes.
     """
-    if any(game.specs[player].verifier is not None for player in game.players):
+    if any(spec.verifier is not None for spec in specs_of(game)):
         raise GameError("a verifier can prefer some classes: no class shares are predicted")
     if label is not None:
         require_name("label", label, {name for player in game.players for name in game.space(player).labels})

@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 
 from ..families.base import Array
 from ..former_edges import message_scale
-from ..game import Game
+from ..game import Game, specs_of
 from ..gossip import Gossip, rows_held
 from ..player_spec import PlayerSpec
 from ..training_weights import own_rows
@@ -63,7 +63,7 @@ class MoveInputs:
     def __init__(
         self, game: Game, graphs: "Sequence[nx.DiGraph[Any]]", log: MoveLog, absent: Sequence[Container[Hashable]] = ()
     ) -> None:
-        specs = [game.specs[player] for player in game.players]
+        specs = specs_of(game)
         if any(spec.weighting is not None for spec in specs):
             raise ReplayError("a defence weights messages by their content, which the log of moves does not contain")
         if any(spec.verifier is not None for spec in specs):

@@ -16,7 +16,7 @@ from ...topology import named, spectral_radius
 from ...topology._compat.adapters import warn_old
 from ..families.base import Array
 from ..families.discrete import TableSizeError
-from ..game import Game
+from ..game import Game, specs_of, step_sizes
 from ..training_weights import weights_with_echo
 from .covariance import MOST_SOLVED, stationary_covariance
 from .equilibrium import ClosedForm, NoClosedFormError, is_of_bits, rms
@@ -156,7 +156,7 @@ def predict(
         return Prediction(schedule, game_radius(game))
     if isinstance(closed_form, TableClosedForm):
         return predict_tables(game, schedule, closed_form)
-    specs = [game.specs[player] for player in game.players]
+    specs = specs_of(game)
     if not _is_linear(game, closed_form):
         return Prediction(schedule, game_radius(game))
     w = csr_array(closed_form.listening)
@@ -165,7 +165,7 @@ def predict(
         return Prediction(schedule, radius, floors=np.zeros(len(specs)), noise_floor_rms=0.0)
     if any(spec.step.horizon is not None for spec in specs):
         return Prediction(schedule, radius)
-    eta = np.array([spec.step.size for spec in specs])
+    eta = step_sizes(game)
     slowest = radius if (eta == 1).all() else spectral_radius(update_matrix(eta, w))
     noise = closed_form.family.variance(closed_form.equilibrium).mean(axis=-1) / effective_rows(game, closed_form)
     process = ErrorProcess(eta, noise, w, schedule, slowest)
@@ -189,10 +189,9 @@ def predict(
 
 def prompt_rate(game: Game, closed_form: ClosedForm, schedule: Schedule) -> float | None:
     """Returns only the `asymptotic_rate` that `predict` gives on the clock of a schedule, without delay or loss."""
-    steps = [game.specs[player].step for player in game.players]
-    if not _is_linear(game, closed_form) or any(step.horizon is not None for step in steps):
+    if not _is_linear(game, closed_form) or any(spec.step.horizon is not None for spec in specs_of(game)):
         return None
-    eta = np.array([step.size for step in steps])
+    eta = step_sizes(game)
     return _prompt_slope(spectral_radius(update_matrix(eta, closed_form.listening)), schedule)
 
 
@@ -364,7 +363,7 @@ def _covariance(game: Game, closed_form: ClosedForm, schedule: Schedule) -> Arra
     damped iteration corrects for this difference if the correction changes the noise by more than 1 %. For stratified
     messages, `message_variances` already includes the correction.
     """
-    eta, samples = np.array([game.specs[p].step.size for p in game.players]), effective_rows(game, closed_form)
+    eta, samples = step_sizes(game), effective_rows(game, closed_form)
     variance = closed_form.family.variance(closed_form.equilibrium).mean(axis=-1)
     w, drawn = closed_form.listening, closed_form.drawn
     covariance = stationary_covariance(eta, variance / samples, w, schedule, drawn)

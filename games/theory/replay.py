@@ -20,7 +20,7 @@ from numpy.typing import NDArray
 
 from ..families.base import Array, ExponentialFamily
 from ..families.composite import ClassConditional
-from ..game import Game
+from ..game import Game, specs_of
 from ..training_weights import drawing_noise
 from .equilibrium import ClosedForm, is_of_bits
 from .message_noise import SIMULATED, effective_rows, simulated_errors
@@ -234,7 +234,7 @@ class _States:
 
     def __init__(self, game: Game, closed_form: ClosedForm, moves: MoveInputs, rng: np.random.Generator | None) -> None:
         self._moves, self.closed_form, self._rng = moves, closed_form, rng
-        specs = [game.specs[player] for player in game.players]
+        specs = specs_of(game)
         self._samples = np.array([spec.samples for spec in specs], np.float64)
         self._effective = self._samples if rng is None else effective_rows(game, closed_form)
         self._independent = np.array([not (spec.stratified or spec.balanced) for spec in specs])

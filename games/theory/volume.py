@@ -4,7 +4,7 @@ import numpy as np
 
 from ..families.base import Array, ExponentialFamily
 from ..families.real import GaussianDiagonal, GaussianFull
-from ..game import Game
+from ..game import Game, specs_of
 from ..training_weights import learned_weights
 from .collapse import closing_family, consensus_weights, is_one_group, location_statistics, period
 from .equilibrium import NoClosedFormError, anchors_and_start
@@ -53,7 +53,7 @@ def predict_log_volume(game: Game, rounds: int) -> Array:
         NoClosedFormError: the players are not Gaussians of unknown variance, or the graph is not strongly connected. It
             is also raised if players use real data, keep older messages, or have a step size below 1.
     """
-    specs = [game.specs[player] for player in game.players]
+    specs = specs_of(game)
     family = closing_family(specs)
     own, w = learned_weights(game)
     if own.any() or not is_one_group(w) or any(s.step.size != 1 or s.gossip.keeps.window != 1 for s in specs):

@@ -6,6 +6,8 @@ from typing import Any, NamedTuple
 import networkx as nx
 import numpy as np
 
+from ...topology._support.cache import cache_folder, own_folders
+
 GENERATED = "generated-"
 """The prefix that turns the name of a public network into the name of its generated substitute."""
 
@@ -75,8 +77,6 @@ def public_file(name: str) -> Path:
 
 def is_on_disk(name: str) -> bool:
     """Returns whether the file of a public network is in `$NASHGOSSIP_DATA` or in the user's cache."""
-    from ...topology._support.cache import cache_folder, own_folders
-
     network = PUBLIC_NETWORKS[name]
     return any(
         (place / network.file).is_file() for place in (*own_folders(network.folder), cache_folder(network.folder))

@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 
 from ...games import Game
 from ...games.exchange.settings import SERVER
+from ...games.game import specs_of
 from ...games.player_spec import has_timed_training
 from ...games.theory.schedule import Schedule
 from ...topology import GraphSequence
@@ -344,7 +345,7 @@ def schedule_of(network: Network, game: Game, *, changing: bool) -> Schedule:
     """
     clock: Literal["rounds", "poisson"] = "rounds" if network.compute.kind == "constant" else "poisson"
     unknown, link = Schedule(clock, known=False), network.link
-    gossip, *others = {game.specs[player].gossip for player in game.players}
+    gossip, *others = {spec.gossip for spec in specs_of(game)}
     if (
         others
         or (gossip.style, gossip.every, gossip.keeps.window, gossip.order) != ("push", 1, 1, "random")

@@ -15,3 +15,8 @@ def counted(count: int, thing: str, plural: str | None = None) -> str:
     ('1 class', '2 classes', '1,200 rows')
     """
     return f"1 {thing}" if count == 1 else f"{count:,} {plural or thing + 's'}"
+
+
+def first_names(names: Sequence[str], most: int) -> str:
+    """Joins the first `most` names with commas, and appends the number of omitted names."""
+    return ", ".join(names[:most]) + (f" and {len(names) - most} more" if len(names) > most else "")

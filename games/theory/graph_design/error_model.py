@@ -6,7 +6,7 @@ from typing import Literal, TypeAlias
 import numpy as np
 
 from ...families.base import Array, ExponentialFamily
-from ...game import Game
+from ...game import Game, specs_of
 from ...player_spec import PlayerSpec
 from ...privacy import release_noise
 from ..covariance import lyapunov_series
@@ -136,7 +136,7 @@ def game_errors(
     game: Game, objective: Objective, heterogeneity: float | None, row_variance: float | None, *, message_noise: bool
 ) -> GameErrors:
     """Builds the error model of a game from its players' mean statistics; see `optimise_graph` for the arguments."""
-    closed_form, specs = ClosedForm.of(game), [game.specs[player] for player in game.players]
+    closed_form, specs = ClosedForm.of(game), specs_of(game)
     family, anchors = closed_form.family, closed_form.anchors
     rows = np.array([spec.rows for spec in specs], np.float64)
     shares, means = rows / rows.sum(), np.stack([spec.mean_statistics() for spec in specs])

@@ -14,6 +14,7 @@ from ....agents.metrics.regret import RegretEstimate
 from ....agents.metrics.scores import Scores, bits_together
 from ....agents.models.text_judge import distinct_ngrams, self_similarity
 from ....games import Batch, Game, GameError
+from ....games.game import specs_of
 from ....games.player_spec import class_histogram, class_shares_among, label_of, numeric_target
 from ....games.space import is_text
 from ....games.texts import decode_texts
@@ -247,7 +248,7 @@ class Examiner:
             return None
         if self.label is None and self.references is None:  # the rows that are sent cannot be classified
             return None
-        if self.label is None and any(self.game.specs[p].class_shares is None for p in self.game.players):
+        if self.label is None and any(spec.class_shares is None for spec in specs_of(self.game)):
             return None
         carrier = None if self.references is None else self.references.carrier
         try:
@@ -275,7 +276,7 @@ class Examiner:
         """
         if len(self.game.players) > _MOST_COMPARED:
             return None
-        references, specs = self.references, [self.game.specs[p] for p in self.game.players]
+        references, specs = self.references, specs_of(self.game)
         if isinstance(references, References):
             chosen = np.random.default_rng(0).permutation(len(references.labels))[:COMPARED_ROWS]
             owned = [spec.class_shares for spec in specs if spec.class_shares is not None]

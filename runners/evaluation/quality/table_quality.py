@@ -13,7 +13,7 @@ from ....games.grid import PRESENT, UNKNOWN
 from ....games.player_spec import numeric_target
 from ....games.training_weights import weights_change
 from ....topology import UnanchoredError, influence
-from ....topology._support.phrases import abridged
+from ....topology._support.phrases import abridged, counted
 from .table_metrics import Metric, detector_auc, nearest_is_training, pooled_tstr_auc, pooled_tstr_r2
 from .table_rows import Sample, TableRows, table_columns, table_rows
 
@@ -214,7 +214,7 @@ def _rules(rows: TableRows) -> tuple[tuple[BrokenRule, ...], _Result]:
     held_out = shares(rows.held_out) if rows.held_out.size >= _FEWEST_NEIGHBOURS else [None] * len(generated)
     texts = [_SENTENCES[r.kind].format(rows.columns[r.first].name, rows.columns[r.second].name) for r in rules]
     listed = sorted(map(BrokenRule, texts, generated, held_out), key=lambda rule: -rule.generated)
-    detail = f"{len(rules)} rule{'s' * (len(rules) > 1)} found in {rows.training.size:,} training rows"
+    detail = f"{counted(len(rules), 'rule')} found in {rows.training.size:,} training rows"
     if listed[0].generated:
         detail += f", most often broken “{listed[0].rule}”"
     return tuple(listed), (Metric(generated[-1], held_out[-1]), detail)

@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 
 from ....agents.weighting.guard import energy_test, features
 from ....games import Batch, Game, Space
+from ....games.game import specs_of
 from ....games.space import is_text
 from ....games.texts import decode_texts
 
@@ -81,7 +82,7 @@ class RealRows:
 
         The result is None if there is no such variable, or if the variables have too many features.
         """
-        parts = [part for player in game.players for part in game.specs[player].parts]
+        parts = [part for spec in specs_of(game) for part in spec.parts]
         space = parts[0].space if parts else None
         for part in parts[1:]:
             space = None if space is None else space.intersection(part.space)
@@ -145,7 +146,7 @@ class PrivateTexts:
     @staticmethod
     def of(game: Game) -> "PrivateTexts | None":
         """Collects the word passages of all private texts in a game, or returns None if no player has texts."""
-        parts = [part for player in game.players for part in game.specs[player].parts]
+        parts = [part for spec in specs_of(game) for part in spec.parts]
         texts = [part[v.name] for part in parts for v in part.space if is_text(v)]
         return PrivateTexts(texts) if texts else None
 

@@ -100,7 +100,7 @@ def _require_equal_shapes(first: Hashable, expected: _Shapes, player: Hashable, 
 def _shapes(player: Hashable, spec: PlayerSpec, network: SharedNetwork | None, settings: Exchange) -> _Shapes:
     """Returns the shapes of the parameters that a player exchanges, after checking that it can train them."""
     if network is not None:
-        model = build_personal(*network, seed=0)
+        model: Any = build_personal(*network, seed=0)
         if not hasattr(model, "descend"):
             raise ExchangeError(
                 f"the personal model of player {player} is {network.personal.name}, expected a torch network, whose "

@@ -145,7 +145,7 @@ def _network(spec: PlayerSpec, common: SharedNetwork, seed: int) -> Any:
     own = SharedNetwork.of(spec) or common
     if own.personal.kind is common.personal.kind and own.personal.options == common.personal.options:
         return network
-    built = build_personal(*own, seed=seed)
+    built: Any = build_personal(*own, seed=seed)
     built.start_like(network)
     return built
 

@@ -37,6 +37,9 @@ from .trace import RECORD_METRICS
 
 Subject = TypeVar("Subject")
 
+MOST_PLAYERS = 10_000
+"""The largest number of players that the files of a run list individually."""
+
 REGRESSION_COLUMNS = ("r2", "rmse", "gain_r2", "gain_r2_se", "gain_rmse", "gain_rmse_se")
 """The metrics of a player with a numeric target. In other games, the user's metrics may have these names."""
 

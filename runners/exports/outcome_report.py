@@ -21,7 +21,8 @@ from ..experiments.files.plain_yaml import dump_yaml
 from ..reports.layout import drawing_of
 from ..reports.run_page import MOST_POINTS, page_of
 from ..runs.provenance import about
-from ..runs.records import SHARE_SCHEMA, RecordWriter
+from ..runs.record_schemas import SHARE_SCHEMA
+from ..runs.record_writer import RecordWriter
 from ..runs.run import Run
 from ..runs.samples import draw_sheet, write_sheet
 from ..runs.writer import RunWriter

@@ -1,20 +1,21 @@
 """The content of the result files, which are written when a run ends."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any
 
 import numpy as np
 import pyarrow as pa
+from numpy.typing import NDArray
 
-from ..evaluation.columns import outcome_rows
+from ...games.theory.replay import Replay
+from ..evaluation.columns import MOST_PLAYERS, outcome_rows
 from ..evaluation.outcome import Outcome
 from ..evaluation.quality.examiner import resemblance_of
 from .directory import QUALITY, RESEMBLANCE
-from .records import (
-    MOST_PLAYERS,
-    distances_to_expected,
-    expected_errors,
-)
+from .record_schemas import BAND, DISTANCE_SCHEMA, EXPECTED_SCHEMA
+from .records import evenly_spaced
+
+_MOST_EXPECTED = 100_000
 
 
 def agreement_with_theory(outcome: Outcome) -> str:
@@ -59,6 +60,35 @@ def _expected_table(outcome: Outcome) -> pa.Table | None:
         return None
     times = np.array([record.time for record in outcome.trace], np.float64)
     return expected_errors(outcome.prediction.replay, [str(player.player) for player in outcome.players], times)
+
+
+def expected_errors(replay: Replay, players: Sequence[str], times: NDArray[np.float64]) -> pa.Table:
+    """Returns the table `expected`, which holds the expected error of a run and of each player over time.
+
+    `replay` holds the errors that theory predicts for the moves of the run.
+    `times` holds the time of each of its T records, `[T]`. The times are subsampled to keep the table within 100,000
+    rows. A run with more players therefore has fewer times, but always at least two.
+    """
+    at = evenly_spaced(len(times), max(2, _MOST_EXPECTED // (len(players) + 1)))
+    bands = [replay.band(number) for number in (None, *range(len(players)))]
+    columns = {name: np.stack([band[k][at] for band in bands], axis=1).reshape(-1) for k, name in enumerate(BAND)}
+    names = ["", *players] * len(at)
+    return pa.table({"time": np.repeat(times[at], len(players) + 1), "player": names, **columns}, EXPECTED_SCHEMA)
+
+
+def distances_to_expected(outcome: Outcome) -> pa.Table | None:
+    """Returns the table `surprises`, which compares each player's generated and expected class distributions.
+
+    The table holds the total variation distance between the two distributions at each measurement. The result is None
+    if the run has no expected class distributions.
+    """
+    rows = [
+        {"time": measurement.time, "player": str(player), "total_variation": distance}
+        for measurement in outcome.measurements
+        if measurement.distance_to_expected
+        for player, distance in zip(measurement.players, measurement.distance_to_expected, strict=True)
+    ]
+    return pa.Table.from_pylist(rows, DISTANCE_SCHEMA) if rows else None
 
 
 RESULTS: dict[str, Callable[[Outcome], Any]] = {

@@ -17,7 +17,7 @@ from ..engines.base import BaseEngine
 from ..engines.clocks import Clock
 from ..engines.observation import Observation, PlayerArrays, mean_column, total_moves
 from ..engines.published import NoBatchesError, PublishedBatches, read_published
-from ..evaluation.columns import metric_names
+from ..evaluation.columns import MOST_PLAYERS, metric_names
 from ..evaluation.outcome import Outcome
 from ..evaluation.reference.choice import judged_without_equilibrium
 from ..evaluation.reference.costs import has_hostile, has_private
@@ -50,7 +50,8 @@ from .introduction import introduce
 from .leaks.first_messages import first_messages, measures_leak
 from .length import position_of
 from .progress import Progress, ProgressDisplay, optional_display
-from .records import MOST_PLAYERS, RecordWriter, read_measurements, read_trace
+from .record_writer import RecordWriter
+from .records import read_measurements, read_trace
 from .requests import Request
 from .run import Run
 from .samples import AnimationRecorder, draw_sheet, write_sheet

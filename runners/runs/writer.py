@@ -18,6 +18,7 @@ from ...games import Batch, FleetGame, Game, Prediction
 from ...games.theory.replay import Replay
 from ...topology import write_graph
 from ..engines.clocks import Clock
+from ..evaluation.columns import MOST_PLAYERS
 from ..evaluation.outcome import Outcome
 from ..evaluation.quality.examiner import Examiner
 from ..plain_values import finite
@@ -28,12 +29,8 @@ from ..storage.paths import StorageError, remove_folder, set_aside
 from ..storage.releases import write_releases
 from .directory import DRIVER_SCORES, INCOMPLETE, PERSONAL_MODELS, SCHEMA_DRAFT, UNFULFILLED, WRITTEN
 from .provenance import FINDINGS, IGNORED, LEFT_OUT, about
-from .records import (
-    MOST_PLAYERS,
-    expected_errors,
-)
 from .requests import Request, requests_in
-from .results import RESULTS
+from .results import RESULTS, expected_errors
 from .run import Run
 from .samples import first_words, word_sheet, written
 

@@ -19,7 +19,8 @@ from nashgossip.runners._compat.upgrade import upgrade_run
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.files.loading import load_experiment
 from nashgossip.runners.runs.axes import records_with_axes
-from nashgossip.runners.runs.records import RecordWriter, read_records
+from nashgossip.runners.runs.record_writer import RecordWriter
+from nashgossip.runners.runs.records import read_records
 from nashgossip.runners.storage import CheckpointStore, NewerVersionError
 from nashgossip.runners.storage.directory import FORMAT, format_of
 

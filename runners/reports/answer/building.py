@@ -7,7 +7,7 @@ from ....agents.metrics.measures import own_metrics
 from ....agents.metrics.personal import FAILED_ALONE
 from ....games.game import titles_of
 from ....topology.graph import names_of
-from ...evaluation.columns import examined_players, outcome_rows
+from ...evaluation.columns import MOST_PLAYERS, examined_players, outcome_rows
 from ...evaluation.outcome import Outcome
 from ...evaluation.player_outcome import titles_in
 from ...evaluation.quality.constant_answer import OPENING
@@ -17,7 +17,6 @@ from ...evaluation.quality.missing_scores import missing_sentence
 from ...evaluation.quality.personal_summary import NONE_SCORED
 from ...evaluation.quality.player_scores import PlayerScore, final_scores, measured_scores
 from ...runs.driver_scores import read_scores
-from ...runs.records import MOST_PLAYERS
 from ...runs.results import agreement_with_theory
 from ...runs.run import Run
 from .comparisons import MetricComparison, main_comparisons

@@ -16,6 +16,7 @@ from ....games.data.preprocessing.columns.columns import Column
 from ....games.data.preprocessing.columns.gap_variables import without_gaps
 from ..._compat.upgrade import upgraded_checkpoint
 from ...engines.observation import Observation
+from ...evaluation.columns import MOST_PLAYERS
 from ...evaluation.quality.examiner import table_columns
 from ...experiments.building import build_game
 from ...experiments.experiment import Experiment
@@ -26,7 +27,6 @@ from ...experiments.sections.model.devices import on_present_devices
 from ...experiments.sections.player_names import by_player
 from ...storage.checkpoints import CheckpointStore, stores_in
 from ...storage.paths import RunPath
-from ..records import MOST_PLAYERS
 from ..run import Run
 from .conditions import rows_given
 from .preprocessors import read_columns, read_preprocessors

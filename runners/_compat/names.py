@@ -230,6 +230,9 @@ MODULES: dict[str, str] = {
     "runners.pictures": "runners",
     "runners.playing": "runners.engines.functions",
     "runners.released": "runners._compat.released",
+    "runners.reports.answer.comparisons": "runners.evaluation.answer.comparisons",
+    "runners.reports.answer.content": "runners.evaluation.answer.content",
+    "runners.reports.answer.facts": "runners.evaluation.answer.facts",
     "runners.reports.figures": (
         "runners.reports.animation runners.reports.layout runners.reports.plots.curves runners.reports.plots.graph "
         "runners.reports.plots.matrices runners.reports.plots.mixtures runners.reports.plots.samples"

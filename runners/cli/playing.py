@@ -14,10 +14,10 @@ from .options import overrides
 from .terminal import INTERRUPTED, Terminal
 
 if TYPE_CHECKING:
+    from ..evaluation.answer.content import Answer
     from ..evaluation.outcome import Outcome
     from ..experiments.experiment import Experiment
     from ..experiments.prepare import Prepared
-    from ..reports.answer.content import Answer
     from ..runs.requests import Request
     from ..runs.run import Run
     from ..runs.session import Session
@@ -93,7 +93,7 @@ def conclude_run(
     The keyword arguments are the options of `nashgossip conclude`.
     """
     from ..experiments.files.loading import load_stored
-    from ..runs.driver_scores import read_scores, require_pooling
+    from ..runs.driver_scores import require_pooling
     from ..runs.progress import ProgressDisplay
     from ..runs.requests import Request, requests_in
     from ..runs.session import Session
@@ -112,7 +112,7 @@ def conclude_run(
         if pooled:
             RunWriter(directory).add_request(Request.POOLED)
         requests = requests_in(directory.about) - {Request.DETAILS}
-        if not pooled and any(score.training == "pooled" for score in read_scores(directory)):
+        if not pooled and any(score.training == "pooled" for score in directory._driver_scores):
             requests -= {Request.POOLED}
     if details:
         requests |= {Request.DETAILS}
@@ -160,7 +160,8 @@ def _finish_run(
         if written:
             RunWriter(directory).mark_fulfilled()
             RunWriter(directory).save()
-        answer = _answer(outcome, directory, rebuilt=rebuilt)
+        stored = directory._answer() if rebuilt and directory.ended else None
+        answer = stored or outcome._answer(directory._driver_scores)  # A full disk may have refused the results.
 
     details = Request.DETAILS in requests
     closing = _closing_lines(ready, directory, pictures, details=details)
@@ -257,15 +258,6 @@ def _closing_lines(ready: "Prepared", directory: "Run", pictures: Sequence[Any],
     return lines
 
 
-def _answer(outcome: "Outcome", directory: "Run", *, rebuilt: bool) -> "Answer":
-    from ..reports.answer.building import answer_of_outcome, answer_of_run
-    from ..runs.driver_scores import read_scores
-
-    if rebuilt and directory.ended:
-        return answer_of_run(directory)
-    return answer_of_outcome(outcome, read_scores(directory))
-
-
 def _print_results(
     outcome: "Outcome",
     answer: "Answer",
@@ -276,18 +268,18 @@ def _print_results(
     details: bool,
 ) -> None:
     """Prints the answer. Without `details`, it leaves room on the screen for the lines `closing`."""
-    from .output.answer import answer_table, lines_left, short_summary
+    from .output.answer import lines_left, short_summary
     from .output.players import player_table
     from .output.summary import main_warnings, run_summary
 
     leak = {"leak": summary["leak"]["sentence"]} if "leak" in summary else {}
-    parts: list[Any] = []
+    parts: list[Any]
     if details:
-        if answer.comparisons:
-            parts.append(answer_table(answer, term.width))
-        parts += [run_summary(outcome), *leak.values(), "", player_table(outcome, term.width), ""]
+        answer = replace(answer, facts={**answer.facts, **leak})
+        parts = [run_summary(outcome, answer), "", player_table(outcome, term.width), ""]
     else:
-        parts.append(short_summary(answer, leak | main_warnings(outcome), term.width, lines_left(closing, term.width)))
+        warnings = leak | main_warnings(outcome, answer)
+        parts = [short_summary(answer, warnings, term.width, lines_left(closing, term.width))]
     if answer.pooled:
         summary = {**summary, "pooled_training": answer.pooled}
     term.answer(summary, parts)

@@ -6,11 +6,11 @@ from dataclasses import dataclass
 from typing import Any
 
 from ...topology._support.names import trusted
+from ..evaluation.answer.content import Answer
 from ..experiments.experiment import Experiment
 from ..experiments.prepare import Prepared
 from ..experiments.without_budget import COMPARABLE_METRICS, has_comparable_scores, is_cheap, settings_without_budget
 from ..plain_values import finite
-from ..reports.answer.content import Answer
 from ..runs.driver_scores import keep_scores_without_budget
 from ..runs.run import Run
 from ..storage.credentials import without_credentials

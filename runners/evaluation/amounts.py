@@ -1,4 +1,6 @@
-"""The format of metrics that may be large amounts, such as the RMSE of a price."""
+"""The formats of the numbers in the results of a run."""
+
+import numpy as np
 
 
 def amount_text(value: float, spec: str = ".4g") -> str:
@@ -11,3 +13,13 @@ def amount_text(value: float, spec: str = ".4g") -> str:
     if "e+" not in text or abs(value) >= 1e9:
         return text
     return format(value, "+.0f" if spec.startswith("+") else ".0f")
+
+
+def shrinkage(rate: float | None) -> str:
+    """Formats a convergence rate (the slope of the log-distance) as the percentage reduction per move."""
+    return "–" if rate is None else f"{100 * (1 - np.exp(rate)):.3g} %"
+
+
+def number(value: float | None, spec: str = ".3g") -> str:
+    """Formats a number, or a missing one as a dash."""
+    return "–" if value is None else format(value, spec)

@@ -1,7 +1,7 @@
 """The section `consensus` of a run's summary: the final consensus distance, and how fast it shrank."""
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from itertools import takewhile
 from typing import Any
 
@@ -57,18 +57,6 @@ def consensus_figures(monitor: Monitor) -> dict[str, Any] | None:
     if not trains_networks(game):
         figures["drift"] = _drift(monitor.trace[0], last)
     return figures
-
-
-def consensus_sentence(figures: Mapping[str, Any] | None, step: str) -> str | None:
-    """Describes the section, or returns None if it has no distance. `step` names the unit of `time`."""
-    if figures is None or figures["distance"] is None:
-        return None
-    text = f"the consensus distance ended at {figures['distance']:.3g}"
-    if figures["factor"] is not None:
-        text += f"; its square root changed by the factor {figures['factor']:.4f} per {step}"
-        if figures["predicted_factor"] is not None:
-            text += f", predicted {'at most ' if figures['is_bound'] else ''}{figures['predicted_factor']:.4f}"
-    return text
 
 
 def measured_factor(times: NDArray[np.float64], distances: NDArray[np.float64]) -> float:

@@ -1,4 +1,4 @@
-"""The sentence that states how a run ended."""
+"""The wording of how a run ended."""
 
 import numpy as np
 
@@ -27,6 +27,16 @@ def ending_sentence(run: RunResults) -> str:
     return f"{phrase[0].upper()}{phrase[1:]}."
 
 
+def agreement_with_theory(run: RunResults) -> str:
+    """Returns a phrase on whether the convergence rate and the distance agree with their predictions."""
+    # Until the players settle, the expected distance is above the noise floor.
+    names = {"rate": "convergence rate", "floor": "noise floor" if run.diagnosis.stationary else "distance so far"}
+    for verdict in ("disagrees", "agrees"):
+        if found := [names[one.figure] for one in run.diagnosis.comparisons if one.verdict == verdict]:
+            return f"{verdict} on the {' and the '.join(found)}"
+    return "not tested"
+
+
 def _ending(run: RunResults) -> str:
     diagnosis = run.diagnosis
     if diagnosis.by_quality:
@@ -37,7 +47,7 @@ def _ending(run: RunResults) -> str:
         return f"convergence is not confirmed: {diagnosis.objections[0]}"
     if diagnosis.changing_weights:
         return _with_changing_weights(run)
-    return _final_state(run) + _agreement_with_theory(run)
+    return _final_state(run) + _agreement_clause(run)
 
 
 def _under_attack(run: RunResults) -> str | None:
@@ -89,7 +99,7 @@ def _stationary(run: RunResults) -> str:
     return "the players stopped changing above the noise floor"
 
 
-def _agreement_with_theory(run: RunResults) -> str:
+def _agreement_clause(run: RunResults) -> str:
     verdicts = {comparison.verdict for comparison in run.diagnosis.comparisons}
     if "disagrees" in verdicts:
         return "; theory and measurement differ"

@@ -1,46 +1,40 @@
 """The result of a run."""
 
-import base64
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
-from html import escape
 from typing import TYPE_CHECKING, Any, get_args
 
 from ...agents import State
-from ...agents.metrics.gains import Metric
 from ...games import Batch, Prediction
 from ...games.phases import Change
 from ...topology import require_name
 from ..engines.clocks import ROUNDS, Axis, Clock, Timeline
-from ..plain_values import finite, flat
-from .amounts import amount_text
-from .columns import OPTIONAL_COLUMNS, RUN_COLUMNS, examined_players, outcome_rows
+from ..plain_values import finite
+from .answer.building import counted_scores, final_answer
+from .answer.comparisons import all_comparisons
+from .answer.content import Answer, constant_note
+from .answer.in_python import as_html, as_text, titled_texts
+from .columns import MOST_PLAYERS, OPTIONAL_COLUMNS, RUN_COLUMNS, examined_players, outcome_rows
 from .diagnosis.outcomes import Diagnosis
-from .ending import ending_sentence
+from .ending import agreement_with_theory, ending_sentence
 from .model_names import generator_names, has_predictor, model_names
 from .player_outcome import PlayerOutcome as PlayerOutcome
 from .quality.accuracy_summary import accuracy_sentence
-from .quality.constant_answer import constant_headline, has_rare_class, is_close
 from .quality.copying import Copying
 from .quality.examiner import Examiner, Measurement, References
 from .quality.gain_summary import (
-    METRICS,
-    ROWS,
     CaresAbout,
     gain_headline,
-    measured_rows,
-    rows_by_importance,
     summarise_gains,
-    verdict_phrase,
     with_titles,
 )
 from .quality.missing_scores import missing_scores
 from .quality.personal_summary import personal_sentence
+from .quality.player_scores import PlayerScore
 from .quality.table_quality import TableQuality, table_quality
 from .shares import Share, weights_frame
 from .trace import Record, aggregates_of
-from .wording import term_notes
 
 if TYPE_CHECKING:
     import networkx as nx
@@ -148,13 +142,13 @@ class Outcome:
     @property
     def headline(self) -> str:
         """A short summary of how the run ended, and of which players gained or lost over training alone."""
-        personal = personal_sentence(examined_players(self), generators=not self.diagnosis.by_quality)
-        unlabelled = accuracy_sentence(examined_players(self))
-        missing = missing_scores(examined_players(self))
-        titles = {str(player.player): player.title for player in examined_players(self)}
-        gains = gain_headline(with_titles(self.gain, titles))
-        constant = constant_headline(examined_players(self), self.cares_about)
-        return " ".join(filter(None, (ending_sentence(self), personal, missing, unlabelled, gains, constant)))
+        players = examined_players(self)
+        gains = gain_headline(with_titles(self.gain, {str(player.player): player.title for player in players}))
+        constant = ""
+        if any(player.constant_answer for player in players):
+            scores = counted_scores(self._player_rows, self.measurements, ())
+            constant = constant_note(all_comparisons(scores, self.cares_about), names_rows=True)
+        return " ".join(filter(None, (*self._status(score=True).values(), gains, constant)))
 
     def figures(self) -> dict[str, Any]:
         """Returns the metrics of the run by name, as listed in `RUN_COLUMNS`.
@@ -216,14 +210,55 @@ class Outcome:
         return draw_curves(Curves.of(self.trace, self.prediction, self.changes), self.timeline(axis), ax=ax)
 
     def __str__(self) -> str:
-        """Returns the headline and the main metrics, one per line, followed by privacy caveats and warnings."""
-        lines = metric_lines(self.figures(), self._model_names())
+        """Returns the headline and the results, one per line, followed by warnings about copied rows."""
+        text = as_text(self.headline, titled_texts(self._answer(), self._model_names()))
         copies = () if self.copying is None else self.copying.warnings
-        return "\n".join([self.headline, *lines, *self.privacy_caveats, *(f"Warning: {copy}." for copy in copies)])
+        return "\n".join([text, *(f"Warning: {copy}." for copy in copies)])
 
     def _repr_html_(self) -> str:
-        """Returns the headline, the main metrics and, if there is a closed form, the convergence plot."""
-        return short_html(self.headline, self.figures(), self.draw_convergence(), models=self._model_names())
+        """Returns the headline, the results and, if there is a closed form, the convergence plot."""
+        picture = self.draw_convergence()
+        png = None if picture is None else picture._repr_png_()
+        return as_html(self.headline, titled_texts(self._answer(), self._model_names()), png)
+
+    def _answer(self, driver_scores: Iterable[PlayerScore] = ()) -> Answer:
+        """Returns the answer that the run will have once its results are stored."""
+        return final_answer(
+            {**self.summary(), "undelivered": self.last.undelivered},
+            self._diagnosis_values(),
+            self._player_rows,
+            counted_scores(self._player_rows, self.measurements, driver_scores),
+            self.clock,
+            grouped=self.examiner is not None and self.examiner._design_effects is not None,
+        )
+
+    @cached_property
+    def _player_rows(self) -> list[dict[str, Any]]:
+        return outcome_rows(examined_players(self)[:MOST_PLAYERS])
+
+    def _diagnosis_values(self) -> dict[str, Any]:
+        """Returns the content of `diagnosis.json`."""
+        diagnosis = self.diagnosis
+        return {
+            "outcome": diagnosis.outcome,
+            "headline": self.headline,
+            "status": self._status(score=False),
+            "theory": agreement_with_theory(self),
+            "reasons": list(diagnosis.reasons),
+            "signatures": [{**vars(sign), "players": [str(p) for p in sign.players]} for sign in diagnosis.signatures],
+            "sender_scores": None if diagnosis.senders is None else diagnosis.senders.scores.tolist(),
+        }
+
+    def _status(self, *, score: bool) -> dict[str, str]:
+        """Returns the opening sentences of the headline by topic, with or without the mean `score`."""
+        players = examined_players(self)
+        sentences = {
+            "ending": ending_sentence(self),
+            "personal": personal_sentence(players, generators=not self.diagnosis.by_quality, score=score),
+            "missing": missing_scores(players),
+            "unlabelled": accuracy_sentence(players),
+        }
+        return {topic: text for topic, text in sentences.items() if text}
 
     def _model_names(self) -> dict[str, str]:
         """Returns the `model_names`. An outcome does not keep the model of a `FleetGame`."""
@@ -232,60 +267,6 @@ class Outcome:
         game = self.examiner.game
         personal = [player.personal for player in self.players]
         return model_names(generator_names(game), personal, game.exchange, predicts=has_predictor(game))
-
-
-_MAIN = (
-    "players",
-    "moves",
-    "messages",
-    "seconds",
-    "simulated_time",
-    "time_per_round",
-    "equilibrium_error.rms",
-    "predicted.noise_floor_rms",
-    "nash_gap.max",
-    "consensus.distance",
-    "total_variation.mean",
-    "accuracy.mean",
-    "r2.mean",
-    "rmse.mean",
-)
-"""The metrics of a run that `str` and notebooks show, before the gains."""
-
-_PREDICTION: tuple[Metric, ...] = ("accuracy", "auc", "r2", "rmse")
-_FOR_RARE_CLASS: tuple[Metric, ...] = ("auc", "accuracy")
-
-
-def metric_lines(figures: Mapping[str, Any], models: Mapping[str, str]) -> list[str]:
-    """Returns an aligned line for each main metric and model. For the arguments see `short_html`."""
-    texts = _main_figures(figures, models)
-    width = max(map(len, texts), default=0)
-    return [f"{meaning:{width}}  {text}" for meaning, text in texts.items()]
-
-
-def short_html(
-    headline: str,
-    figures: Mapping[str, Any],
-    picture: "Picture | None" = None,
-    *,
-    models: Mapping[str, str] | None = None,
-) -> str:
-    """Returns the HTML that a notebook shows for a run: a headline, a table of the main metrics, and a plot.
-
-    Arguments:
-        headline: the short summary.
-        figures: the metrics of `RUN_COLUMNS`, by name.
-        picture: a plot, which is embedded as PNG.
-        models: the `model_names`.
-    """
-    import pandas as pd  # slow to import, and only a notebook needs it
-
-    texts = _main_figures(figures, models or {})
-    html = f"<p><b>{escape(headline)}</b></p>{pd.DataFrame({'': texts.values()}, index=list(texts)).to_html()}"
-    if picture is not None:
-        url = base64.b64encode(picture._repr_png_()).decode()
-        html += f'<img alt="Error and regret over the course of the run" src="data:image/png;base64,{url}">'
-    return html
 
 
 def class_names_of(examiner: Examiner | None) -> tuple[str, ...]:
@@ -303,46 +284,3 @@ def class_names_of(examiner: Examiner | None) -> tuple[str, ...]:
     if words == tuple(map(str, range(len(words)))):
         return ()
     return words if len(words) != 1 else (*words, f"not {words[0]}")  # a single category implies a binary label
-
-
-def _main_figures(figures: Mapping[str, Any], models: Mapping[str, str]) -> dict[str, str]:
-    """Returns the main metrics that have a value, formatted and keyed by their descriptions, and a note on terms."""
-    values = {c.heading: figures[c.name] for c in RUN_COLUMNS if c.name in _MAIN and figures.get(c.name) is not None}
-    values |= _gain_figures(flat(figures))
-    texts = {name: amount_text(value) if isinstance(value, float) else f"{value:,}" for name, value in values.items()}
-    timed = {name: Clock.stored_in(figures).duration(v) for name, v in values.items() if name.startswith("simulated")}
-    shown = _prediction_texts(flat(figures)) | dict(models) | texts | timed
-    if notes := term_notes(shown):
-        shown["note"] = "; ".join(notes)
-    return shown
-
-
-def _prediction_texts(figures: Mapping[str, Any]) -> dict[str, str]:
-    """Compares the predictions with their baselines, because the headline usually judges by log-likelihood."""
-    texts = {}
-    for rows in rows_by_importance(figures.get("gain.cares_about")):
-        stored = {metric: figures.get(f"constant_answer.{rows}.{metric}") for metric in _PREDICTION}
-        constant: dict[str, float] = {metric: value for metric, value in stored.items() if value is not None}
-        is_rare = has_rare_class(constant)
-        for metric in _FOR_RARE_CLASS if is_rare else _PREDICTION:
-            keys = ("played", "alone", "players", "gained", "lost")
-            gain: dict[str, Any] = {key: figures.get(f"gain.{rows}.{metric}.{key}") for key in keys}
-            if None in gain.values():
-                continue
-            spec = ".4g" if metric == "rmse" else "z.3f"
-            means = f"{amount_text(gain['played'], spec)} with the exchange, {amount_text(gain['alone'], spec)} alone"
-            if metric in constant and (is_rare or is_close(metric, gain["played"], constant[metric])):
-                means += f", {constant[metric]:{spec}} for a constant answer"
-            texts[f"{METRICS[metric]} on {ROWS[rows]}"] = f"{means}; {verdict_phrase(gain, named=False)}"
-    return texts
-
-
-def _gain_figures(figures: Mapping[str, Any]) -> dict[str, float]:
-    """Returns the mean and the worst gain in log-likelihood on each kind of rows, keyed by their descriptions."""
-    players = {str(rows): figures.get(f"gain.{rows}.log_likelihood.players") for rows in ROWS}
-    return {
-        f"{key} gain on {ROWS[rows]} (nats per row)": value
-        for rows in measured_rows({**players, "cares_about": figures.get("gain.cares_about")})
-        for key in ("mean", "worst")
-        if (value := figures.get(f"gain.{rows}.log_likelihood.{key}")) is not None
-    }

@@ -13,6 +13,7 @@ REGRET_NOTE: Final = "regret is the log-likelihood that a player could still gai
 
 _TERM_NOTES: Final = {
     r"\bnats\b": f"nats are the unit of log-likelihood ({NAT_IN_BITS})",
+    r"\(the Nash gap\)": REGRET_NOTE,
     r"\bclass-share error\b": (
         "the class-share error (total variation) is the share of generated rows that would have to change class to "
         "match the prediction"

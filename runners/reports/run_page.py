@@ -14,29 +14,24 @@ from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
-from rich.filesize import decimal
 
 from ...games import Exchange, Gossip
 from ...games.game import titles_of
 from ...games.personal import ENSEMBLE
 from ...topology._support.characters import escaped
 from ...topology._support.plugins import split_reference
-from ...topology.graph import names_of
 from ..engines.clocks import Axis
 from ..evaluation.amounts import amount_text
+from ..evaluation.answer.content import GAIN_NOTE, score_columns
 from ..evaluation.colours import COLOURS
 from ..evaluation.columns import PLAYER_COLUMNS
-from ..evaluation.consensus_summary import consensus_sentence
 from ..evaluation.quality.accuracy_summary import ACCURACY_HEADS, ACCURACY_TITLE, accuracy_cells
-from ..evaluation.quality.gain_summary import GAIN_HEADS, gain_cells, measured_rows, with_titles
 from ..evaluation.quality.personal_summary import GENERATORS_TOO
-from ..evaluation.reference.costs import honesty_sentence, privacy_sentence, unpaid_sentence
 from ..evaluation.reference.long_run import LONG_RUN_NOTES, reference_name
 from ..evaluation.wording import NAT_IN_BITS, REGRET_NOTE, outcome_label, term_notes
 from ..experiments.sections.changes.keys import RECURRING_KINDS
 from ..experiments.sections.changes.recurring import shown_graph
 from ..runs.axes import timeline_of
-from ..runs.leaks.caveats import stored_caveats
 from ..runs.length import length_text
 from ..runs.records import evenly_spaced
 from ..runs.run import Run
@@ -106,6 +101,7 @@ def page_of(
         shown = f"All {len(at)} records are shown."
     answer = answer_of_run(view)
     players = players_table(view)
+    gains = draw_gains(view)
     if models is None:
         models = {**view._model_names(), "messages": message_content(view.experiment)}
     return render_page(
@@ -120,12 +116,11 @@ def page_of(
         about=view.about and {key: value for key, value in view.about.items() if key != "consent"},
         notes=view.notes,
         answer=answer,
+        main_scores=score_columns(answer.comparisons),
+        other_scores=score_columns([one for one in answer.scores if one not in answer.comparisons]),
         chart=score_chart(answer),
         facts={**models, **answer.lines},
-        headline=view.headline,
-        played=played or _played(view),
-        predicted=_predicted(view),
-        happened=happened(view),
+        played=[*(played or _played(view)), *_weights(view)],
         diagnosis=view.diagnosis,
         troubles=_troubles_table(view),
         shown=shown,
@@ -137,9 +132,11 @@ def page_of(
         regret_note=REGRET_NOTE,
         nat_in_bits=NAT_IN_BITS,
         accuracies=_accuracy_table(view),
-        gains=_gain_section(view),
+        gain_note=GAIN_NOTE,
+        gain_picture=gains and png_url(gains.encoded(dpi=120)),
         quality=view.table_quality,
         rules=_rules_table(view),
+        resemblance=view.resemblance,
         resembling=_resemblance_table(view),
         pictures=_pictures(view, axis) if live is None or view.ended else [],
         words=words_file.read_text("utf-8") if words_file.is_file() and not written["rows"] else "",
@@ -197,84 +194,18 @@ def _messages(gossip: Gossip, rows: int) -> Iterator[str]:
         yield f"Messages have the encoding {gossip.encoding}."
 
 
-def _predicted(view: Run) -> list[str]:
-    """Returns sentences that describe the prediction of a run."""
-    if view.prediction is None:
-        return ["The run directory contains no prediction, because the run has not started."]
-    rate, floor, rho = (view.prediction[key] for key in ("rate", "noise_floor_rms", "spectral_radius"))
-    method = view.prediction.get("long_run")
-    if rate is None:
-        lines = [f"Theory does not predict how fast the players approach the {_reference(view)}."]
-    else:
-        lines = [
-            f"The distance to the {_reference(view)} should shrink by {100 * (1 - np.exp(rate)):.3g} % per "
-            f"{view.clock.step}."
-        ]
-    if floor is None:
-        lines.append("Theory does not predict the remaining distance (the noise floor).")
-    elif floor == 0:
-        lines.append("There is no noise floor: in the long run the distance should fall to 0.")
-    else:
-        cause = f"{'' if method is None else 'the graph changes and '}messages are random samples"
-        lines.append(f"A distance of {floor:.3g} should remain, because {cause} (the noise floor).")
-    if method is not None:
-        return [f"{LONG_RUN_NOTES[method].capitalize()}.", *lines]
-    if rho is None or view.experiment.alpha.rule is not None:
-        return lines
-    return [*lines, f"The spectral radius of the weights is {rho:.3g}."]
+def _weights(view: Run) -> list[str]:
+    """Returns the sentence on the spectral radius of fixed weights, or on the reference of changing graphs."""
+    prediction = view.prediction or {}
+    if (method := prediction.get("long_run")) is not None:
+        return [] if view.diagnosis else [f"{LONG_RUN_NOTES[method].capitalize()}."]  # A diagnosis lists it.
+    if (rho := prediction.get("spectral_radius")) is None or view.experiment.alpha.rule is not None:
+        return []
+    return [f"The spectral radius of the weights is {rho:.3g}."]
 
 
 def _reference(view: Run) -> str:
     return reference_name((view.prediction or {}).get("long_run"))
-
-
-def happened(view: Run) -> list[str]:
-    """Returns sentences that describe the results of a run."""
-    if view.summary is None:
-        if not len(view.run):
-            return ["The run has not ended. There is no record yet."]
-        distance, regret = (number_text(view.column(name)[-1], ".3g", "unknown") for name in ("error_rms", "nash_gap"))
-        return [
-            f"The run has not ended: it is still running, or was interrupted. {len(view.run)} records cover "
-            f"{view.clock.count(view.times[-1])}. The distance to the {_reference(view)} is now {distance}, and the "
-            f"largest regret is {regret} nats."
-        ]
-    s = view.summary
-    error, gap = s["equilibrium_error"], s["nash_gap"]
-    lines = [
-        f"The outcome is “{outcome_label(s['outcome'])}”.",
-        f"{s['moves']:,} moves and {s['messages']:,} messages ({decimal(s['bytes'])}) took {s['seconds']:.1f} s.",
-    ]
-    if s["simulated_time"] is not None:
-        each = "" if s["time_per_round"] is None else f", and one round took {view.clock.duration(s['time_per_round'])}"
-        lines.append(f"In simulated time the run took {view.clock.duration(s['simulated_time'])}{each}.")
-    if error["rms"] is not None:
-        lines.append(f"Over the last quarter the distance to the {_reference(view)} was {error['rms']:.3g}.")
-    if gap["max"] is not None:
-        lines.append(f"The largest regret (the Nash gap) was {gap['max']:.3g} nats.")
-    if s["measured"]["rate"] is not None:
-        lines.append(f"The distance shrank by {100 * (1 - np.exp(s['measured']['rate'])):.3g} % per {view.clock.step}.")
-    if (consensus := consensus_sentence(s.get("consensus"), view.clock.step)) is not None:
-        lines.append(f"{consensus[0].upper()}{consensus[1:]}.")
-    conducts = {p["player"]: p.get("conduct") for p in view.players or ()}
-    if (honesty := honesty_sentence(conducts, s.get("honest_error"))) is not None:
-        lines.append(f"{honesty[0].upper()}{honesty[1:]}.")
-    if (privacy := privacy_sentence(s.get("privacy", {}), s.get("players", 0))) is not None:
-        lines += [f"{privacy}.", *stored_caveats(view, s["privacy"])]
-    if unchecked := (s.get("copied_rows") or {}).get("unchecked"):
-        lines.append(f"Generated rows were not checked for copies of the private rows of {names_of(unchecked)}.")
-    spent = [(p["player"], p.get("epsilon"), p.get("exhausted")) for p in view.players or ()]
-    if (unpaid := unpaid_sentence(spent)) is not None:
-        lines.append(f"{unpaid[0].upper()}{unpaid[1:]}.")
-    if (alike := view.resemblance) is not None:
-        pairs = "" if alike.pairs is None else f" and pairs of columns {alike.pairs:.2f}"
-        lines.append(
-            f"In similarity to real rows, generated columns score {alike.columns:.2f}{pairs}, where 1 is best."
-        )
-        lines.append("These scores can be high even if whole rows are unrealistic.")
-    if view.diagnosis is None:
-        lines.append("The run directory contains no diagnosis, so the reasons for the outcome are unknown.")
-    return lines
 
 
 _MOST_MOMENTS = 5
@@ -338,25 +269,6 @@ def _accuracy_table(view: Run) -> PageTable | None:
     cells = accuracy_cells(view.players or ())
     shown = cells[:MOST_ROWS]
     return PageTable(ACCURACY_TITLE, list(ACCURACY_HEADS), shown, len(cells) - len(shown)) if cells else None
-
-
-def _gain_section(view: Run) -> dict[str, Any] | None:
-    """Returns the content of the report's section on gains over training alone, or None if there is nothing to show.
-
-    The result is a dictionary with the keys `table`, `picture`, `note` and `metrics`.
-    """
-    summary = with_titles((view.summary or {}).get("gain", {}), titles_of(view.graph))
-    cells = [[rows, *line] for rows, lines in gain_cells(summary) for line in lines]
-    if not cells:  # The answer gives the reason.
-        return None
-    table = PageTable("Means over the honest players, and how many gained and lost", ["rows", *GAIN_HEADS], cells)
-    figure = draw_gains(view)
-    return {
-        "table": table,
-        "picture": figure and png_url(figure.encoded(dpi=120)),
-        "note": summary.get("note"),
-        "metrics": {metric for rows in measured_rows(summary) for metric in summary[rows]},
-    }
 
 
 def _troubles_table(view: Run) -> PageTable:

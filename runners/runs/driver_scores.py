@@ -12,17 +12,8 @@ from ..experiments.experiment import Experiment, ExperimentError, inputs_of
 from ..experiments.measurements import others_train_on_held_out_rows
 from ..experiments.prepare import Prepared
 from ..experiments.without_budget import scores_without_budget
-from .directory import DRIVER_SCORES, RunDirectoryError
 from .run import Run
 from .writer import RunWriter
-
-
-def read_scores(run: Run) -> list[PlayerScore]:
-    """Returns the stored scores. Most runs have none."""
-    try:
-        return [PlayerScore(**row) for row in run._directory.read_json(DRIVER_SCORES, list) or ()]
-    except TypeError as error:
-        raise RunDirectoryError(f"{run.path / DRIVER_SCORES} is damaged ({error}); remove it") from None
 
 
 def keep_held_out_accuracies(run: Run, ready: Prepared, outcome: Outcome) -> None:
@@ -35,7 +26,7 @@ def keep_held_out_accuracies(run: Run, ready: Prepared, outcome: Outcome) -> Non
 def keep_pooled_scores(run: Run, ready: Prepared, outcome: Outcome) -> None:
     """Trains a model on the pooled rows, and stores its scores. Call `require_pooling` first."""
     assert isinstance(ready.game, Game)
-    others = [score for score in read_scores(run) if score.training != "pooled"]
+    others = [score for score in run._driver_scores if score.training != "pooled"]
     with inputs_of(ready.experiment).naming_places():
         _write(run, [*others, *pooled_scores(ready.game, outcome, ready.measurements)])
     RunWriter(run).save()
@@ -43,7 +34,7 @@ def keep_pooled_scores(run: Run, ready: Prepared, outcome: Outcome) -> None:
 
 def keep_scores_without_budget(run: Run, experiment: Experiment, ready: Prepared) -> None:
     """Plays the game without its privacy budget, and stores only its scores; see `scores_without_budget`."""
-    _write(run, [*read_scores(run), *scores_without_budget(experiment, ready)])
+    _write(run, [*run._driver_scores, *scores_without_budget(experiment, ready)])
     RunWriter(run).save()
 
 

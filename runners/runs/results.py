@@ -18,28 +18,6 @@ from .records import evenly_spaced
 _MOST_EXPECTED = 100_000
 
 
-def agreement_with_theory(outcome: Outcome) -> str:
-    """Returns a phrase on whether the convergence rate and the noise floor agree with their predictions."""
-    names = {"rate": "convergence rate", "floor": "noise floor"}
-    comparisons = outcome.diagnosis.comparisons
-    for verdict in ("disagrees", "agrees"):
-        if found := [names[one.figure] for one in comparisons if one.verdict == verdict]:
-            return f"{verdict} on the {' and the '.join(found)}"
-    return "not tested"
-
-
-def _diagnosis_values(outcome: Outcome) -> dict[str, Any]:
-    diagnosis = outcome.diagnosis
-    return {
-        "outcome": diagnosis.outcome,
-        "headline": outcome.headline,
-        "theory": agreement_with_theory(outcome),
-        "reasons": list(diagnosis.reasons),
-        "signatures": [{**vars(sign), "players": [str(p) for p in sign.players]} for sign in diagnosis.signatures],
-        "sender_scores": None if diagnosis.senders is None else diagnosis.senders.scores.tolist(),
-    }
-
-
 def _player_values(outcome: Outcome) -> list[dict[str, Any]]:
     listed = outcome.players[:MOST_PLAYERS]
     hostile = any(p.conduct is not None for p in listed)
@@ -93,7 +71,7 @@ def distances_to_expected(outcome: Outcome) -> pa.Table | None:
 
 RESULTS: dict[str, Callable[[Outcome], Any]] = {
     "summary.json": Outcome.summary,
-    "diagnosis.json": _diagnosis_values,
+    "diagnosis.json": Outcome._diagnosis_values,
     "players.json": _player_values,
     "expected.parquet": _expected_table,
     "surprises.parquet": distances_to_expected,

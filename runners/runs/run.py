@@ -15,25 +15,28 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
+from ...games.data.spec import OWN_FILES
 from ...topology import read_graph
 from ..engines.clocks import Clock
+from ..evaluation.answer.building import counted_scores, final_answer
+from ..evaluation.answer.content import Answer
+from ..evaluation.answer.in_python import as_html, as_text, titled_texts
 from ..evaluation.columns import OPTIONAL_COLUMNS, PLAYER_COLUMNS, RUN_COLUMNS
-from ..evaluation.outcome import metric_lines, short_html
 from ..evaluation.quality.examiner import Measurement, Resemblance
 from ..evaluation.quality.honest_scores import without_scores
+from ..evaluation.quality.player_scores import PlayerScore
 from ..evaluation.quality.table_quality import TableQuality
 from ..evaluation.shares import weights_frame
 from ..evaluation.wording import outcome_label
 from ..experiments.experiment import Experiment, bound_to_run
 from ..experiments.files.loading import as_written, load_experiment
-from ..plain_values import flat
 from ..storage.file_names import readable
-from ..storage.growing_table import read_table
+from ..storage.growing_table import RecordsError, read_table
 from ..storage.journal import read_journal
 from ..storage.paths import RunPath, listing, new_folder, run_path
 from ..storage.releases import RELEASES
 from ..storage.stored import Stored, directory_of
-from .directory import INCOMPLETE, QUALITY, RESEMBLANCE, UNFULFILLED, WRITTEN, RunDirectory
+from .directory import DRIVER_SCORES, INCOMPLETE, QUALITY, RESEMBLANCE, UNFULFILLED, WRITTEN, RunDirectory
 from .directory import RunDirectoryError as RunDirectoryError
 from .length import position_of
 from .private_copy import PrivateCopy
@@ -44,6 +47,10 @@ from .trained.names import stored_models
 
 _OF_EVERY_END = ("summary.json", "diagnosis.json", "players.json")
 """The files that every finished run has."""
+
+_INFERRED_COLUMNS = (
+    "ε does not cover the kinds, categories and scales of the data, which were taken from the private rows."
+)
 
 _LARGEST_LOADED = 32_000_000
 """The size on disk, in bytes, up to which `read_run` loads the player records immediately."""
@@ -96,11 +103,58 @@ class Run:
         return f"<Run in {self.path}: {self.headline}>"
 
     def __str__(self) -> str:
-        """Returns the directory and the headline, followed by the main metrics of a finished run."""
-        return "\n".join([repr(self), *metric_lines(flat(self.summary or {}), self._model_names())])
+        """Returns the directory and the headline, followed by the results of a finished run."""
+        return as_text(repr(self), self._texts())
 
     def _repr_html_(self) -> str:
-        return short_html(self.headline, flat(self.summary or {}), models=self._model_names())
+        return as_html(self.headline, self._texts())
+
+    def _texts(self) -> dict[str, str]:
+        try:
+            answer = self._answer()
+        except RecordsError as error:  # The headline is still worth showing.
+            return {"warning": str(error)}
+        return {} if answer is None else titled_texts(answer, self._model_names())
+
+    def _answer(self) -> Answer | None:
+        """Returns the answer from the stored results, or None before the run has ended."""
+        if self.summary is None:
+            return None
+        privacy = self.summary["privacy"] | {"not_covered": self._caveats(self.summary["privacy"])}
+        players = self.players or ()
+        data = self.experiment.data
+        return final_answer(
+            {**self.summary, "privacy": privacy, "undelivered": self._undelivered},
+            {**(self.diagnosis or {}), "headline": self.headline},
+            players,
+            counted_scores(players, self.measurements, self._driver_scores),
+            self.clock,
+            grouped=data.group is not None and data.where == "driver",
+        )
+
+    def _caveats(self, privacy: dict[str, Any]) -> list[str]:
+        """Returns sentences on what the privacy budgets do not cover, given the section `privacy` of the summary.
+
+        Early releases stored no such sentences and had no schemas, so they inferred the columns of the user's files.
+        """
+        has_own_files = not self.experiment.data.sources.isdisjoint(OWN_FILES)
+        if "not_covered" not in privacy and privacy["epsilon_max"] is not None and has_own_files:
+            return [_INFERRED_COLUMNS]
+        return list(privacy.get("not_covered") or ())
+
+    @cached_property
+    def _undelivered(self) -> int | None:
+        """The number of messages that never arrived. `Run.run` has it too, but reads the records of all players."""
+        table = read_table(self.records, "run", RUN_SCHEMA)[0]
+        return table["undelivered"][-1].as_py() if table else None
+
+    @cached_property
+    def _driver_scores(self) -> list[PlayerScore]:
+        """The scores that the driver computed after play. Most runs have none."""
+        try:
+            return [PlayerScore(**row) for row in self._directory.read_json(DRIVER_SCORES, list) or ()]
+        except TypeError as error:
+            raise RunDirectoryError(f"{self.path / DRIVER_SCORES} is damaged ({error}); remove it") from None
 
     def _model_names(self) -> dict[str, str]:
         return {} if self.players is None else stored_models(self.experiment, self.players)

@@ -9,9 +9,9 @@ from rich.console import Console, Group
 from rich.table import Table
 from rich.text import Text
 
-from ...reports.answer.content import Answer
+from ...evaluation.answer.content import Answer, score_columns
 from ...runs.progress import harmless
-from .cells import BORDER, bare_table
+from .cells import BORDER, bare_table, one_line
 
 _SCREEN_LINES: Final = 24
 """The number of lines that a command may print after a run, unless details are requested."""
@@ -52,13 +52,18 @@ def answer_table(answer: Answer, width: int) -> Group:
     lead = Text("\n").join(lines)
     if not answer.comparisons:
         return Group(lead, "")
-    table = bare_table(*answer.columns)
+    return Group(lead, "", metric_table(score_columns(answer.comparisons)), Text(answer.unit_note, style="dim"))
+
+
+def metric_table(columns: Mapping[str, Sequence[str]]) -> Table:
+    """Returns a table of scores or of gains, given its cells by heading."""
+    table = bare_table(*columns)
     table.columns[1].justify = "left"
-    if answer.columns.keys() & {"no budget", "pooled", "constant"}:  # These columns need the room.
+    if columns.keys() & {"no budget", "pooled", "constant", "alone with noise"}:  # These columns need the room.
         table.padding = (0, 1, 0, 0)
-    for cells in zip(*answer.columns.values(), strict=True):
-        table.add_row(*cells)
-    return Group(lead, "", table, Text(answer.unit_note, style="dim"))
+    for cells in zip(*columns.values(), strict=True):
+        table.add_row(*(Text(one_line(cell)) for cell in cells))
+    return table
 
 
 def lines_left(closing: Sequence[str], width: int) -> int:

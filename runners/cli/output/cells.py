@@ -1,6 +1,5 @@
 """The formats of cells and tables that all terminal output shares."""
 
-import numpy as np
 from rich.table import Table
 
 from ...experiments.data_view import shorten
@@ -28,13 +27,3 @@ def one_line(text: str, most: int = 40) -> str:
     """
     plain = "".join(c for c in " ".join(text.split()) if c.isprintable())
     return shorten(plain, most)
-
-
-def shrinkage(rate: float | None) -> str:
-    """Formats a convergence rate (the slope of the log-distance) as the percentage reduction per move."""
-    return "–" if rate is None else f"{100 * (1 - np.exp(rate)):.3g} %"
-
-
-def number(value: float | None) -> str:
-    """Formats a number with three significant digits, or a missing one as a dash."""
-    return "–" if value is None else f"{value:.3g}"

@@ -9,13 +9,13 @@ from rich.table import Table
 
 from ....agents.metrics.gains import Gain
 from ....agents.metrics.measures import own_metrics
-from ...evaluation.amounts import amount_text
+from ...evaluation.amounts import amount_text, number
 from ...evaluation.columns import MOST_PLAYERS, player_columns
 from ...evaluation.outcome import Outcome
 from ...evaluation.player_outcome import PlayerOutcome
 from ...evaluation.reference.long_run import reference_name
 from ...evaluation.wording import term_notes
-from .cells import MOST_LISTED, number, one_line
+from .cells import MOST_LISTED, one_line
 
 _CLASSES_SHOWN = 12
 """The maximum number of classes for which the player table shows class shares."""

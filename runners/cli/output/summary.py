@@ -1,68 +1,36 @@
 """The detailed summary of a run in the terminal, and its warnings."""
 
-from collections.abc import Iterator, Mapping
-from typing import Any
+from collections.abc import Iterator
 
 from rich.console import Group
-from rich.filesize import decimal
 from rich.table import Table
 from rich.text import Text
 
-from ....games.data.errors import counted
 from ....games.game import titles_of
 from ....games.theory import NoClosedFormError, expected_regrets
 from ....games.theory.prediction import MOST_SOLVED
-from ....topology.graph import names_of
-from ...engines.observation import LazySequence
+from ...evaluation.answer.content import GAIN_NOTE, Answer, score_columns
 from ...evaluation.columns import examined_players, outcome_rows
-from ...evaluation.consensus_summary import consensus_sentence
 from ...evaluation.outcome import Outcome
 from ...evaluation.quality.accuracy_summary import ACCURACY_HEADS, ACCURACY_TITLE, accuracy_cells
-from ...evaluation.quality.gain_summary import GAIN_HEADS, gain_cells, with_titles
-from ...evaluation.reference.costs import privacy_sentence, unpaid_sentence
-from ...evaluation.reference.long_run import reference_name
-from ...evaluation.wording import NAT_IN_BITS, REGRET_NOTE, outcome_label
+from ...evaluation.wording import term_notes
 from ...runs.progress import harmless
-from .cells import MOST_LISTED, bare_table, number, one_line, shrinkage
+from .answer import metric_table
+from .cells import MOST_LISTED, bare_table, one_line
 
 
-def run_summary(outcome: Outcome) -> Group:
-    """Returns the summary of a run for the terminal.
-
-    It shows the headline, the main metrics, the first warning and the gains over training alone. If the data is a
-    table, it also shows the quality report.
-    """
-    summary = outcome.summary()
-    lines = Table.grid(padding=(0, 2, 0, 0))
-    lines.add_row("outcome", outcome_label(outcome.outcome))
-    if outcome.outcome != "converged":
-        lines.add_row("reason", outcome.diagnosis.reasons[0])
-    # With Byzantine players, the headline already reports the error.
-    reported = outcome.honest_error is not None
-    if summary["equilibrium_error"]["rms"] is not None and not reported and not outcome.diagnosis.by_quality:
-        lines.add_row("distance", _distance(outcome, summary))
-        lines.add_row("speed", _speed(outcome, summary["predicted"]["rate"]))
-        lines.add_row("regret", _regret(outcome, summary["nash_gap"]))
-        lines.add_row("", f"{REGRET_NOTE} ({NAT_IN_BITS})", style="dim")
-    if consensus := consensus_sentence(outcome.consensus, outcome.clock.step):
-        lines.add_row("consensus", consensus)
-    if outcome.gain["note"] is not None:
-        lines.add_row("gain", Text(harmless(outcome.gain["note"])))
-    lines.add_row("run", _played(outcome, summary))
-    if summary["simulated_time"] is not None:
-        lines.add_row("simulated", _simulated(outcome, summary["simulated_time"]))
-    if privacy := privacy_sentence(summary["privacy"], summary["players"]):
-        lines.add_row("privacy", privacy)
-    for caveat in outcome.privacy_caveats:
-        lines.add_row("", Text(harmless(caveat)), style="yellow")
-    if warnings := list(_warnings(outcome)):
-        more = f" ({len(warnings) - 1} more: see `nashgossip report`)" if len(warnings) > 1 else ""
-        lines.add_row("warning", f"{warnings[0]}{more}", style="yellow")
-    tables = (*_accuracies(outcome), *_gains(outcome), *_table_quality(outcome))
-    return Group(Text(harmless(outcome.headline), style="bold"), "", lines, *tables)
+def run_summary(outcome: Outcome, answer: Answer) -> Group:
+    """Returns the whole answer of a run, its first warning, and the quality report if the data is a table."""
+    parts: list[Table | Text] = [Text(harmless(answer.lead), style="bold"), Text()]
+    if answer.scores:
+        parts += [metric_table(score_columns(answer.scores)), Text(answer.unit_note, style="dim")]
+    parts += [_lines(outcome, answer), *_accuracies(outcome)]
+    if gains := answer.gain_columns:
+        parts += [Text(), Text(harmless(answer.gain_sentences)), metric_table(gains), Text(GAIN_NOTE, style="dim")]
+    return Group(*parts, *_table_quality(outcome))
 
 
-def main_warnings(outcome: Outcome) -> dict[str, str]:
+def main_warnings(outcome: Outcome, answer: Answer) -> dict[str, str]:
     """Returns what even a short summary must show, by title: the privacy caveats and the most serious warning.
 
     The caveats lack their remedies, which were printed before play.
@@ -71,7 +39,7 @@ def main_warnings(outcome: Outcome) -> dict[str, str]:
     if outcome.privacy_caveats:
         limits = [caveat.partition("; ")[0].removesuffix(".") for caveat in outcome.privacy_caveats]
         texts["caveat"] = ". ".join([*limits, "summary.json lists the remedies."])
-    warnings = list(_warnings(outcome))
+    warnings = list(_warnings(outcome, answer))
     if len(warnings) == 1:
         texts["warning"] = warnings[0]
     elif warnings:
@@ -79,39 +47,25 @@ def main_warnings(outcome: Outcome) -> dict[str, str]:
     return texts
 
 
-def _distance(outcome: Outcome, summary: Mapping[str, Any]) -> str:
-    """Formats the measured and the predicted distance from the reference."""
-    measured = number(summary["equilibrium_error"]["rms"])
-    floor = summary["predicted"]["noise_floor_rms"]
-    predicted = "0 in the long run" if floor == 0 else number(floor)
-    method = outcome.prediction.long_run
-    if method is not None:
-        predicted += f" by {method}"
-    return f"{measured} from the {reference_name(method)}, predicted {predicted}"
+def _lines(outcome: Outcome, answer: Answer) -> Table:
+    """Returns the texts of the answer, with the explanations that only the outcome in memory can give."""
+    texts = {**answer.lines, **answer.details}
+    if "speed" in texts and outcome.rate is None:
+        texts["speed"] += f"; {_why_no_rate(outcome)}"
+    if "regret" in texts and (expected := _expected_regret(outcome)) is not None:
+        texts["regret"] += f"; message noise alone causes {expected:.3g}"
+    reason = outcome.diagnosis.reasons[0]
+    if outcome.outcome != "converged" and reason.lower() not in answer.status.lower():
+        texts["reason"] = reason
+    if warning := main_warnings(outcome, answer).get("warning"):
+        texts["warning"] = warning
 
-
-def _regret(outcome: Outcome, gap: Mapping[str, Any]) -> str:
-    text = f"at most {number(gap['max'])} nats, {number(gap['mean'])} on average"
-    expected = _expected_regret(outcome)
-    if expected is not None:
-        text += f"; message noise alone causes {number(expected)}"
-    return text
-
-
-def _played(outcome: Outcome, summary: Mapping[str, Any]) -> str:
-    setting = f"{counted(summary['players'], 'player')} on {summary['runner']}, seed {summary['seed']}"
-    traffic = f"{summary['moves']:,} moves and {summary['messages']:,} messages ({decimal(summary['bytes'])})"
-    text = f"{setting}: {traffic} in {summary['seconds']:.1f} s"
-    if outcome.last.undelivered:
-        text += f"; {outcome.last.undelivered:,} more were lost or replaced by newer ones"
-    return text
-
-
-def _simulated(outcome: Outcome, time: float) -> str:
-    text = outcome.clock.duration(time)
-    if outcome.time_per_round is not None:
-        text += f", {outcome.clock.duration(outcome.time_per_round)} per round"
-    return text
+    lines = Table.grid(padding=(0, 2, 0, 0))
+    for title, text in texts.items():
+        lines.add_row(title, Text(harmless(text)), style="yellow" if title in ("leak", "caveat", "warning") else None)
+    if notes := term_notes(texts.values()):
+        lines.add_row("note", "; ".join(notes), style="dim")
+    return lines
 
 
 def _accuracies(outcome: Outcome) -> Iterator[Table | Text]:
@@ -124,15 +78,6 @@ def _accuracies(outcome: Outcome) -> Iterator[Table | Text]:
         yield from (Text(), Text(ACCURACY_TITLE, style="bold"), table)
         if len(lines) > MOST_LISTED:
             yield Text(f"players.json has {len(lines) - MOST_LISTED:,} more players")
-
-
-def _gains(outcome: Outcome) -> Iterator[Table | Text]:
-    """Yields a table of the players' gains over training alone, for each evaluation set."""
-    for rows, lines in gain_cells(with_titles(outcome.gain, titles_of(outcome.graph))):
-        table = bare_table(*GAIN_HEADS)
-        for cells in lines:
-            table.add_row(*(Text(one_line(cell)) for cell in cells))
-        yield from (Text(), Text(f"Gain over training alone on {rows}", style="bold"), table)
 
 
 def _table_quality(outcome: Outcome) -> list[Table | Text]:
@@ -151,24 +96,18 @@ def _table_quality(outcome: Outcome) -> list[Table | Text]:
     return [Text(), Text("Quality of the generated table", style="bold"), lines, *notes]
 
 
-def _speed(outcome: Outcome, predicted: float | None) -> str:
-    """Formats the measured and the predicted convergence rate, as the reduction of the distance per unit of time."""
-    shrinks = f"the distance shrinks by {shrinkage(outcome.rate)} per {outcome.clock.step}"
-    if predicted is None:
-        return "not predicted" if outcome.rate is None else shrinks
-    prediction = f"predicted {shrinkage(predicted)}"
-    if outcome.rate is not None:
-        return f"{shrinks}, {prediction}"
+def _why_no_rate(outcome: Outcome) -> str:
+    """States that the convergence rate was not measured, with the reason if it is known."""
     if outcome.prediction.samples_factor is not None:
-        return f"{prediction}; the distance reaches the noise floor too soon to measure it"
+        return "it reaches the noise floor too soon to measure this"
     if outcome.prediction.mode is None and outcome.graph is not None and len(outcome.players) > MOST_SOLVED:
-        return f"{prediction}; not measured for more than {MOST_SOLVED:,} players"
-    return f"not measured, {prediction}"
+        return f"not measured for more than {MOST_SOLVED:,} players"
+    return "not measured"
 
 
 def _expected_regret(outcome: Outcome) -> float | None:
     """Returns the mean regret that message noise causes at the equilibrium, or None if it is not known."""
-    if outcome.examiner is None or outcome.outcome != "converged" or outcome.changes:
+    if outcome.examiner is None or outcome.outcome != "converged" or outcome.changes or outcome.honest_error:
         return None
     try:
         regrets = expected_regrets(outcome.examiner.game, outcome.prediction.schedule)
@@ -177,7 +116,7 @@ def _expected_regret(outcome: Outcome) -> float | None:
     return None if regrets is None else float(regrets.mean())
 
 
-def _warnings(outcome: Outcome) -> Iterator[str]:
+def _warnings(outcome: Outcome, answer: Answer) -> Iterator[str]:
     """Yields the warnings of a run, the most serious first."""
     titles = titles_of(outcome.graph)
     for player, why in outcome.aside.items():
@@ -185,13 +124,7 @@ def _warnings(outcome: Outcome) -> Iterator[str]:
     for signature in outcome.diagnosis.signatures:
         yield f"{signature.name}: {signature.sentence}; {signature.remedy}"
     yield from _prediction_warnings(outcome)
-    yield from _player_warnings(outcome)
-    if outcome.copying is not None and outcome.copying.unchecked:
-        unchecked = [titles.get(str(player), player) for player in outcome.copying.unchecked]
-        yield (
-            f"generated rows were not checked for copies of the private rows of {names_of(unchecked)}; "
-            "that needs play.measure above 0, data.where=driver and at least ten rows"
-        )
+    yield from answer.warnings
 
 
 def _prediction_warnings(outcome: Outcome) -> Iterator[str]:
@@ -202,13 +135,3 @@ def _prediction_warnings(outcome: Outcome) -> Iterator[str]:
             yield f"prediction and measurement disagree; {comparison.sentence}"
         elif comparison.verdict != "agrees":
             yield comparison.sentence
-
-
-def _player_warnings(outcome: Outcome) -> Iterator[str]:
-    """Yields the warnings about privacy budgets and rejected messages, if the run has an object for each player."""
-    players = () if isinstance(outcome.players, LazySequence) else outcome.players
-    spent = [(p.title, p.privacy.epsilon, p.privacy.exhausted) for p in players if p.privacy is not None]
-    if unpaid := unpaid_sentence(spent):
-        yield unpaid
-    if rejected := sum(sum(p.rejected.values()) for p in players):
-        yield f"{rejected} messages were rejected; players.json names the reasons"

@@ -7,7 +7,7 @@ from ....topology.graph import first_names
 from ..player_outcome import PlayerOutcome, titles_in
 from .honest_scores import honest
 
-ACCURACY_TITLE: Final = "Accuracy on the test rows, from each player's own variables"
+ACCURACY_TITLE: Final = "Accuracy (%) on the test rows, from each player's own variables"
 
 ACCURACY_HEADS: Final = ("player", "own variables", "own labels", "alone", "exchange", "verdict")
 
@@ -44,8 +44,8 @@ def _line(player: Mapping[str, Any], title: str) -> list[str]:
     gain, accuracy = _gain(player), player["accuracy"]
     if gain is not None:
         verdict = "no clear change" if gain["verdict"] == "unclear" else gain["verdict"]
-        results = [f"{gain['alone']:.3f}", f"{gain['played']:.3f}", verdict]
+        results = [f"{100 * gain['alone']:.1f}", f"{100 * gain['played']:.1f}", verdict]
     else:
-        results = ["–", "–", "not tested"] if accuracy is None else ["–", f"{accuracy:.3f}", "no baseline"]
+        results = ["–", "–", "not tested"] if accuracy is None else ["–", f"{100 * accuracy:.1f}", "no baseline"]
     names = first_names(player["own_variables"], _MOST_NAMED) if player["own_variables"] else "none"
     return [title, names, "yes" if player["own_labels"] else "no", *results]

@@ -7,11 +7,10 @@ better on these rows. Its accuracy is also known as the no-information rate.
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from statistics import fmean
-from typing import Final
 
 import numpy as np
 
-from ....agents.metrics.gains import Metric, Rows
+from ....agents.metrics.gains import Rows
 from ....agents.metrics.pooled_rows import pooled_held_out
 from ....agents.personal.building import has_personal
 from ....games import Batch, Game
@@ -19,11 +18,7 @@ from ....games.player_spec import personal_label
 from ....games.space import is_numeric_scalar
 from ...engines.observation import Measurements
 from ..player_outcome import PlayerOutcome
-from .gain_summary import ROWS, rows_by_importance
 from .honest_scores import honest
-
-OPENING: Final = "Always answering the"
-"""The beginning of each `constant_sentence`."""
 
 _CLOSE = 0.05
 """The largest advantage in accuracy or R² at which a model is close to a constant answer."""
@@ -97,46 +92,5 @@ def is_close(metric: str, played: float, constant: float) -> bool:
     return metric in ("accuracy", "r2") and played - constant <= _CLOSE
 
 
-def constant_sentence(metric: str, played: float, constant: float, where: str = "") -> str:
-    """Returns a sentence that compares the accuracy or the R² of a constant answer with that of the game.
-
-    >>> constant_sentence("accuracy", 0.771, 0.85)
-    'Always answering the commonest class is better: its accuracy is 85.0 %, against 77.1 % with the exchange.'
-    """
-    if metric == "accuracy":
-        answer, name = "commonest class", "accuracy"
-        own, other = (f"{100 * value:.1f} %" for value in (constant, played))
-    else:
-        answer, name = "mean", "R²"
-        own, other = (f"{value:z.3f}" for value in (constant, played))
-    if constant > played and own != other:
-        return f"{OPENING} {answer} is better{where}: its {name} is {own}, against {other} with the exchange."
-    return f"{OPENING} {answer} has an {name} of {own}{where}, against {other} with the exchange."
-
-
-def constant_headline(players: Sequence[PlayerOutcome], cares_about: str | None) -> str:
-    """Returns the `constant_sentence` on the most important rows, or "" if the models are clearly better there."""
-    for rows in rows_by_importance(cares_about):
-        for metric in ("accuracy", "r2"):
-            pairs = [pair for player in _counted(players) if (pair := _played_and_constant(player, rows, metric))]
-            if not pairs:
-                continue
-            played, constant = map(fmean, zip(*pairs, strict=True))
-            where = f" on {ROWS[rows]}".replace("their", "the players'")
-            return constant_sentence(metric, played, constant, where) if is_close(metric, played, constant) else ""
-    return ""
-
-
 def _counted(players: Sequence[PlayerOutcome]) -> list[PlayerOutcome]:
     return [player for player in honest(players) if player.present]
-
-
-def _played_and_constant(player: PlayerOutcome, rows: Rows, metric: Metric) -> tuple[float, float] | None:
-    constant = (player.constant_answer or {}).get(rows, {}).get(metric)
-    if constant is None:
-        return None
-    if player.gains is not None and (gain := player.gains.get(metric, rows)) is not None:
-        return gain.played, constant
-    if rows == "test" and player.scores is not None and (played := getattr(player.scores, metric)) is not None:
-        return played, constant
-    return None

@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING, Any, Final, Literal
 
 from ....agents.metrics.gains import Gain, Gains, Metric, Rows
 from ....topology.graph import first_names, names_of
-from ..amounts import amount_text
 
 if TYPE_CHECKING:
     from ..player_outcome import PlayerOutcome
@@ -39,9 +38,6 @@ METRICS: Final[Mapping[Metric, str]] = {
 One metric decides which players gained or lost. It is the metric that is available for the most players or, in a tie,
 the metric that is listed first.
 """
-
-GAIN_HEADS: Final = ("metric", "alone", "exchange", "mean gain", "worst (player)", "gained", "lost")
-"""The headings of the table of gains."""
 
 _NOT_MEASURED = "the run has no baseline; only the runners rounds, virtual and ray train one"
 
@@ -111,17 +107,6 @@ def gain_headline(summary: Mapping[str, Any]) -> str:
         whose = "their own" if summary["cares_about"] == "own" else "everybody's"
         sentences.insert(0, f"The players care about {whose} distribution, on which no gain was measured.")
     return " ".join(sentences)
-
-
-def gain_cells(summary: Mapping[str, Any]) -> Iterator[tuple[str, list[list[str]]]]:
-    """Yields a table of the gains over training alone for each set of rows on which gains were measured.
-
-    Each item is a pair: a description of the set, such as `the test rows`, and the table. The table has one row per
-    metric, and its column headings are `GAIN_HEADS`. Under a privacy budget, a second row has the noisy baseline.
-    """
-    for rows in measured_rows(summary):
-        metrics = [metric for metric in METRICS if metric in summary[rows]]
-        yield ROWS[rows], [line for metric in metrics for line in _lines(metric, summary[rows][metric])]
 
 
 def gains_as_json(gains: Gains | None) -> dict[str, dict[str, Any]] | None:
@@ -245,22 +230,3 @@ def verdict_phrase(values: Mapping[str, Any], *, named: bool) -> str:
             names = f" ({first_names(values[verb], _MOST_NAMED)})" if named and verb in counts else ""
             phrases.append(f"{count:,}{'' if phrases else f' of {total:,} players'} {verb}{names}")
     return f"{', '.join(phrases[:-1])} and {phrases[-1]}"
-
-
-def _lines(metric: Metric, values: Mapping[str, Any]) -> Iterator[list[str]]:
-    error = "" if values["error"] is None else f" ± {amount_text(values['error'], '.2g')}"
-    form = ".4g" if metric in ("log_likelihood", "rmse") else ".3f"
-    yield [
-        METRICS[metric],
-        *(_number(values[name], form) for name in ("alone", "played")),
-        _number(values["mean"], "+.3g") + error,
-        f"{_number(values['worst'], '+.3g')} ({values['worst_player']:.16})",
-        *(f"{len(values[verdict]):,}" for verdict in ("gained", "lost")),
-    ]
-    if (noisy := values.get("alone_with_noise")) is not None:
-        yield ["(with noise)", _number(noisy, form), *[""] * (len(GAIN_HEADS) - 2)]
-
-
-def _number(value: float | None, form: str) -> str:
-    """Formats a number, which may be None because a stored summary replaces non-finite numbers by None."""
-    return "not finite" if value is None or math.isnan(value) else amount_text(value, form)

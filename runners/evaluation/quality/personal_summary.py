@@ -26,10 +26,10 @@ def scored_personal(players: Sequence["PlayerOutcome"]) -> int | None:
     return len(_scored(honest(players))) if any(player.personal is not None for player in players) else None
 
 
-def personal_sentence(players: Sequence["PlayerOutcome"], *, generators: bool = True) -> str:
+def personal_sentence(players: Sequence["PlayerOutcome"], *, generators: bool = True, score: bool = True) -> str:
     """Returns a sentence on the scored personal models, or an empty string if no player has a personal model.
 
-    `generators` is whether the players have trained generators too.
+    `generators` is whether the players have trained generators too, and `score` whether to state the mean accuracy.
     """
     if scored_personal(players) is None:
         return ""
@@ -40,7 +40,7 @@ def personal_sentence(players: Sequence["PlayerOutcome"], *, generators: bool = 
         return "Only attackers have a scored personal model, so there is no mean score."
     if not scored:
         return NONE_SCORED
-    accuracies = [player.accuracy for player in scored if player.accuracy is not None]
+    accuracies = [player.accuracy for player in scored if score and player.accuracy is not None]
     mean = f", with a mean accuracy of {sum(accuracies) / len(scored):.3f}" if len(accuracies) == len(scored) else ""
     models = "model" if len(scored) == 1 else "models"
     if any(player.generator_scored for player in scored):

@@ -1,1 +1,1 @@
-"""The answer of a run, which the terminal, the report and the live view show first."""
+"""The answer at the top of the report and of the live page."""

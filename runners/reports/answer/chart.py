@@ -7,10 +7,10 @@ from typing import Final
 
 from matplotlib.ticker import MaxNLocator
 
+from ...evaluation.answer.comparisons import MetricComparison
+from ...evaluation.answer.content import PHRASES, Answer, constant_note, rows_phrase
 from ...evaluation.quality.player_scores import Training
 from ...runs.records import evenly_spaced
-from .comparisons import MetricComparison
-from .content import PHRASES, Answer, rows_phrase
 
 _MOST_PLAYERS: Final = 100
 
@@ -80,7 +80,7 @@ def score_chart(answer: Answer) -> ScoreChart | None:
     if not any("played" in scores for scores in values.values()):
         return None
     notes = _order_notes(comparison)
-    if not answer.constant_note and _is_constant_far(values):
+    if not constant_note(answer.scores) and _is_constant_far(values):
         values = _without_constant(values)
         notes.append(f"A constant answer scores {comparison.text('constant')} on average, and is not drawn.")
     if comparison.metric == "r2" and _range(values)[0] < _LOWEST_R2:

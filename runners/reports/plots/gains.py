@@ -7,14 +7,13 @@ from matplotlib.axes import Axes
 from matplotlib.collections import PolyCollection
 
 from ....agents.metrics.gains import CLEAR
+from ...evaluation.answer.comparisons import DISPLAYS
 from ...evaluation.pictures import COLOURS, Picture, plain_texts
 from ...evaluation.player_outcome import titles_in
-from ...evaluation.quality.gain_summary import METRICS, ROWS
+from ...evaluation.quality.gain_summary import ROWS
 from ...runs.run import Run
 
 _MOST_NAMED = 40
-
-_AXIS_LABELS = {"log_likelihood": "gain in log-likelihood (nats per row)", "rmse": "reduction in RMSE"}
 
 _STYLES = {
     "gained": ("gained", COLOURS[0], "^"),
@@ -33,7 +32,7 @@ def draw_gains(run: Run) -> Picture | None:
     """
     players = [p for p in run.players or () if p["gains"] and p.get("conduct") is None]
     kinds = [rows for rows in ROWS if any(rows in p["gains"] for p in players)]
-    metrics = [m for m in METRICS if any(m in gains for p in players for gains in p["gains"].values())]
+    metrics = [m for m in DISPLAYS if any(m in gains for p in players for gains in p["gains"].values())]
     if not players:
         return None
     titles = titles_in(players)
@@ -45,16 +44,17 @@ def draw_gains(run: Run) -> Picture | None:
         panels = part.subplots(1, len(metrics), squeeze=False, gridspec_kw={"wspace": 0.06})[0]
         for metric, panel in zip(metrics, panels, strict=True):
             gains = {titles[p["player"]]: p["gains"].get(rows, {}).get(metric) for p in players}
-            _draw_panel(panel, gains, named=named)
+            display = DISPLAYS[metric]
+            _draw_panel(panel, gains, abs(display.factor), named=named)
             _label_players(panel, list(gains), named=named, first=metric == metrics[0])
-            panel.set_xlabel(_AXIS_LABELS.get(metric, f"gain in {METRICS[metric]}"))
+            panel.set_xlabel(f"{'gain' if display.better == 'higher' else 'reduction'} in {display.heading}")
     handles = {label: h for panel in figure.axes for h, label in zip(*panel.get_legend_handles_labels(), strict=True)}
     figure.legend(handles.values(), handles, loc="outside lower center", ncols=3, fontsize=8, frameon=False)
     return figure
 
 
-def _draw_panel(panel: Axes, gains: Mapping[str, Mapping[str, Any] | None], *, named: bool) -> None:
-    """Draws each player's gain over training alone, for one metric.
+def _draw_panel(panel: Axes, gains: Mapping[str, Mapping[str, Any] | None], scale: float, *, named: bool) -> None:
+    """Draws each player's gain over training alone, for one metric, multiplied by `scale`.
 
     If there are too many players to show their names, the players are sorted by their gain.
     """
@@ -64,9 +64,9 @@ def _draw_panel(panel: Axes, gains: Mapping[str, Mapping[str, Any] | None], *, n
         shown = [(y, measured[n]) for y, n in enumerate(order) if n in measured and measured[n]["verdict"] == verdict]
         if shown:
             panel.errorbar(
-                [gain["gain"] for _, gain in shown],
+                [scale * gain["gain"] for _, gain in shown],
                 [y for y, _ in shown],
-                xerr=[CLEAR * (gain["error"] or 0.0) for _, gain in shown],
+                xerr=[scale * CLEAR * (gain["error"] or 0.0) for _, gain in shown],
                 fmt=marker,
                 color=colour,
                 markersize=4.5 if named else 1.5,

@@ -1,9 +1,5 @@
 """The limits of a run's privacy, for the outputs that are made after play."""
 
-from collections.abc import Mapping
-from typing import Any
-
-from ....games.data.spec import OWN_FILES
 from ...evaluation.outcome import Outcome
 from ..run import Run
 
@@ -22,19 +18,9 @@ def caveats_on_rows(run: Run | Outcome) -> list[str]:
     privacy = summary["privacy"]
     caveats: list[str] = []
     if privacy["epsilon_max"] is not None:
-        caveats += run.privacy_caveats if isinstance(run, Outcome) else stored_caveats(run, privacy)
+        caveats += run.privacy_caveats if isinstance(run, Outcome) else run._caveats(privacy)
     if privacy.get("budgets") and privacy["budgets"] < summary["players"]:
         caveats.append(f"ε covers the private rows of only {privacy['budgets']} of {summary['players']} players.")
     if leak := summary.get("leak"):
         caveats.append(leak["sentence"])
     return [caveat for caveat in caveats if not caveat.startswith(_NOT_ABOUT_ROWS)]
-
-
-def stored_caveats(run: Run, privacy: Mapping[str, Any]) -> list[str]:
-    """Returns sentences on what the budgets of a run do not cover, given the entry `privacy` of its summary.
-
-    Early releases stored no such sentences and had no schemas, so they inferred the columns of all the user's files.
-    """
-    if "not_covered" in privacy or run.experiment.data.sources.isdisjoint(OWN_FILES):
-        return list(privacy.get("not_covered", ()))
-    return ["ε does not cover the kinds, categories and scales of the data, which were taken from the private rows."]

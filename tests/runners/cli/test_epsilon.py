@@ -64,7 +64,7 @@ def test_a_path_gets_the_recipe_and_a_schema_to_review():
 def test_a_short_summary_does_not_repeat_the_remedies():
     caveats = ("ε does not cover x; declare it.", "ε does not cover y.")
     with patch("nashgossip.runners.cli.output.summary._warnings", return_value=()):
-        shown = main_warnings(SimpleNamespace(privacy_caveats=caveats))["caveat"]
+        shown = main_warnings(SimpleNamespace(privacy_caveats=caveats), None)["caveat"]
     assert shown.startswith("ε does not cover x. ε does not cover y. summary.json")
 
 

@@ -25,7 +25,6 @@ from nashgossip.runners.engines.observation import measured
 from nashgossip.runners.evaluation.consensus_distance import consensus_distance
 from nashgossip.runners.reports.answer.building import answer_of_run
 from nashgossip.runners.reports.plots.consensus import draw_consensus
-from nashgossip.runners.reports.run_page import happened
 from nashgossip.runners.runs.records import read_trace
 from nashgossip.topology import attach_alpha, membership, mixing_matrix
 
@@ -161,7 +160,7 @@ def test_a_run_stores_describes_and_draws_the_distance(tmp_path):
     assert recorded[-1] == run.summary["consensus"]["distance"]
     assert [record.consensus_distance for record in read_trace(run.records)] == recorded
     factor = second_modulus(run.graph)
-    assert any(f"per round, predicted {factor:.4f}" in sentence for sentence in happened(run))
+    assert f"per round, predicted {factor:.4f}" in str(run)
     (panel,) = draw_consensus(run).panels
     measured_line, predicted_line = (line.get_ydata() for line in panel.lines)
     assert panel.get_yscale() == "log"

@@ -91,7 +91,7 @@ def test_run_warns_and_reports_the_accuracy_of_each_player(file, tmp_path):
     text = " ".join(done.output.split())
     assert "no label can reach player 2" in text
     assert "Without labelled rows, test accuracy is 100.0 % for player 1 (" in text
-    assert "0 image yes 1.000 1.000 no clear change" in text
+    assert "0 image yes 100.0 100.0 no clear change" in text
     assert CliRunner().invoke(app, ["report", str(tmp_path / "r")]).exit_code == 0
     assert "<td>sound</td><td>no</td>" in (tmp_path / "r" / "report.html").read_text()
 

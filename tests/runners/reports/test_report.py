@@ -100,7 +100,7 @@ def test_a_run_reads_back_as_it_was_recorded(ring: Path) -> None:
 def test_a_report_says_how_it_ended_and_shows_what_was_recorded(ring: Path, page: str) -> None:
     view, data = read_run(ring), data_of(page)
     assert view.summary is not None
-    assert f"The outcome is “{outcome_label(view.summary['outcome'])}”." in page
+    assert f"outcome: {outcome_label(view.summary['outcome'])}" in page
     assert "All 41 records are shown." in page
     assert "and slow links. None of these was found." in page
     assert data["predicted"]["floor"] == view.summary["predicted"]["noise_floor_rms"]

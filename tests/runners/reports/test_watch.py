@@ -111,7 +111,7 @@ def test_a_run_is_followed_from_before_its_first_record_to_its_end(run: Run, mon
             assert data["curves"]["nash_gap"] == [4.0, 2.0]
             assert "The run has not ended: it is still running, or was interrupted. 2 records" in page
             run.predict(predict(GAME), GAME.players)
-            while "The distance to the equilibrium should shrink by" not in page:
+            while "the distance should shrink by" not in page:
                 page = newer(port, page)
             Journal(run.path / "logs" / "x.jsonl").write("player failed", level="error", player="2", why="heat")
             while "why: heat" not in page:
@@ -119,7 +119,7 @@ def test_a_run_is_followed_from_before_its_first_record_to_its_end(run: Run, mon
         run.conclude(play(GAME, seed=1, moves=5))
         while not data_of(page)["ended"]:
             page = newer(port, page)
-        assert "The outcome is “" in page
+        assert "; outcome: " in page
         monkeypatch.setattr("nashgossip.runners.reports.live._QUIET", 0.1)
     monkeypatch.setattr("nashgossip.runners.reports.live._QUIET_IF_STALE", 0.1)
 

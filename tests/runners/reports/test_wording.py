@@ -13,10 +13,10 @@ from nashgossip.runners.cli.output.answer import answer_table
 from nashgossip.runners.cli.output.players import player_table
 from nashgossip.runners.cli.output.study import study_table
 from nashgossip.runners.cli.output.summary import run_summary
+from nashgossip.runners.evaluation.answer.comparisons import all_comparisons
+from nashgossip.runners.evaluation.answer.content import Answer
 from nashgossip.runners.evaluation.colours import COLOURS
 from nashgossip.runners.evaluation.quality.player_scores import PlayerScore
-from nashgossip.runners.reports.answer.comparisons import main_comparisons
-from nashgossip.runners.reports.answer.content import Answer
 from nashgossip.runners.studies import render_study
 from nashgossip.runners.studies.definition.study_file import parse_study
 from nashgossip.runners.studies.results import tabulate
@@ -37,9 +37,9 @@ def printed(part):
 
 def test_terminal_calls_a_short_run_finished():
     outcome = play(build_game(load_experiment("ring")), moves=3)
-    summary = printed(run_summary(outcome))
+    summary = printed(run_summary(outcome, outcome._answer()))
     assert outcome.outcome == outcome.summary()["outcome"] == "budget reached"
-    assert "outcome finished" in summary
+    assert "outcome: finished" in summary
     assert not re.search("budget|played", summary)
     for text in (summary, printed(player_table(outcome, 120)), str(outcome)):
         assert NAT in text
@@ -47,7 +47,7 @@ def test_terminal_calls_a_short_run_finished():
 
 @pytest.mark.parametrize("metric", ["log_likelihood", "accuracy"])
 def test_answer_explains_nats_only_if_it_shows_them(metric):
-    comparisons = main_comparisons([PlayerScore("a", "played", "test", metric, 0.5)], None)
+    comparisons = all_comparisons([PlayerScore("a", "played", "test", metric, 0.5)], None)
     text = printed(answer_table(Answer(comparisons, "", {}), 120))
     assert "metric rows exchange players" in text
     assert (NAT in text) == (metric == "log_likelihood")

@@ -100,9 +100,9 @@ def test_a_page_a_terminal_and_a_summary_name_one_prediction(desk: Path) -> None
     assert floor == run.summary["predicted"]["noise_floor_rms"] > 0
     assert len(run.prediction["floors"]) == len(run.names)
     page = render_report(run)
-    assert f"A distance of {floor:.3g} should remain" in page
-    assert "Theory does not predict" not in page
-    assert f"from the equilibrium, predicted {floor:.4g}" in shown
+    assert f"predicted noise floor {floor:.3g}" in page
+    assert "not predicted" not in page
+    assert f"from the equilibrium, predicted noise floor {floor:.3g}" in shown
 
 
 @pytest.mark.slow

@@ -46,7 +46,7 @@ def test_an_outcome_prints_itself_in_a_few_lines():
     outcome = nashgossip.play(build_game(load_experiment("ring")), moves=3)
     told = str(outcome).splitlines()
     assert told[0] == outcome.headline
-    assert any(line.startswith("distance to the equilibrium  ") for line in told)
+    assert any("from the equilibrium, predicted" in line for line in told)
     assert 3 < len(told) < 15
     empty = outcome.frame().isna().all().tolist()
     assert empty == sorted(empty)  # columns without a value come last

@@ -71,7 +71,7 @@ def verdicts(outcome: Outcome) -> dict[str, str]:
 def shown(outcome: Outcome) -> str:
     console = Console(width=2000)
     with console.capture() as capture:
-        console.print(run_summary(outcome))
+        console.print(run_summary(outcome, outcome._answer()))
     return capture.get()
 
 

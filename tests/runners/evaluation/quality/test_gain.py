@@ -17,7 +17,6 @@ from nashgossip.runners import Measurements, load_experiment, play, read_run, ru
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.cli.output.summary import run_summary
 from nashgossip.runners.engines.observation import Observation
-from nashgossip.runners.evaluation.quality.gain_summary import gain_cells
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.reports.plots.gains import draw_gains
 from nashgossip.runners.reports.run_page import render_report
@@ -124,8 +123,7 @@ def test_the_noisy_baseline_is_the_private_run_with_self_weight_one(tmp_path):
         assert [p["gains"][rows]["log_likelihood"]["alone_with_noise"] for p in run.players] == pytest.approx(expected)
         assert run.summary["gain"][rows]["log_likelihood"]["alone_with_noise"] == pytest.approx(np.mean(expected))
     assert all(player.gain.played == player.gain.alone_with_noise != player.gain.alone for player in alone.players)
-    _, (_, lines) = gain_cells(run.summary["gain"])
-    assert lines[1][:2] == ["(with noise)", f"{np.mean(expected):.4g}"]
+    assert run._answer().gain_columns["alone with noise"][0] == f"{-np.mean(expected):.4g}"
 
 
 def test_a_factory_that_returns_the_played_model_does_not_lift_its_budget():
@@ -225,7 +223,7 @@ def test_a_run_without_gains_says_why(settings, note, capsys):
     outcome = steps.outcome()
     assert outcome.summary()["gain"]["mean"] is None
     assert "training alone" not in outcome.headline
-    Console(width=200).print(run_summary(outcome))
+    Console(width=200).print(run_summary(outcome, outcome._answer()))
     assert note in capsys.readouterr().out
 
 
@@ -321,9 +319,10 @@ def test_cares_about_chooses_the_headline_and_changes_no_metric(cares_about, row
     plain, stated = play(game_of(), moves=3), play(game_of(), moves=3, cares_about=cares_about)
     assert stated.headline.endswith(f"alone, by log-likelihood on {rows}, {verdicts} and 1 shows no clear difference.")
     assert stated.summary()["gain"] == plain.summary()["gain"] | {"cares_about": cares_about}
-    assert dict(gain_cells(stated.gain)) == dict(gain_cells(plain.gain))
-    assert next(gain_cells(stated.gain))[0] == rows
-    assert str(stated).split("mean gain on ")[1].startswith(rows)
+    lines = [sorted(zip(*one._answer().gain_columns.values(), strict=True)) for one in (stated, plain)]
+    assert lines[0] == lines[1]
+    assert stated._answer().gain_columns["rows"][0] == f"{cares_about} held-out"
+    assert str(stated).split("loss on ")[1].startswith(rows.replace("their", "the players'"))
 
 
 def test_headline_says_that_the_wanted_gain_was_not_measured():
@@ -342,7 +341,7 @@ def test_stored_demo_leads_with_the_rows_of_all_players(tmp_path):
     assert run.headline.endswith("alone, by log-likelihood on the held-out rows of all players, all 10 players gained.")
     assert (run.summary["gain"]["rows"], run.summary["gain"]["lost"]) == ("held_out", 10)
     html = run._repr_html_()
-    assert html.index("mean gain on the held-out rows of all") < html.index("mean gain on their own")
+    assert html.index("loss on the held-out rows of all") < html.index("loss on the players")
 
 
 @pytest.mark.slow

@@ -27,7 +27,7 @@ from nashgossip.runners.engines.local.loop import Simulation
 from nashgossip.runners.evaluation.reference.costs import has_hostile, honesty_sentence
 from nashgossip.runners.network.settings import Network
 from nashgossip.runners.reports import render_report
-from nashgossip.runners.reports.run_page import happened, players_table
+from nashgossip.runners.reports.run_page import players_table
 from nashgossip.runners.runs.record_schemas import RUN_SCHEMA
 from nashgossip.runners.runs.record_writer import RecordWriter
 from nashgossip.topology import trust
@@ -166,7 +166,7 @@ def test_the_terminal_and_the_report_name_who_is_hostile_and_what_that_does() ->
 @pytest.mark.slow
 def test_who_is_hostile_is_told_where_nothing_is_predicted_and_nowhere_else() -> None:
     assert run("--set", "conduct.players={'1': {kind: mute, after: 3}}", "--json", "--out", "run").exit_code == 0
-    said = " ".join(happened(read_run("run")))
+    said = read_run("run")._answer().status
     assert "1 of 6 players is Byzantine (mute: 1); the honest players are" in said
     assert said.endswith(" away from the honest equilibrium.")
     assert honesty_sentence({}, {"rms": None}) is None  # a run of an earlier version
@@ -176,7 +176,7 @@ def test_who_is_hostile_is_told_where_nothing_is_predicted_and_nowhere_else() ->
     assert run("--json", "--out", "plain").exit_code == 0
     assert "conduct" not in json.loads(Path("plain/players.json").read_text())[0]
     assert "attack" not in players_table(read_run("plain")).heads
-    assert "Byzantine" not in " ".join(happened(read_run("plain")))
+    assert "Byzantine" not in str(read_run("plain"))
 
 
 def test_without_them_nothing_is_told_and_nothing_is_different() -> None:

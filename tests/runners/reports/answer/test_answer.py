@@ -12,10 +12,10 @@ from typer.testing import CliRunner
 from nashgossip.runners import read_run, run_experiment, study
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.cli.output.answer import short_summary
+from nashgossip.runners.evaluation.answer.comparisons import all_comparisons
+from nashgossip.runners.evaluation.answer.content import Answer
 from nashgossip.runners.evaluation.quality.player_scores import PlayerScore
 from nashgossip.runners.reports.answer.building import answer_of_run
-from nashgossip.runners.reports.answer.comparisons import main_comparisons
-from nashgossip.runners.reports.answer.content import Answer
 
 from ...cli.pictures import no_pictures as no_pictures
 from .experiments import ASYNCHRONOUS, IMAGES, TABLE, language
@@ -99,10 +99,10 @@ def test_means_cover_the_same_players_and_rows():
         PlayerScore("b", "pooled", "test", "accuracy", 0.9),
         PlayerScore("a", "played", "held_out", "accuracy", 0.7),
     ]
-    on_test, on_own = main_comparisons(scores, None)
+    on_test, on_own = all_comparisons(scores, None)
     assert (on_test.means, on_test.players) == ({"played": 0.8, "alone": 0.6}, 1)
     assert on_own.means == {"played": 0.7}
-    assert main_comparisons(scores, "own") == [on_own, on_test]
+    assert all_comparisons(scores, "own") == [on_own, on_test]
 
 
 @pytest.mark.parametrize("verdict", ["gained", "lost", "unclear"])
@@ -113,7 +113,7 @@ def test_lead_adds_the_auc_if_accuracy_misses_a_difference(verdict):
         PlayerScore("a", "played", "test", "auc", 0.9, verdict),
         PlayerScore("a", "alone", "test", "auc", 0.6),
     ]
-    _, added = Answer(main_comparisons(scores, None), "", {}).lead.split("no clear difference.", 1)
+    _, added = Answer(all_comparisons(scores, None), "", {}).lead.split("no clear difference.", 1)
     sentence = f" By AUC: 0.900 with the exchange, 0.600 alone; the player {verdict}."
     assert added == ("" if verdict == "unclear" else sentence)
 
@@ -144,7 +144,7 @@ def test_few_rows_are_called_groups_only_where_groups_are_counted(tmp_path, wher
 
 def test_printed_run_compares_its_accuracy_with_training_alone(tested):
     played, alone = first(tested).means.values()
-    line = f"accuracy on the test rows {played:.3f} with the exchange, {alone:.3f} alone; all 3 players gained"
+    line = f"accuracy on the test rows: {100 * played:.1f} % with the exchange, {100 * alone:.1f} % alone; all 3"
     assert line in " ".join(str(tested).split())
     assert str(tested).startswith(repr(tested))
 
@@ -171,7 +171,7 @@ def test_long_texts_are_cut_to_the_screen(players):
     ]
     long = "many words " * 200
     facts = dict.fromkeys(("gain", "metrics", "cost", "privacy", "theory"), long)
-    answer = Answer(main_comparisons(scores, None), long, facts)
+    answer = Answer(all_comparisons(scores, None), long, facts)
     summary = short_summary(answer, {"caveat": long, "warning": long}, 80, 19)
     assert len(Console(width=80).render_lines(summary)) == 19
 
@@ -217,7 +217,7 @@ def test_the_cost_states_the_messages_that_did_not_arrive(tmp_path):
 def test_run_names_its_generators_and_its_predictor():
     done = command(TABLE, "--set=model.players={'0': {kind: naive-bayes}}", "--set=model.personal.kind=naive-bayes")
     assert "generator: conditional-gaussian, naive-bayes; predictor: NaiveBayesModel; messages: " in done.stderr
-    assert "generator conditional-gaussian, naive-bayes predictor NaiveBayes" in " ".join(str(read_run("run")).split())
+    assert "generator: conditional-gaussian, naive-bayes\npredictor: NaiveBayes" in str(read_run("run"))
 
 
 @pytest.mark.parametrize("has_predictor", [False, True])

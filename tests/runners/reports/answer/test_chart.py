@@ -3,10 +3,10 @@
 import numpy as np
 import pytest
 
+from nashgossip.runners.evaluation.answer.comparisons import all_comparisons
+from nashgossip.runners.evaluation.answer.content import Answer
 from nashgossip.runners.evaluation.quality.player_scores import PlayerScore
 from nashgossip.runners.reports.answer.chart import score_chart
-from nashgossip.runners.reports.answer.comparisons import main_comparisons
-from nashgossip.runners.reports.answer.content import Answer
 
 
 def chart_of(metric, **trainings):
@@ -15,7 +15,7 @@ def chart_of(metric, **trainings):
         for training, values in trainings.items()
         for player, value in enumerate(values)
     ]
-    return score_chart(Answer(main_comparisons(scores, None), "", {}, titles={"0": "0 Basel"}))
+    return score_chart(Answer(all_comparisons(scores, None), "", {}, titles={"0": "0 Basel"}))
 
 
 def read_off(chart, line):

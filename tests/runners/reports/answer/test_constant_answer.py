@@ -9,11 +9,11 @@ import pandas as pd
 import pytest
 
 from nashgossip.runners import build_game, load_experiment, play, read_run, run_experiment, write_report
+from nashgossip.runners.evaluation.answer.comparisons import all_comparisons
+from nashgossip.runners.evaluation.answer.content import Answer, score_columns
 from nashgossip.runners.evaluation.quality.player_scores import PlayerScore
 from nashgossip.runners.reports.answer.building import answer_of_run
 from nashgossip.runners.reports.answer.chart import score_chart
-from nashgossip.runners.reports.answer.comparisons import main_comparisons
-from nashgossip.runners.reports.answer.content import Answer
 
 from .experiments import sites
 
@@ -33,19 +33,20 @@ def answer(**metrics):
         for metric, values in metrics.items()
         for training, value in zip(("played", "constant"), values, strict=True)
     ]
-    return Answer(main_comparisons(scores, None), "", {})
+    return Answer(all_comparisons(scores, None), "", {})
 
 
 def test_rare_class_leads_with_the_auc_and_gives_the_share_of_the_commonest_class(rare):
     assert rare.summary["constant_answer"]["test"] == {"accuracy": 0.93, "auc": 0.5}
     found = answer_of_run(rare)
     assert found.lead.startswith("Mean AUC on the test rows")
-    assert found.columns["constant"][:2] == ["0.500", "93.0"]
+    assert score_columns(found.comparisons)["constant"][:2] == ["0.500", "93.0"]
     assert "93.0 %" in found.lead
     assert "commonest" in rare.headline
     assert "commonest" not in found.status
     for shown in (str(rare), rare._repr_html_()):
-        assert shown.index("AUC on the test rows") < shown.index("0.930 for a constant answer")
+        assert shown.index("AUC on the test rows") < shown.index("accuracy on the test rows")
+        assert re.search(r"commonest class[^.]* 93\.0 %", shown)
 
 
 def test_outcome_in_python_has_the_constant_answer_of_the_held_out_rows(tmp_path):
@@ -55,7 +56,7 @@ def test_outcome_in_python_has_the_constant_answer_of_the_held_out_rows(tmp_path
         positive = game.specs[player.player].holdout["y"].mean()
         assert player.constant_answer["held_out"]["accuracy"] == pytest.approx(1 - positive)
     assert "commonest class" in outcome.headline
-    assert "predictor the generator" in " ".join(str(outcome).split())
+    assert "predictor: the generator" in " ".join(str(outcome).split())
 
 
 def test_player_with_one_class_is_named_as_lacking_an_auc(tmp_path):
@@ -70,7 +71,7 @@ def test_player_with_one_class_is_named_as_lacking_an_auc(tmp_path):
 @pytest.mark.parametrize(("advantage", "shown"), [(-0.2, True), (0.04, True), (0.06, False)])
 def test_constant_is_shown_if_it_is_close_or_better(metric, constant, advantage, shown):
     found = answer(**{metric: (constant + advantage, constant)})
-    assert ("Always answering" in found.lead) == ("constant" in found.columns) == shown
+    assert ("Always answering" in found.lead) == ("constant" in score_columns(found.comparisons)) == shown
     assert ("is better" in found.lead) == (advantage < 0)
 
 
@@ -113,4 +114,4 @@ def test_the_headline_counts_the_players_that_lose_on_their_own_rows(verdict):
     scores = [PlayerScore("a", "alone", rows, "r2", 0.5) for rows in ("test", "held_out")]
     scores.append(PlayerScore("a", "played", "test", "r2", 0.9, verdict="gained"))
     scores.append(PlayerScore("a", "played", "held_out", "r2", 0.1, verdict=verdict))
-    assert ("own rows, 1 lost" in Answer(main_comparisons(scores, None), "", {}).lead) == (verdict == "lost")
+    assert ("own rows, 1 lost" in Answer(all_comparisons(scores, None), "", {}).lead) == (verdict == "lost")

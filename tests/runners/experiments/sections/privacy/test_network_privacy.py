@@ -12,7 +12,7 @@ from nashgossip.runners.experiments import build_lean_game
 from nashgossip.runners.experiments.prepare import build_examiner
 from nashgossip.runners.experiments.remote_rows import answer_here
 from nashgossip.runners.experiments.sections.privacy.budgets import private_learning
-from nashgossip.runners.reports.run_page import happened
+from nashgossip.runners.reports.run_page import render_report
 
 from ....cli.pictures import no_pictures as no_pictures
 
@@ -95,7 +95,7 @@ def test_a_network_whose_budget_pays_for_no_step_is_warned_of(tmp_path, monkeypa
         "`privacy.noise`; increase"
     )
     assert warning in " ".join(result.output.replace("│", " ").split())
-    said = " ".join(happened(read_run("run")))
+    said = render_report(read_run("run"))
     assert warning in said
     assert "(1 of 2 players has a budget); 1 network has no budget left for another step" in said
     assert unpaid_sentence([(0, None, None), (1, 2.0, True), (2, 0.0, False)]) is None

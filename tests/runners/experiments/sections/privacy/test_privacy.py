@@ -26,7 +26,6 @@ from nashgossip.runners.evaluation.reference.costs import privacy_sentence
 from nashgossip.runners.experiments import build_lean_game, summaries
 from nashgossip.runners.experiments.remote_rows import answer_here
 from nashgossip.runners.experiments.sections.privacy.budgets import with_new_noise
-from nashgossip.runners.reports.run_page import happened
 from nashgossip.runners.runs.record_schemas import PLAYER_SCHEMA
 from nashgossip.runners.studies.columns.measures.played import Played
 from nashgossip.runners.studies.columns.measures.section import measured
@@ -223,7 +222,7 @@ def test_a_run_tells_how_many_have_a_budget_and_where_projection_makes_it_cheape
     told = " ".join(result.output.replace("│", " ").split())
     assert "(1 of 4 players has a budget); the noise shifts the equilibrium by" in told
     assert "before the noisy releases are projected onto the set of valid mean parameters" in told
-    assert "(1 of 4 players has a budget)" in " ".join(happened(read_run("run")))
+    assert "(1 of 4 players has a budget)" in str(read_run("run"))
 
 
 @pytest.mark.slow

@@ -8,10 +8,10 @@ from functools import cached_property
 from typing import Final, Literal, NamedTuple
 
 from ....agents.metrics.gains import Rows
-from ...evaluation.amounts import amount_text
-from ...evaluation.quality.constant_answer import has_rare_class, is_close
-from ...evaluation.quality.gain_summary import rows_by_importance
-from ...evaluation.quality.player_scores import PlayerScore, Training
+from ..amounts import amount_text
+from ..quality.constant_answer import has_rare_class, is_close
+from ..quality.gain_summary import rows_by_importance
+from ..quality.player_scores import PlayerScore, Training
 
 
 class Display(NamedTuple):
@@ -23,13 +23,21 @@ class Display(NamedTuple):
     spec: str
     better: Literal["higher", "lower"] = "higher"
 
+    @property
+    def heading(self) -> str:
+        """The name with its unit, for a table."""
+        return f"{self.name} ({self.unit.replace(' per ', '/')})" if self.unit else self.name
+
     def text(self, score: float) -> str:
         """Formats a score without its unit."""
-        value = self.factor * score
-        return amount_text(value, self.spec) if math.isfinite(value) else "not finite"
+        return _finite_text(self.factor * score, self.spec)
+
+    def gain_text(self, gain: float | None, spec: str = "+.3g") -> str:
+        """Formats a gain on the scale of the score. An improvement stays positive, and None stands for infinity."""
+        return _finite_text(math.nan if gain is None else abs(self.factor) * gain, spec)
 
 
-_METRICS: Final = {
+DISPLAYS: Final = {
     "accuracy": Display("accuracy", "%", 100, ".1f"),
     "auc": Display("AUC", "", 1, ".3f"),
     "r2": Display("R²", "", 1, "z.3f"),
@@ -86,7 +94,7 @@ class MetricComparison:
     @property
     def display(self) -> Display:
         """How the metric is shown."""
-        return _METRICS[self.metric]
+        return DISPLAYS[self.metric]
 
     @property
     def name(self) -> str:
@@ -108,23 +116,19 @@ class MetricComparison:
         return {training: sum(scores[training] for scores in each) / len(each) for training in each[0]}
 
 
-def main_comparisons(scores: Iterable[PlayerScore], cares_about: str | None) -> list[MetricComparison]:
-    """Returns the comparisons that answer whether the exchange helped, the most important first.
-
-    These are all metrics on the rows that the players care about, and the first metric on each other kind of rows,
-    because a player can gain on everybody's rows and lose on its own.
-    """
+def all_comparisons(scores: Iterable[PlayerScore], cares_about: str | None) -> list[MetricComparison]:
+    """Returns a comparison for each metric on each kind of rows, the most important first."""
     grouped: dict[tuple[Rows, str], dict[Training, dict[str, PlayerScore]]] = defaultdict(dict)
     for score in scores:
         grouped[score.rows, score.metric].setdefault(score.training, {})[score.player] = score
     chosen: list[MetricComparison] = []
     for rows in rows_by_importance(cares_about):
-        metrics = [metric for metric in _METRICS if "played" in grouped[rows, metric]]
+        metrics = [metric for metric in DISPLAYS if "played" in grouped[rows, metric]]
         found = [_compare(rows, metric, grouped[rows, metric]) for metric in metrics]
         if _auc_leads(found):
             found.sort(key=lambda comparison: comparison.metric != "auc")
         found.sort(key=lambda comparison: "alone" not in comparison.means)
-        chosen += found[:1] if chosen else found
+        chosen += found
     return chosen
 
 
@@ -153,3 +157,7 @@ def _compare(rows: Rows, metric: str, scores: _ByTraining) -> MetricComparison:
 
 def _value(score: PlayerScore) -> float:
     return math.nan if score.value is None else score.value
+
+
+def _finite_text(value: float, spec: str) -> str:
+    return amount_text(value, spec) if math.isfinite(value) else "not finite"

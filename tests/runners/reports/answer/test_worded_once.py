@@ -1,0 +1,68 @@
+"""Every output states each result once, in the same words and units."""
+
+import json
+import shutil
+from html import unescape
+
+import pytest
+from rich.console import Console
+
+from nashgossip.runners import build_game, load_experiment, play, read_run, run_experiment
+from nashgossip.runners.cli.output.summary import run_summary
+from nashgossip.runners.reports import render_report
+
+from .experiments import TABLE
+
+LOSSY = ["play.runner=virtual", "play.moves=6", "network.loss=0.5"]
+
+
+@pytest.fixture(scope="module")
+def lossy(tmp_path_factory):
+    return run_experiment("ring", LOSSY, out=tmp_path_factory.mktemp("lossy") / "run")
+
+
+def assert_once(answer, shown):
+    for text in (answer.status, answer.gain_sentences, *answer.facts.values(), *answer.details.values()):
+        assert unescape(shown).count(text) == 1, text
+    assert f"{answer.gain['pooled']['log_likelihood']['played']:.4g}" not in shown  # It is shown as a loss.
+
+
+def test_details_and_python_state_each_result_once(capsys):
+    outcome = play(build_game(load_experiment("ring")), moves=3)
+    Console(width=1000).print(run_summary(outcome, outcome._answer()))
+    for shown in (capsys.readouterr().out, str(outcome)):
+        assert_once(outcome._answer(), shown)
+
+
+@pytest.mark.slow
+def test_report_and_notebook_state_each_result_once(lossy):
+    for shown in (render_report(lossy), lossy._repr_html_()):
+        assert_once(lossy._answer(), shown)
+
+
+def test_gains_are_the_differences_of_the_shown_scores(tmp_path):
+    answer = run_experiment(TABLE, out=tmp_path / "run")._answer()
+    for score, cell in zip(answer.scores, answer.gain_columns["mean gain"], strict=True):
+        change = score.display.factor * (score.means["played"] - score.means["alone"])
+        improvement = change if score.display.better == "higher" else -change
+        assert cell.split()[0] == f"{improvement:+.3g}"
+
+
+def test_status_of_an_earlier_version_comes_from_its_headline(lossy, tmp_path):
+    folder = shutil.copytree(lossy.folder, tmp_path / "run")
+    stored = {key: value for key, value in lossy.diagnosis.items() if key != "status"}
+    (folder / "diagnosis.json").write_text(json.dumps(stored))
+    assert read_run(folder)._answer().status == lossy._answer().status != lossy.headline
+
+
+def test_run_with_damaged_records_can_be_printed(lossy, tmp_path):
+    folder = shutil.copytree(lossy.folder, tmp_path / "run")
+    (folder / "records" / "run.parquet").write_bytes(b"damaged")
+    shown = str(read_run(folder))
+    assert lossy.headline in shown
+    assert "run.parquet" in shown
+
+
+def test_run_far_above_its_noise_floor_is_not_said_to_agree_with_it(lossy):
+    assert lossy.summary["equilibrium_error"]["rms"] > 5 * lossy.floor
+    assert lossy.diagnosis["theory"] == "agrees on the convergence rate and the distance so far"

@@ -68,6 +68,7 @@ class Evidence:
         floor_error: the standard error of `floor`, if that is a Monte Carlo estimate.
         drawn: the number of histories from which a replay estimated `floors`; infinite if it did not.
         undelivered: the number of messages that the engine has counted as undelivered, at each record.
+        undelivered_share: their share of all delivered and undelivered messages at the end.
     """
 
     game: Any
@@ -91,6 +92,7 @@ class Evidence:
     floor_error: float = 0.0
     drawn: float = np.inf
     undelivered: Sequence[int] = ()
+    undelivered_share: float = 0.0
 
     @property
     def half(self) -> slice:
@@ -181,6 +183,7 @@ def gather(
         lost=unreached_by_real_data(game),
         long_run=prediction.long_run is not None,
         undelivered=[record.undelivered for record in totals],
+        undelivered_share=totals[-1].undelivered / max(totals[-1].undelivered + totals[-1].messages, 1),
     )
     if by_player:
         evidence = _with_player_series(evidence, records)

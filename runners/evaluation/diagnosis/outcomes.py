@@ -137,8 +137,9 @@ def classify(
     )
     outcome, reason = next((name, text) for name, text in tests if text is not None)
     movement = growing or swinging
+    rate = next((comparison.measured for comparison in comparisons if comparison.figure == "rate"), None)
     signatures = find_signatures(
-        run, movement=movement, settled=settled, significance=significance, tolerance=tolerance
+        run, movement=movement, settled=settled, rate=rate, significance=significance, tolerance=tolerance
     )
     if senders is not None and senders.accused:
         signatures += (misleading_senders(senders, run.game.players),)

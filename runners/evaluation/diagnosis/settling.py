@@ -54,7 +54,7 @@ def judge_settling(run: Evidence, significance: float, tolerance: float, *, meas
     remedy = "measure more often (play.measurements)" if measured else "play longer (play.moves)"
     reason = (
         f"the last half has too few independent records ({len(run.times[run.half])} in all) to test whether the "
-        f"{distance.name}, {distance.level:.3g}, still changes: {remedy}"
+        f"{distance.name}, {distance.level:.3g} in that half, still changes: {remedy}"
     )
     return Settling(reason, tested=_is_under_way(run, distance, significance))
 

@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 from ....games.theory.schedule import Schedule, mode_rates
 from ....topology import listening_matrix, self_weights
 from ....topology.graph import names_of
+from ..amounts import shrinkage
 from ..monitor import average
 from .comparison import FALSE_ALARMS, Array, SenderScores, critical, measured_slope
 from .evidence import Evidence, player_titles
@@ -46,13 +47,14 @@ _LEAST_BLOCKS, _BLOCKS = 6, 16
 
 
 def find_signatures(
-    run: Evidence, *, movement: str | None, settled: bool, significance: float, tolerance: float
+    run: Evidence, *, movement: str | None, settled: bool, rate: float | None, significance: float, tolerance: float
 ) -> tuple[Signature, ...]:
     """Returns the failure modes that a run shows, in the order of `SIGNATURES`.
 
     Arguments:
         movement: a description of the detected oscillation or divergence, or None if there is neither.
         settled: whether the run converged.
+        rate: the measured convergence rate that the summary reports, or None.
         significance: the false-alarm probability of each test.
         tolerance: the fraction by which errors may exceed their noise floors.
     """
@@ -62,7 +64,7 @@ def find_signatures(
     if run.lost:
         return ()
     poor, blame = _poor_data(run, significance)
-    slow = None if settled else _bottleneck(run)
+    slow = None if settled else _bottleneck(run, rate)
     lagging = None if slow else _lagging(run, blame, significance, tolerance)
     return tuple(s for s in (poor, lagging, slow) if s is not None)
 
@@ -288,7 +290,7 @@ The threshold is a fraction of the convergence rate without message loss and del
 """
 
 
-def _bottleneck(run: Evidence) -> Signature | None:
+def _bottleneck(run: Evidence, rate: float | None) -> Signature | None:
     """Detects that lost or delayed messages reduce the convergence rate to less than half.
 
     The reference is the rate at which the same mode (component of the error) would decay without loss and delay, if
@@ -307,21 +309,34 @@ def _bottleneck(run: Evidence) -> Signature | None:
     explained = (1 - lost) * (delayed[0] / (rho - 1) if delayed else 1 / late)
     if explained > _SLOWER:
         return None
-    slope = None
-    if run.means is not None and run.closed_form is not None and ideal.mode is not None:
+    verb = "shrinks by"
+    if rate is None and run.means is not None and run.closed_form is not None and ideal.mode is not None:
         amplitudes = [ideal.mode.amplitude(mu - run.closed_form.equilibrium) for mu in run.means]
         slope = measured_slope(run.times.tolist(), amplitudes, ideal.mode, ideal.schedule)
-    if slope is not None and slope.value < _SLOWER * clock:
+        rate = None if slope is None else slope.value
+        verb = "seems to shrink by about"
+    if rate is not None and rate < _SLOWER * clock:
         return None
-    shown = "too slowly to be measured" if slope is None else f"at {max(-slope.value, 0.0):.3g} per unit of time"
-    what = f"{100 * lost:.0f} % of messages are lost" if lost > 0 else "no message is lost"
+    measured = "" if rate is None else f", but it {verb} {shrinkage(min(rate, 0.0))}"
     delay = f"delivered messages arrive {late:.3g} moves late" if late else "no delay is measurable"
     return Signature(
         BOTTLENECK,
-        f"{what}, and {delay}. The logarithm of the distance falls {shown}; "
-        f"without loss and delay it would fall at {-clock:.3g} (they explain a factor of {explained:.2f})",
+        f"{_loss_phrase(run.undelivered_share, lost)}, and {delay}, which leaves about {explained:.1g} of the speed. "
+        f"Without loss and delay the distance would shrink by at least {shrinkage(clock)} per unit of time{measured}",
         "use better links, or send more rows less often; more moves between messages do not help",
     )
+
+
+_OTHER_LOSS = 0.15
+"""The excess of the estimated share of missing messages over the counted one from which both are reported."""
+
+
+def _loss_phrase(counted: float, estimated: float) -> str:
+    """States the counted share of lost messages, and the estimate if links failed late or their queues grow."""
+    phrase = f"{100 * counted:.0f} % of messages are lost" if counted else "no message is lost"
+    if estimated > counted + _OTHER_LOSS:
+        return f"{phrase}, but about {100 * estimated:.0f} % of those due in the last half did not arrive in it"
+    return phrase
 
 
 def misleading_senders(senders: SenderScores, names: Sequence[Hashable]) -> Signature:

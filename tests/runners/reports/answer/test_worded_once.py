@@ -1,6 +1,7 @@
 """Every output states each result once, in the same words and units."""
 
 import json
+import re
 import shutil
 from html import unescape
 
@@ -66,3 +67,11 @@ def test_run_with_damaged_records_can_be_printed(lossy, tmp_path):
 def test_run_far_above_its_noise_floor_is_not_said_to_agree_with_it(lossy):
     assert lossy.summary["equilibrium_error"]["rms"] > 5 * lossy.floor
     assert lossy.diagnosis["theory"] == "agrees on the convergence rate and the distance so far"
+
+
+def test_bottleneck_has_the_speed_and_the_loss_of_the_answer(lossy):
+    (warning,) = (sign["sentence"] for sign in lossy.diagnosis["signatures"])
+    answer = lossy._answer()
+    arrived, lost = map(int, re.search(r"(\d+) messages .* (\d+) more", answer.facts["cost"]).groups())
+    assert warning.startswith(f"{100 * lost / (arrived + lost):.0f} % of messages are lost, and")
+    assert warning.endswith(re.search(r"shrinks by [\d.]+ %", answer.details["speed"])[0])

@@ -28,15 +28,12 @@ from ..experiments.prepare import Prepared, prepare, reading
 from ..experiments.sections.changes.recurring import shown_graph
 from ..experiments.sections.topology.graph import graph_notes, graph_with_alpha, topology_graph
 from .message_advice import advice_parts, advise_message_size, require_players
-from .output.cells import one_line
+from .output.cells import MOST_LISTED, bare_table, one_line
 from .output.prediction import prediction_parts
 from .output.variables import variable_parts
 from .terminal import Terminal
 
 _NO_TRACKERS = "observe={}"
-
-_SHOWN = 40
-"""The maximum number of players that a table lists."""
 
 
 def describe_topology(
@@ -275,18 +272,15 @@ def _design_parts(design: Design, summary: Mapping[str, Any]) -> Iterator[Table 
     graph, errors = design.graph, _errors(design)
     target = "each player's own" if summary["objective"] == "own" else "the pooled"
     yield f"Predicted squared error against {target} distribution, in rounds with message noise"
-    table = Table(box=None, header_style="bold underline", pad_edge=False, padding=(0, 2, 0, 0))
-    table.add_column("player")
-    for head in (*errors, "self-weight", "neighbours"):
-        table.add_column(head, justify="right")
-    for k, player in enumerate(list(graph)[:_SHOWN]):
+    table = bare_table("player", *errors, "self-weight", "neighbours")
+    for k, player in enumerate(list(graph)[:MOST_LISTED]):
         neighbours = sum(j != player and edge["alpha"] > 0 for j, edge in graph.pred[player].items())
         cells = [f"{value:.4g}" for value in (*(own[k] for own in errors.values()), graph[player][player]["alpha"])]
         table.add_row(one_line(title_of(graph, player)), *cells, str(neighbours))
     table.add_row("mean", *(f"{own.mean():.4g}" for own in errors.values()), style="bold")
     yield table
-    if len(graph) > _SHOWN:
-        yield f"The mean includes {len(graph) - _SHOWN} more players; --json lists them all."
+    if len(graph) > MOST_LISTED:
+        yield f"The mean includes {len(graph) - MOST_LISTED} more players; --json lists them all."
     edges = "" if summary["max_neighbours"] is None else ", and the edges were selected greedily"
     yield f"The weights are a local optimum{edges}."
     yield ""

@@ -27,6 +27,7 @@ from ...evaluation.reference.long_run import reference_name
 from ...runs.axes import timeline_of
 from ...runs.run import Run, as_run
 from ...storage.stored import Stored
+from .parts import shared_legend
 
 _FEWEST_MEASUREMENTS = 2
 """The number of measurements that every run has: one at the start and one at the end.
@@ -60,7 +61,9 @@ def draw_convergence(run: Outcome | Stored, axis: Axis | None = None, *, ax: Pan
     return draw_curves(curves, timeline_of(run, axis), ax=ax)
 
 
-_MEASURED: tuple[tuple[str, str, Callable[[Measurement], Sequence[Any]]], ...] = (
+_Panel = tuple[str, str, Callable[[Measurement], Sequence[Any]]]
+
+_MEASURED: tuple[_Panel, ...] = (
     ("distance to the predicted class shares", "share of rows (total variation)", lambda m: m.total_variations),
     (
         "distance to the shares expected from messages",
@@ -99,8 +102,7 @@ def draw_measurements(run: Outcome | Run, axis: Axis | None = None) -> Picture |
         return None
     if len(measurements[0].players) > _MOST_LINES:  # Only means are drawn.
         measurements = honest_measurements(run) if isinstance(run, Outcome) else run._honest_measurements()
-    own: list[tuple[str, str, Callable[[Measurement], Sequence[Any]]]]
-    own = [(name, name, methodcaller("figure", name)) for name in own_metrics(measurements[-1].figures)]
+    own: list[_Panel] = [(name, name, methodcaller("figure", name)) for name in own_metrics(measurements[-1].figures)]
     timeline = timeline_of(run, axis)
     placed = list(zip(timeline.at([m.time for m in measurements]).tolist(), measurements, strict=True))
     series = [(title, unit, [(x, read(m)) for x, m in placed]) for title, unit, read in (*own, *_MEASURED)]
@@ -119,10 +121,7 @@ def draw_measurements(run: Outcome | Run, axis: Axis | None = None) -> Picture |
         if panel.dataLim.ymax > 0:  # negative values, such as log-densities, may be far from zero
             panel.axhline(0, color="black", linewidth=0.6)
         panel.set(xlabel=timeline.label, ylabel=unit, title=title)
-    legends = [panel.get_legend_handles_labels() for panel in panels]
-    # A player has the same style in every panel, so one legend is enough.
-    marks = {label: mark for entry in legends for mark, label in zip(*entry, strict=True)}
-    figure.legend(marks.values(), marks, loc="outside right upper", fontsize=8, frameon=False)
+    shared_legend(figure, loc="outside right upper")  # A player has the same style in every panel.
     return figure
 
 

@@ -12,8 +12,7 @@ from ...evaluation.pictures import COLOURS, Picture, plain_texts
 from ...evaluation.player_outcome import titles_in
 from ...evaluation.quality.gain_summary import ROWS
 from ...runs.run import Run
-
-_MOST_NAMED = 40
+from .parts import MOST_NAMED, name_rows, shared_legend
 
 _STYLES = {
     "gained": ("gained", COLOURS[0], "^"),
@@ -36,7 +35,7 @@ def draw_gains(run: Run) -> Picture | None:
     if not players:
         return None
     titles = titles_in(players)
-    named = len(players) <= _MOST_NAMED
+    named = len(players) <= MOST_NAMED
     height = max(2.2, 1.2 + 0.16 * len(players)) if named else 3.5
     figure = Picture(figsize=(max(5.0, 3.6 * len(metrics)), height * len(kinds)), layout="constrained")
     for rows, part in zip(kinds, figure.subfigures(len(kinds), squeeze=False)[:, 0], strict=True):
@@ -48,8 +47,7 @@ def draw_gains(run: Run) -> Picture | None:
             _draw_panel(panel, gains, abs(display.factor), named=named)
             _label_players(panel, list(gains), named=named, first=metric == metrics[0])
             panel.set_xlabel(f"{'gain' if display.better == 'higher' else 'reduction'} in {display.heading}")
-    handles = {label: h for panel in figure.axes for h, label in zip(*panel.get_legend_handles_labels(), strict=True)}
-    figure.legend(handles.values(), handles, loc="outside lower center", ncols=3, fontsize=8, frameon=False)
+    shared_legend(figure, loc="outside lower center", ncols=3)
     return figure
 
 
@@ -94,7 +92,7 @@ def _label_players(panel: Axes, names: Sequence[str], *, named: bool, first: boo
     panel.add_collection(PolyCollection(stripes, color="0.95", linewidth=0, zorder=0, transform=across), autolim=False)
     if first:
         panel.set_ylabel("player")
-        panel.set_yticks(range(len(names)), [name[:20] for name in names], fontsize=8)
+        name_rows(panel, names)
     else:
         panel.set_yticks([])
         panel.spines["left"].set_visible(False)

@@ -21,9 +21,7 @@ from ...evaluation.reference.long_run import reference_name
 from ...runs.run import as_run
 from ...storage.stored import Stored
 from ..layout import lay_out
-
-_MOST_NAMED = 40
-"""The largest number of players for which a plot shows the players' names."""
+from .parts import name_nodes
 
 
 @plain_texts
@@ -92,10 +90,7 @@ def _coloured_graph(
     size = max(12.0, min(160.0, 4000.0 / len(graph)))
     x, y = xy.T
     dots = panel.scatter(x, y, c=values, cmap="cividis", norm=norm, s=size, edgecolor="black", linewidth=0.6, zorder=2)
-    if len(graph) <= _MOST_NAMED:
-        for player, place in places.items():
-            text = title_of(graph, player)[:20]
-            panel.annotate(text, place, xytext=(8, 4), textcoords="offset points", fontsize=8)
+    name_nodes(panel, [title_of(graph, player) for player in graph], xy)
     panel.set_axis_off()
     panel.figure.colorbar(dots, label=label)
     return figure

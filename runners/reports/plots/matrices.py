@@ -1,7 +1,5 @@
 """Figures of square matrices: the influence between players, and the resemblance between columns."""
 
-from collections.abc import Sequence
-
 import numpy as np
 from matplotlib.axes import Axes
 from numpy.typing import NDArray
@@ -19,10 +17,7 @@ from ...evaluation.pictures import (
 )
 from ...runs.run import Run, as_run
 from ...storage.stored import Stored
-
-_MOST_NAMED = 40
-"""The largest number of players for which a plot shows the players' names."""
-
+from .parts import MOST_NAMED, draw_matrix
 
 _MOST_ROWS = 200
 """The most rows of the influence matrix that are used. In a larger heat map, cells are too small to see."""
@@ -51,9 +46,10 @@ def draw_influence(run: Game | Outcome | Stored, *, ax: Axes | None = None) -> P
         shares = influence(graph)
     except UnanchoredError:
         return None
-    names = [title_of(graph, player) for player in players] if len(players) <= _MOST_NAMED else []
-    figure = _heat_map(shares, names, "influence (share of the model)", (5.4, 4.6), ax=ax)
-    figure.panels[0].set(xlabel="owner of the data (player)", ylabel="owner of the model (player)")
+    names = [title_of(graph, player) for player in players] if len(players) <= MOST_NAMED else []
+    figure, (panel,) = bare_picture((5.4, 4.6), ax=ax)
+    draw_matrix(panel, shares, names, names, "influence (share of the model)")
+    panel.set(xlabel="owner of the data (player)", ylabel="owner of the model (player)")
     figure.shows = "the share of each player's data (column) in each player's model (row) at equilibrium"
     return figure
 
@@ -83,25 +79,8 @@ def draw_resemblance(run: Run) -> Picture | None:
     """
     if run.resemblance is None:
         return None
-    side = 3 + 0.25 * len(run.resemblance.names)
-    label = "resemblance (1 = as in real rows)"
-    return _heat_map(run.resemblance.scores, run.resemblance.names, label, (side + 0.8, side), vmax=1)
-
-
-def _heat_map(
-    values: NDArray[np.float64],
-    names: Sequence[str],
-    label: str,
-    size: tuple[float, float],
-    vmax: float | None = None,
-    ax: Axes | None = None,
-) -> Picture:
-    """Draws a square matrix whose rows and columns have the same names."""
-    figure, (panel,) = bare_picture(size, ax=ax)
-    # With a fixed aspect ratio, the layout can push the axis labels off the figure.
-    image = panel.imshow(values, cmap="cividis", interpolation="nearest", vmin=0, vmax=vmax, aspect="auto")
-    if names:
-        panel.set_xticks(range(len(names)), [name[:20] for name in names], rotation=90, fontsize=8)
-        panel.set_yticks(range(len(names)), [name[:20] for name in names], fontsize=8)
-    panel.figure.colorbar(image, label=label)
+    names = run.resemblance.names
+    side = 3 + 0.25 * len(names)
+    figure, (panel,) = bare_picture((side + 0.8, side))
+    draw_matrix(panel, run.resemblance.scores, names, names, "resemblance (1 = as in real rows)", vmax=1)
     return figure

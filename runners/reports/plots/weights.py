@@ -5,11 +5,12 @@ from typing import Any
 import networkx as nx
 import numpy as np
 
-from ....games.game import title_of
+from ....games.game import titles_of
 from ...evaluation.pictures import COLOURS, Picture, curve_style, new_picture, plain_texts
 from ...runs.run import Run
+from .parts import MOST_NAMED, draw_matrix, name_nodes
 
-_MOST_NAMED, _MOST_IN_GRAPH, _MOST_IN_MATRIX = 40, 200, 500
+_MOST_IN_GRAPH, _MOST_IN_MATRIX = 200, 500
 
 _MOST_EDGES, _STRONG = 4, 0.1
 """The limits on the incoming edges that are drawn for each player.
@@ -43,13 +44,10 @@ def draw_weights(run: Run) -> Picture | None:
     if len(panels) > 1:
         last = weights[weights["time"] == weights["time"].max()]
         matrix = last.pivot(index="player", columns="source", values="weight").reindex(index=players, columns=run.names)
-        image = panels[1].imshow(matrix.fillna(0.0), cmap="cividis", interpolation="nearest", vmin=0, aspect="auto")
-        if len(run.names) <= _MOST_NAMED:
-            panels[1].set_xticks(range(len(run.names)), [name[:20] for name in run.names], rotation=90, fontsize=8)
-            panels[1].set_yticks(range(len(players)), [name[:20] for name in players], fontsize=8)
+        senders = run.names if len(run.names) <= MOST_NAMED else ()
+        draw_matrix(panels[1], matrix.fillna(0.0), players, senders, "weight")
         panels[1].set(xlabel="sender", ylabel="receiver", title="last recorded weights")
         panels[1].grid(visible=False)
-        figure.colorbar(image, ax=panels[1], label="weight")
     return figure
 
 
@@ -66,7 +64,7 @@ def draw_learned_graph(run: Run) -> Picture | None:
     if edges.empty or len(run.names) > _MOST_IN_GRAPH:
         return None
     figure, (left, right) = new_picture(6.0, 5.0, 2)
-    titles = {str(node): title_of(run.graph, node)[:20] for node in run.graph or ()} if run.graph is not None else {}
+    titles = {name: title[:20] for name, title in titles_of(run.graph).items()}
     own = last[last["player"] == last["source"]].set_index("player")["weight"]
     strong = edges[edges["weight"] >= _STRONG * edges.groupby("player")["weight"].transform("max")]
     strong = strong.sort_values("weight", ascending=False, kind="stable").groupby("player").head(_MOST_EDGES)
@@ -81,14 +79,7 @@ def draw_learned_graph(run: Run) -> Picture | None:
     x, y = np.array([places[name] for name in run.names]).T
     colours = own.reindex(run.names)
     dots = left.scatter(x, y, c=colours, cmap="cividis", vmin=0, vmax=1, s=size, edgecolor="black", plotnonfinite=True)
-    for name in run.names if len(run.names) <= _MOST_NAMED else ():
-        left.annotate(
-            titles.get(name, name),
-            (places[name][0], places[name][1]),
-            xytext=(7, 5),
-            textcoords="offset points",
-            fontsize=8,
-        )
+    name_nodes(left, [titles.get(name, name) for name in run.names], zip(x, y, strict=True))
     shown = f"all {len(edges):,}" if len(strong) == len(edges) else f"the strongest {len(strong):,} of {len(edges):,}"
     left.set_title(f"{shown} edges, from sender to receiver", fontsize=10)
     left.set_axis_off()

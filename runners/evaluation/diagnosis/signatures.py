@@ -303,7 +303,8 @@ def _bottleneck(run: Evidence, rate: float | None) -> Signature | None:
     ideal = run.ideal()
     if ideal is None or ideal.rate is None or not ideal.rate < 0:
         return None
-    clock = float(np.exp(ideal.rate)) - 1 if ideal.schedule.clock == "rounds" else ideal.rate
+    lossless = ideal.rate if ideal.mode is None else ideal.mode.rate  # A replay may have put its losses into `rate`.
+    clock = float(np.exp(lossless)) - 1 if ideal.schedule.clock == "rounds" else lossless
     rho = max(1 + clock, 0.0)
     delayed = mode_rates(rho, 1.0, Schedule("poisson", delay=late))  # No rate is found for delays of hundreds of moves.
     explained = (1 - lost) * (delayed[0] / (rho - 1) if delayed else 1 / late)

@@ -1,5 +1,6 @@
 """Outcomes and failure signatures: each provoked and recognised, and none seen in healthy runs."""
 
+import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from types import SimpleNamespace
@@ -274,6 +275,8 @@ def test_lost_and_late_messages_are_the_bottleneck(link: Link, words: str) -> No
     (found,) = outcome.diagnosis.signatures
     assert found.name == "communication bottleneck"
     assert words in found.sentence
+    lossless, measured = map(float, re.findall(r"by (?:at least )?([\d.]+) %", found.sentence))
+    assert lossless > 2 * measured
 
 
 @pytest.mark.slow

@@ -169,16 +169,18 @@ def _played(view: Run) -> list[str]:
         experiment.description or f"The experiment {experiment.name}.",
         f"{count} players {played}. {learns}",
         f"Played on the runner {experiment.play.runner} with seed {experiment.seed}, for {length}.",
-        *(
-            [GENERATORS_TOO if experiment.model.personal.kind == ENSEMBLE and exchange is None else _PERSONAL]
-            if (exchange is None or exchange.forwards)
-            and (
-                experiment.model.personal.kind or any(own.get("personal") for own in experiment.model.players.values())
-            )
-            else []
-        ),
+        *_personal_models(view, exchange),
         *(_messages(experiment.gossip, experiment.play.samples) if exchange is None else []),
     ]
+
+
+def _personal_models(view: Run, exchange: Exchange | None) -> Iterator[str]:
+    """Yields the sentences on which models are scored, until the status of the finished run states this."""
+    model = view.experiment.model
+    has_personal = model.personal.kind or any(own.get("personal") for own in model.players.values())
+    has_generators = exchange is None or exchange.forwards
+    if has_personal and has_generators and not view.ended:
+        yield GENERATORS_TOO if model.personal.kind == ENSEMBLE and exchange is None else _PERSONAL
 
 
 def _messages(gossip: Gossip, rows: int) -> Iterator[str]:

@@ -152,7 +152,7 @@ def test_a_run_tells_what_came_of_it(desk: Path) -> None:
     settings = ["--set", "measure=200", "--set", "regret_steps=1", "--details"]
     result = call("run", "digits", "--runner", "rounds", *QUICK, *settings, "--out", "run")
     assert result.exit_code == 0, result.output
-    told = result.stdout + result.stderr
+    told = " ".join((result.stdout + result.stderr).split())
     for words in ("10 players on rounds, seed 1", "from the equilibrium, predicted", "regret", "0 to 9: per cent"):
         assert words in told
     players = json.loads((desk / "run" / "players.json").read_text("utf-8"))

@@ -109,7 +109,7 @@ def test_a_run_is_followed_from_before_its_first_record_to_its_end(run: Run, mon
             data = data_of(page)
             assert data["times"] == [0.0, 1.0]
             assert data["curves"]["nash_gap"] == [4.0, 2.0]
-            assert "The run has not ended: it is still running, or was interrupted. 2 records" in page
+            assert "running or interrupted; 2 records" in page
             run.predict(predict(GAME), GAME.players)
             while "the distance should shrink by" not in page:
                 page = newer(port, page)

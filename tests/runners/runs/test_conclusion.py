@@ -109,4 +109,4 @@ def test_a_page_a_terminal_and_a_summary_name_one_prediction(desk: Path) -> None
 def test_a_floor_of_0_is_told_as_that_of_the_long_run(desk: Path) -> None:
     shown = call("run", "decreasing-step", "--out", "falling", "--runner", "rounds", "--moves", "20").output
     assert "predicted 0 in the long run" in " ".join(shown.split())
-    assert "There is no noise floor" in render_report(read_run("falling"))
+    assert "predicted 0 in the long run" in render_report(read_run("falling"))

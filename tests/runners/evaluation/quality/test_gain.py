@@ -281,7 +281,8 @@ def test_gains_are_stored_drawn_and_rebuilt_from_the_records(tmp_path):
     for row, player in zip(run.players, outcome.players, strict=True):
         assert (row["gain"], row["gain_se"]) == (player.gain.value, player.gain.error)
         assert row["accuracy"] == row["gains"]["pooled"]["accuracy"]["played"]
-    bars = [bar for container in draw_gains(run).axes[0].containers for bar in container[2][0].get_segments()]
+    panel = next(one for one in draw_gains(run).axes if one.get_xlabel() == "reduction in loss (nats/row)")
+    bars = [bar for container in panel.containers for bar in container[2][0].get_segments()]
     expected = [[p.gain.value - 2 * p.gain.error, p.gain.value + 2 * p.gain.error] for p in outcome.players]
     np.testing.assert_allclose([bar[:, 0] for bar in sorted(bars, key=lambda bar: bar[0, 1])], expected)
 

@@ -37,6 +37,15 @@ MOVED: dict[str, dict[str, str]] = {
             "two_sample_test"
         ),
     },
+    # Pickled models name these private classes.
+    "agents.models.neural.hvae": {
+        "agents.models.neural.hvae_networks": (
+            "_Classifier _Convolution _ConvolutionStack _Dense _DenseImage _TransposedStack _WithImage"
+        ),
+    },
+    "agents.models.neural.language": {
+        "agents.models.neural.language_tokens": "_Bytes=ByteTokenizer _Pieces=PretrainedTokenizer",
+    },
 }
 
 GONE: dict[str, str] = {}
@@ -73,6 +82,7 @@ MODULES: dict[str, str] = {
     ),
     "agents.models.neural.dependency_network": "agents.models.neural.conditionals",
     "agents.models.neural.features": "agents.models.neural.pretrained",
+    "agents.models.neural.hvae": "agents.models.neural.hvae_networks",
     "agents.models.neural.hvae_networks": "agents.models.neural.hvae",
     "agents.models.neural.mlp": "agents.models.neural.classification.mlp",
     "agents.models.neural.stack": "agents.models.neural.tensors",

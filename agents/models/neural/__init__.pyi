@@ -5,12 +5,12 @@ from .dependency_network import CONDITIONAL_ARCHITECTURES as CONDITIONAL_ARCHITE
 from .dependency_network import DependencyNetwork as DependencyNetwork
 from .diffusion import DiffusionModel as DiffusionModel
 from .flow import FlowModel as FlowModel
-from .hvae import ARCHITECTURES as ARCHITECTURES
 from .hvae import HVAE as HVAE
-from .hvae import Architecture as Architecture
-from .hvae import Fast as Fast
-from .hvae import PaperDigits as PaperDigits
-from .hvae import PaperFashion as PaperFashion
+from .hvae_networks import ARCHITECTURES as ARCHITECTURES
+from .hvae_networks import Architecture as Architecture
+from .hvae_networks import Fast as Fast
+from .hvae_networks import PaperDigits as PaperDigits
+from .hvae_networks import PaperFashion as PaperFashion
 from .judge import Judge as Judge
 from .judge import JudgeError as JudgeError
 from .judge import TwoSample as TwoSample

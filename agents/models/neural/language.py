@@ -6,10 +6,9 @@ import shutil
 import tempfile
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
-from functools import cached_property
 from inspect import signature
 from pathlib import Path
-from typing import Any, Protocol, Self, cast
+from typing import Any, Self, cast
 
 import numpy as np
 import torch
@@ -24,12 +23,11 @@ from ....topology import require_name
 from ....topology._support.file_locks import has_file_locks
 from ..protocol import Source
 from .language_memory import MemoryEstimate, estimate_memory, of_parameters, require_room
+from .language_tokens import EXTRA, ByteTokenizer, PretrainedTokenizer, Tokenizer
 from .pretrained import PretrainedError, loading, without_progress
 from .steps import RowLosses, use_threads
 from .tensors import Rows, chunk_sizes, cut, to_float64
 from .training import SourceRows, TorchModel, refuse_privacy
-
-_EXTRA = "language-models"
 
 _IGNORED = -100
 """The token id that pads a text after its end. Torch's cross-entropy ignores this id."""
@@ -129,7 +127,7 @@ class LanguageModel(TorchModel[nn.Module]):
         self._text, self._cut, self._sampler = texts[0], cut, sampler
         self._temperature, self._top_p = float(temperature), float(top_p)
         source = tokenizer if tokenizer is not None or isinstance(model, Mapping) else model
-        self._tokens: _Tokens = _Bytes() if source is None else _Pieces(source)
+        self._tokens: Tokenizer = ByteTokenizer() if source is None else PretrainedTokenizer(source)
         self._mixed = precision == "bfloat16" and not _adapters_only(lora)
         stored = "float32" if self._mixed else precision
         super().__init__(
@@ -327,99 +325,7 @@ class LanguageModel(TorchModel[nn.Module]):
         self._checked = True
 
 
-# --- tokens -----------------------------------------------------------------------------------------------------------
-
-
-class _Tokens(Protocol):
-    """A tokenizer, which converts between texts and token ids."""
-
-    start: int
-    end: int
-    size: int
-
-    @property
-    def sizes(self) -> Tensor:
-        """The minimum number of bytes that each token decodes to, `[size]`."""
-
-    def read(self, rows: NDArray[Any]) -> list[list[int]]:
-        """Encodes texts, given as rows of bytes `[n, length]`, into token ids, including the end token."""
-
-    def ends(self, rows: NDArray[Any]) -> list[list[int]]:
-        """Returns, for each text, a list with the position in the text of each token's last byte.
-
-        `rows` holds the texts as padded bytes, `[n, length]`. The end token is given the position `length`.
-        """
-
-    def write(self, tokens: Sequence[list[int]], length: int) -> NDArray[np.int32]:
-        """Decodes token ids into texts, as rows of bytes `[n, length]`."""
-
-
-class _Bytes:
-    """A byte-level tokenizer in which 0 is the start and end token. If a text fills its row, it has no end token."""
-
-    start = end = 0
-    size = 256
-    sizes = torch.ones(256, dtype=torch.int64)
-
-    def read(self, rows: NDArray[Any]) -> list[list[int]]:
-        counts = (rows != 0).sum(axis=1)
-        return [row[: count + 1].tolist() for row, count in zip(rows, counts, strict=True)]
-
-    def ends(self, rows: NDArray[Any]) -> list[list[int]]:
-        length = rows.shape[1]
-        counts = (rows != 0).sum(axis=1).tolist()
-        return [[*range(count), *([length] if count < length else [])] for count in counts]
-
-    def write(self, tokens: Sequence[list[int]], length: int) -> NDArray[np.int32]:
-        rows = np.zeros((len(tokens), length), np.int32)
-        for row, some in zip(rows, tokens, strict=True):
-            raw = bytes(np.asarray(some, np.uint8)).partition(b"\0")[0][:length]
-            row[: len(raw)] = np.frombuffer(raw, np.uint8)
-        return rows
-
-
-class _Pieces:
-    """A wrapper around a tokenizer from the transformers library."""
-
-    def __init__(self, source: str | Path) -> None:
-        with loading("tokenizer", source, _EXTRA):
-            from transformers import AutoTokenizer
-
-            self._tokenizer: Any = AutoTokenizer.from_pretrained(str(source))
-            self.end = self._tokenizer.eos_token_id
-            if self.end is None:
-                raise PretrainedError(f"the tokenizer of {source} has no end-of-text token; set its eos_token, save it")
-        start = self._tokenizer.bos_token_id
-        self.start: int = self.end if start is None else start
-        self.size = len(self._tokenizer)
-
-    @cached_property
-    def sizes(self) -> Tensor:
-        special = set(self._tokenizer.all_special_ids)
-        written = self._tokenizer.batch_decode([[k] for k in range(self.size)])
-        # A token may hold part of a character, which is decoded as �.
-        least = [0 if k in special else len(text.replace("�", "?").encode()) for k, text in enumerate(written)]
-        return torch.tensor(least)
-
-    def read(self, rows: NDArray[Any]) -> list[list[int]]:
-        tokens = self._tokenizer(decode_texts(rows), add_special_tokens=False, verbose=False)["input_ids"]
-        return [[*some, self.end] for some in tokens]
-
-    def ends(self, rows: NDArray[Any]) -> list[list[int]]:
-        texts, length = decode_texts(rows), rows.shape[1]
-        if not self._tokenizer.is_fast:  # without offsets, all tokens are placed at the end of the text
-            lasts = [max(0, len(text.encode()) - 1) for text in texts]
-            return [[last] * (len(some) - 1) + [length] for last, some in zip(lasts, self.read(rows), strict=True)]
-        spans = self._tokenizer(texts, add_special_tokens=False, verbose=False, return_offsets_mapping=True)
-        ends = []
-        for text, offsets in zip(texts, spans["offset_mapping"], strict=True):
-            bytes_to = np.cumsum([0, *(len(letter.encode()) for letter in text)])
-            ends.append([*(min(length, int(bytes_to[end])) - 1 for _, end in offsets), length])
-        return ends
-
-    def write(self, tokens: Sequence[list[int]], length: int) -> NDArray[np.int32]:
-        ended = [some[: some.index(self.end)] if self.end in some else some for some in tokens]
-        return encode_texts(self._tokenizer.batch_decode(ended, skip_special_tokens=True), length)
+# --- sampling ---------------------------------------------------------------------------------------------------------
 
 
 def _gumbel(logits: Tensor, rows: Tensor, n: int, stream: torch.Generator) -> Tensor:
@@ -456,13 +362,13 @@ def _adapters_only(lora: int | Mapping[str, Any] | None) -> bool:
 
 def _network(
     model: str | Path | Mapping[str, Any],
-    tokens: _Tokens,
+    tokens: Tokenizer,
     lora: int | Mapping[str, Any] | None,
     precision: str,
     device: torch.device,
 ) -> nn.Module:
     """Loads or creates the network, with dropout disabled and with LoRA adapters if they are requested."""
-    with loading("model", model, _EXTRA):
+    with loading("model", model, EXTRA):
         from transformers import AutoConfig, AutoModelForCausalLM
 
         kind = getattr(torch, precision)
@@ -476,7 +382,7 @@ def _network(
             with without_progress():
                 network = AutoModelForCausalLM.from_pretrained(str(model), dtype=kind, use_safetensors=True)
     if lora is not None:
-        with loading("adapters", lora, _EXTRA):
+        with loading("adapters", lora, EXTRA):
             from peft import LoraConfig, get_peft_model
 
             chosen = {"r": lora, "lora_alpha": 2 * lora} if isinstance(lora, int) else dict(lora)
@@ -505,7 +411,7 @@ def _require_room(config: Any, kind: torch.dtype, device: torch.device, *, adapt
     )
 
 
-def _require_causal(network: nn.Module, tokens: _Tokens, model: Any, device: torch.device) -> None:
+def _require_causal(network: nn.Module, tokens: Tokenizer, model: Any, device: torch.device) -> None:
     """Raises `PretrainedError` if a later token changes the model's predictions for earlier positions."""
     texts = torch.arange(8, device=device).repeat(2, 1) % tokens.size
     texts[1, -1] = tokens.size - 1
@@ -568,7 +474,7 @@ def train_language_model(
         SpaceError: the rows hold no text.
         PretrainedError: transformers is not installed.
     """
-    with loading("tokenizer", folder, _EXTRA):
+    with loading("tokenizer", folder, EXTRA):
         from tokenizers import ByteLevelBPETokenizer
         from transformers import PreTrainedTokenizerFast
 

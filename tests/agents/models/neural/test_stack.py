@@ -12,7 +12,7 @@ from torch import nn
 from nashgossip.agents import ModelError, Source
 from nashgossip.agents.deferred_calls import call_model, run_batched
 from nashgossip.agents.models.neural import HVAE, TorchModel, training
-from nashgossip.agents.models.neural.hvae import Fast, _Autoregressive
+from nashgossip.agents.models.neural.hvae_networks import Fast, _Autoregressive
 from nashgossip.agents.models.neural.steps import LossError, RowLosses
 from nashgossip.agents.models.neural.tensors import Rows, normal
 from nashgossip.agents.models.neural.training import SourceRows

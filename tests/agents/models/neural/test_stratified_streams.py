@@ -4,7 +4,7 @@ import numpy as np
 import torch
 
 from nashgossip.agents.models.neural import HVAE, DependencyNetwork, training
-from nashgossip.agents.models.neural.hvae import Fast
+from nashgossip.agents.models.neural.hvae_networks import Fast
 from nashgossip.agents.models.neural.tensors import draw_classes, stratify_by, torch_stream, uniform
 from nashgossip.games import Space, Variable
 from nashgossip.games.messages.stratified import Stratified

@@ -1,53 +1,33 @@
 """Membership inference attacks on each player's private rows. Attackers are placed at each distance in the graph.
 
-`audit_batches` attacks each player at each distance, and `_finding` assembles the results. The module `findings` has
-the confidence intervals, the tests and the verdict, `row_attacks` and `table_attacks` have the attacks, and `gaps`
-imputes missing values.
+`audit_batches` attacks each player at each distance, and `_finding` assembles the results. The module `victims` chooses
+the targets, `row_attacks` and `table_attacks` have the attacks, `shadows` replays the game, and `gaps` imputes missing
+values. `auc` has the confidence intervals and the tests, and `findings` has the verdict.
 """
 
-from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any
 
 import networkx as nx
 import numpy as np
-from numpy.typing import NDArray
 
 from ...agents import ModelError
 from ...agents.models.protocol import limited_threads
-from ...games import Batch, Game, GameError, PlayerSpec, Space
-from ...games.families.composite import ClassConditional
+from ...games import Batch, Game
 from ...games.game import privacy_caveats
 from ...games.player_spec import exchangeable_rows
-from ..engines.published import NoBatchesError, PublishedBatch, PublishedBatches, read_published
-from ..experiments.engine_settings import in_one_process
+from ..engines.published import NoBatchesError, PublishedBatch, read_published
 from ..experiments.experiment import Experiment
 from ..experiments.files.loading import load_stored, written_content
-from ..experiments.prepare import prepare
-from ..experiments.sections.audit.canaries import canaries_of
 from ..experiments.sections.model.devices import on_present_devices
-from ..experiments.sections.privacy.budgets import with_new_noise
-from ..runs.leaks.first_messages import first_messages, measures_leak
+from ..runs.leaks.first_messages import measures_leak
 from ..runs.run import Run
 from ..runs.trained.preprocessors import game_with_rows
 from ..storage.stored import Stored
+from .auc import FEWEST_ROWS, RowScores, auc_test, pooled, strength
 from .calibrated_distance import calibrated_distance, reference_messages
-from .findings import (
-    ATTACKS,
-    FEWEST_ROWS,
-    Audit,
-    Finding,
-    RowScores,
-    auc_bound,
-    auc_test,
-    budgets_of,
-    concluded,
-    exposed,
-    listed_attacks,
-    pooled,
-    strength,
-)
-from .gaps import Groups, MaskedRows, space_of
+from .findings import ATTACKS, Audit, Finding, auc_bound, budgets_of, concluded, exposed, listed_attacks
+from .gaps import MaskedRows, space_of
 from .groups import by_group, few_of_each_group, numbered, one_of_each_group
 from .least_squares import least_squares
 from .mixture_ratio import mixture_ratio, uses_mixture
@@ -64,7 +44,9 @@ from .row_attacks import (
     thinned_rows,
 )
 from .row_encoder import RowEncoder
+from .shadows import shadow_games
 from .table_attacks import Matrix, attack_table, is_table
+from .victims import Victim, batches_by_sender, common_space, label_in, message_graph, row_count, victims_of
 
 _FARTHEST = 3
 """The default maximum distance in the graph between an attacker and its target."""
@@ -255,83 +237,6 @@ def membership_auc(
     return max((attack.auc for attack in found if attack is not None), default=None)
 
 
-# --- targets, distances and attacks -----------------------------------------------------------------------------------
-
-
-@dataclass(frozen=True, eq=False)
-class Victim:
-    """The target of an attack: a player with its training rows, its held-out rows, and its canaries and decoys.
-
-    Canaries are artificial rows that were added to the training rows. Decoys are similar rows that were not added.
-    """
-
-    player: Hashable
-    spec: PlayerSpec
-    members: tuple[Batch, ...]
-    others: tuple[Batch, ...]
-    canaries: tuple[Batch, Batch] | None
-    whole: bool
-    """Whether all training rows are exchangeable with the held-out rows.
-
-    Only then can a shadow game split the rows anew into training rows and held-out rows.
-    """
-    groups: Groups = None
-    """The groups of the training rows, followed by those of the held-out rows."""
-
-    def sides(self, space: Space | None = None) -> tuple[MaskedRows, MaskedRows]:
-        """Returns the training rows and the held-out rows over `space`, with their groups."""
-        rows = replace(MaskedRows.of([*self.members, *self.others], space), groups=self.groups)
-        m = _count(self.members)
-        return rows.select(slice(m)), rows.select(slice(m, None))
-
-
-def victims_of(experiment: Experiment, game: Game, notes: list[str]) -> list[Victim]:
-    """Returns the players that have rows to attack. Limits of the attacks on them are added to `notes`."""
-    victims = []
-    for index, (player, spec) in enumerate((p, game.specs[p]) for p in game.players):
-        members, others = exchangeable_rows(spec)
-        if not members or _count(others) < 2:
-            continue
-        whole = bool(spec.holdout_with_gaps) or all(
-            rows.space == others[0].space for rows in (*spec.parts, *spec.holdout_parts)
-        )
-        canaries = None
-        if experiment.audit.canaries:
-            own, planted, decoys = canaries_of(experiment, spec, index)
-            members, canaries = (own.restrict(members[0].space),), (planted, decoys)
-        if not whole:
-            notes.append(
-                f"The training rows and held-out rows of player {player} have different variables, so the "
-                "likelihood-ratio attack, which needs shadow games, was not run on it."
-            )
-        victim = _with_groups(Victim(player, spec, members, others, canaries, whole), notes)
-        if victim is not None:
-            victims.append(victim)
-    return victims
-
-
-def _with_groups(victim: Victim, notes: list[str]) -> Victim | None:
-    """Adds the groups of a victim's rows, if they have any. Returns None if under two held-out rows remain."""
-    groups = victim.spec.groups
-    if groups is None:
-        return victim
-    if (len(groups.training), len(groups.held_out)) != (_count(victim.members), _count(victim.others)):
-        notes.append(f"The rows of player {victim.player} were replaced, so the tests ignore their groups.")
-        return victim
-    # Held-out groups must lose the same share of rows as the training groups, or their sizes would give them away.
-    rng = np.random.default_rng(0)
-    masks = [rng.random(len(rows)) < groups.kept_share for rows in victim.others]
-    held_out = groups.held_out[np.concatenate(masks)]
-    if len(held_out) < 2:
-        return None
-    others = tuple(rows.select(mask) for rows, mask in zip(victim.others, masks, strict=True) if mask.any())
-    return replace(victim, others=others, groups=np.concatenate([groups.training, held_out]))
-
-
-def _count(parts: Sequence[Batch]) -> int:
-    return sum(map(len, parts))
-
-
 def _untested(game: Game, kept: Sequence[PublishedBatch], units: Sequence["_Unit"]) -> dict[Hashable, str]:
     """Returns the players that the audit did not fully test, as a mapping from player to reason.
 
@@ -342,7 +247,7 @@ def _untested(game: Game, kept: Sequence[PublishedBatch], units: Sequence["_Unit
     reasons = {}
     for player in game.players:
         spec, unit = game.specs[player], attacked.get(player)
-        members, others = map(_count, exchangeable_rows(spec))
+        members, others = map(row_count, exchangeable_rows(spec))
         if not spec.rows or spec.commons:
             reasons[player] = "no private rows"
         elif spec.summary is not None:
@@ -437,30 +342,6 @@ def _units(
     return units
 
 
-def message_graph(game: Game) -> "nx.DiGraph[Any]":
-    """Returns the graph with an edge from each player to every other player that learns from its messages."""
-    graph: nx.DiGraph[Any] = nx.DiGraph()
-    graph.add_nodes_from(game.graph)
-    graph.add_edges_from((i, j) for i, j, a in game.graph.edges(data=True) if i != j and a["alpha"] > 0)
-    return graph
-
-
-def batches_by_sender(published: Sequence[PublishedBatch]) -> dict[Hashable, list[Batch]]:
-    """Groups the published batches by sender."""
-    batches: dict[Hashable, list[Batch]] = {}
-    for one in published:
-        batches.setdefault(one.sender, []).append(one.batch)
-    return batches
-
-
-def common_space(spaces: Sequence[Space]) -> Space | None:
-    """Returns the variables that all spaces share, in the order of the first space, or None if they share none."""
-    common: Space | None = spaces[0]
-    for space in spaces[1:]:
-        common = None if common is None else common.intersection(space)
-    return common
-
-
 def _attack(unit: _Unit, rng: np.random.Generator) -> None:
     """Runs the membership inference attacks that need no replays of the run, and stores their scores in `unit`."""
     encoder, rows = unit.encoder, thinned_rows(unit.received())
@@ -481,12 +362,6 @@ def _attack(unit: _Unit, rng: np.random.Generator) -> None:
         unit.record("projected-least-squares", projected_least_squares(encoder, *sides, varied, label))
     if uses_mixture(spec) and (scores := mixture_ratio(*sides, varied, rng, unit.victim.groups)):
         unit.record("mixture-ratio", scores)
-
-
-def label_in(space: Space, spec: PlayerSpec) -> str | None:
-    """Returns a player's class variable, or None if it has none among the variables of `space`."""
-    label = spec.family.label if isinstance(spec.family, ClassConditional) else spec.label
-    return label if label in space else None
 
 
 def _shadow_attack(
@@ -572,123 +447,3 @@ def _finding(unit: _Unit, rng: np.random.Generator) -> Finding:
         bound=auc_bound(unit.victim.spec),
         scores={**unit.scores, **{f"canaries, {name}": scores for name, scores in on_canaries.items()}},
     )
-
-
-# --- shadow games -----------------------------------------------------------------------------------------------------
-
-_SHADOW = 1022
-"""The spawn key that separates the random stream of shadow games from other streams with the same seed."""
-
-_TRIES = 10
-"""The largest number of holdout splits that are tried for one shadow game.
-
-Another split is tried if a player's model cannot be trained on the rows that the split gives it.
-"""
-
-
-@dataclass(frozen=True, eq=False)
-class ShadowGame:
-    """The result of one shadow game, a replay of a run with a different split into training and held-out rows.
-
-    Arguments:
-        learned: for each player, a mask of the rows that its model was trained on, `[m + n]`. The m training rows of
-            the audited run come first, followed by its n held-out rows.
-        batches: the published batches, recorded in the same way as in the audited run.
-    """
-
-    learned: Mapping[Hashable, NDArray[np.bool_]]
-    batches: Sequence[PublishedBatch]
-
-
-def shadow_games(
-    experiment: Experiment,
-    game: Game,
-    pools: Mapping[Hashable, tuple[Batch | Sequence[Batch], Batch | Sequence[Batch]]],
-    count: int,
-    *,
-    seed: int,
-    groups: Mapping[Hashable, Groups] | None = None,
-) -> Iterator[ShadowGame]:
-    """Replays the game several times, each time with a different holdout set of the original size.
-
-    Every row is held out in the same number of games, up to a difference of one. Rows keep their missing values, and
-    canaries stay among the training rows. This models a strong attacker, who knows the graph, α, the models, and a pool
-    of rows that contains the private rows.
-
-    Arguments:
-        experiment: the experiment that was played. For a run on `ray`, its equivalent `in_one_process` is
-            used.
-        pools: the training rows and the held-out rows of each attacked player. Rows with missing values come as several
-            batches.
-        count: the number of games.
-        seed: the seed of the games and of the splits. This seed is independent of the seed of the run.
-        groups: the groups of the rows in each pool. Whole groups are then held out, as many as in the run.
-
-    Raises:
-        GameError: ten consecutive splits left a player with rows that its model cannot train on.
-        ModelError: as for `GameError`, but the model failed while the game was being played.
-    """
-    experiment = in_one_process(experiment)
-    rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(_SHADOW,)))
-    sides = {p: [[rows] if isinstance(rows, Batch) else rows for rows in pool] for p, pool in pools.items()}
-    whole = {  # with the variables in the order of the model
-        player: MaskedRows.of([*members, *others], game.space(player).intersection(space_of([*members, *others])))
-        for player, (members, others) in sides.items()
-    }
-    numbers = {player: numbered((groups or {}).get(player), len(rows))[0] for player, rows in whole.items()}
-    times_out = {player: np.zeros(own.max() + 1, dtype=np.int64) for player, own in numbers.items()}
-    for _ in range(count):
-        for attempt in range(1, _TRIES + 1):
-            learned = {}
-            for player, times in times_out.items():
-                # Hold out the rows or groups that were held out least often so far, and break ties at random.
-                ranks = np.lexsort((rng.random(len(times)), times)).argsort()
-                held_out = np.unique(numbers[player][_count(sides[player][0]) :])
-                learned[player] = ranks[numbers[player]] >= len(held_out)
-            try:
-                batches = _play_shadow(experiment, game, whole, learned, int(rng.integers(2**31)))
-                break
-            except (GameError, ModelError, ValueError):
-                if attempt == _TRIES:
-                    raise
-        for player, mask in learned.items():
-            times_out[player][np.unique(numbers[player][~mask])] += 1
-        yield ShadowGame(learned, batches)
-
-
-def _play_shadow(
-    experiment: Experiment,
-    game: Game,
-    pools: Mapping[Hashable, MaskedRows],
-    learned: Mapping[Hashable, NDArray[np.bool_]],
-    seed: int,
-) -> list[PublishedBatch]:
-    """Plays one shadow game, and returns the batches that its players published.
-
-    `pools` holds the training and held-out rows of each attacked player. The player's mask in `learned` selects the
-    rows on which the player trains.
-    """
-    specs = with_new_noise(game.specs, seed)
-    for player, pool in pools.items():
-        mask = learned[player]
-        chosen = pool.select(np.flatnonzero(mask)).parts()
-        if experiment.audit.canaries:
-            canaries = specs[player].parts[0].select(slice(-experiment.audit.canaries, None))
-            chosen = MaskedRows.of([*chosen, canaries], pool.batch.space).parts()
-        specs[player] = replace(
-            specs[player], data=chosen[0] if len(chosen) == 1 else chosen, holdout=None, holdout_with_gaps=()
-        )
-    game, settings = Game(game.graph, specs, anchored=game.anchored), experiment.play
-    engine = prepare(experiment, game=game, examined=False).engine
-    if experiment.audit.batches:
-        kept = PublishedBatches.of(game, experiment.audit.batches, experiment.audit.stride)
-        engine = engine.with_options(every=settings.moves).with_outputs(kept)
-        for _ in engine._observe(game, seed=seed, moves=settings.moves):
-            pass
-        return kept.batches
-    kept = first_messages(game)
-    engine = engine.with_options(every=1).with_outputs(kept)
-    for _ in engine._observe(game, seed=seed, moves=settings.moves):
-        if pools.keys() <= {one.sender for one in kept.batches}:
-            break
-    return kept.batches

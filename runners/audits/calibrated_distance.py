@@ -6,7 +6,7 @@ from itertools import islice
 import numpy as np
 
 from ...games import Batch
-from .findings import RowScores
+from .auc import RowScores
 from .gaps import MaskedRows
 from .row_attacks import distances, thinned_rows
 from .row_encoder import RowEncoder

@@ -7,7 +7,7 @@ test must count groups. In this module, `groups` is the group of each row, `[n]`
 import numpy as np
 from numpy.typing import NDArray
 
-from .findings import RowScores
+from .auc import RowScores
 from .gaps import Groups, MaskedRows
 
 

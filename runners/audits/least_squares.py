@@ -4,7 +4,7 @@ import numpy as np
 from scipy.linalg import solve
 
 from ...games import Batch
-from .findings import RowScores
+from .auc import RowScores
 from .row_encoder import RowEncoder
 from .table_attacks import Matrix
 

@@ -5,7 +5,7 @@ import numpy as np
 from ...agents import LowRankMixtureModel, Source
 from ...games import Batch, PlayerSpec
 from ...games.model_traits import ModelFactory
-from .findings import RowScores
+from .auc import RowScores
 from .gaps import Groups
 from .groups import numbered
 from .table_attacks import Matrix

@@ -19,8 +19,7 @@ from numpy.typing import NDArray
 from ...games import Batch, Game, Space
 from ..engines.published import PublishedBatch
 from ..experiments.experiment import Experiment
-from .audit import Victim, common_space, label_in, message_graph, victims_of
-from .findings import FEWEST_ROWS
+from .auc import FEWEST_ROWS
 from .gaps import Groups, MaskedRows, space_of
 from .groups import few_of_each_group
 from .mixture_ratio import mixture_ratio
@@ -28,6 +27,7 @@ from .row_attacks import classes_of, distances, mahalanobis, thinned_rows
 from .row_encoder import RowEncoder
 from .single_messages import closest_message
 from .table_attacks import Matrix
+from .victims import Victim, common_space, label_in, message_graph, victims_of
 
 HOPS = (1, 2, 3, 4)
 """The distances from an owner to the observer. The last one includes all larger ones."""

@@ -17,7 +17,8 @@ from ..storage.atomic import write_whole
 from ..storage.directory import FORMAT
 from ..storage.paths import RunPath
 from ..storage.stored import Stored, directory_of
-from .findings import RATES, Audit, Budget, Finding, Strength, strengths
+from .auc import RATES, Strength
+from .findings import Audit, Budget, Finding, strengths
 from .seriousness import opening_lines
 
 _MOST_REASONS, _MOST_NAMES = 3, 5
@@ -96,7 +97,7 @@ def _attack_table(audit: Audit, findings: Sequence[Finding], caption: str, who: 
 def _copy_table(findings: Sequence[Finding]) -> PageTable:
     """Returns the report table of how many private rows were published unchanged or nearly unchanged.
 
-    The table has one row for each finding; see `audit.reconstruction`.
+    The table has one row for each finding; see `reconstruction`.
     """
     caption = (
         "Copied: the share of rows that were published unchanged. Close: the share that are nearer to a published "

@@ -6,7 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...games import Batch
-from .findings import RowScores
+from .auc import RowScores
 from .row_attacks import classes_of
 from .row_encoder import RowEncoder
 from .table_attacks import Matrix

@@ -11,15 +11,16 @@ from ..engines.published import PublishedBatch, read_published
 from ..experiments.experiment import Experiment
 from ..experiments.sections.audit.obstacles import first_message_obstacle
 from ..storage.paths import RunPath
-from .audit import Victim, batches_by_sender, common_space, label_in, victims_of
+from .auc import FEWEST_ROWS, AucTest, RowScores, auc_test
 from .calibrated_distance import calibrated_distance, reference_messages
-from .findings import ATTACKS, FEWEST_ROWS, LEVEL, AucTest, RowScores, auc_test
+from .findings import ATTACKS, LEVEL
 from .gaps import MaskedRows, space_of
 from .groups import by_group, few_of_each_group, numbered
 from .least_squares import least_squares
 from .row_attacks import MOST_ROWS, mahalanobis, nearest, thinned_rows
 from .row_encoder import RowEncoder
 from .seriousness import seriousness
+from .victims import Victim, batches_by_sender, common_space, label_in, victims_of
 
 _MOST_VALUES = 8_000_000
 """The number of encoded values, of real and sent rows together, after which no further player is attacked."""

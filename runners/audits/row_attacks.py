@@ -8,9 +8,7 @@ from numpy.typing import NDArray
 
 from ...games import Batch
 from ..evaluation.quality.copying import equal_to_any
-from .findings import (
-    RowScores,
-)
+from .auc import RowScores
 from .gaps import Groups, MaskedRows, masked
 from .groups import by_group, numbered
 from .row_encoder import RowEncoder

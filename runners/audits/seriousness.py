@@ -1,6 +1,7 @@
 """The opening of an audit: how serious the leak is, and what to do about it."""
 
-from .findings import ATTACKS, Audit, Finding, Strength
+from .auc import Strength
+from .findings import ATTACKS, Audit, Finding
 
 _SERIOUS = 0.8
 _MODERATE = 0.6

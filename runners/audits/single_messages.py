@@ -5,7 +5,7 @@ from collections.abc import Sequence
 import numpy as np
 
 from ...games import Batch
-from .findings import FEWEST_ROWS
+from .auc import FEWEST_ROWS
 from .row_attacks import classes_of
 from .row_encoder import RowEncoder
 from .table_attacks import Matrix

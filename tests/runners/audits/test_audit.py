@@ -23,8 +23,8 @@ from nashgossip.runners import (
     write_audit,
 )
 from nashgossip.runners.audits import audit_batches, audit_lines
-from nashgossip.runners.audits.audit import RowEncoder, in_one_process, shadow_games
-from nashgossip.runners.audits.findings import RowScores, exposure, strength
+from nashgossip.runners.audits.auc import RowScores, exposure, strength
+from nashgossip.runners.audits.audit import RowEncoder, in_one_process
 from nashgossip.runners.audits.row_attacks import (
     copies,
     density_ratio,
@@ -34,6 +34,7 @@ from nashgossip.runners.audits.row_attacks import (
     nearest,
     reconstruction,
 )
+from nashgossip.runners.audits.shadows import shadow_games
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines import PublishedBatches
 from nashgossip.runners.experiments.prepare import prepare

@@ -5,7 +5,7 @@ import pytest
 from scipy.stats import binom, norm
 from sklearn.metrics import roc_auc_score
 
-from nashgossip.runners.audits.findings import RowScores, pooled, strength
+from nashgossip.runners.audits.auc import RowScores, pooled, strength
 
 
 def drawn(shift: float, m: int, n: int, *seed: int) -> RowScores:

@@ -11,12 +11,14 @@ import yaml
 from nashgossip.games import Game
 from nashgossip.games.game import privacy_caveats
 from nashgossip.runners import audit_run, build_game, load_experiment, read_run
-from nashgossip.runners.audits.audit import membership_auc, shadow_games, victims_of
-from nashgossip.runners.audits.findings import RowScores, auc_test
+from nashgossip.runners.audits.auc import RowScores, auc_test
+from nashgossip.runners.audits.audit import membership_auc
 from nashgossip.runners.audits.groups import one_of_each_group
 from nashgossip.runners.audits.observer import auc_by_hops
 from nashgossip.runners.audits.quick_leak import _samples
 from nashgossip.runners.audits.seriousness import opening_lines
+from nashgossip.runners.audits.shadows import shadow_games
+from nashgossip.runners.audits.victims import victims_of
 
 from ..cli.pictures import no_pictures as no_pictures
 from .test_quick_leak import call, stored

@@ -9,7 +9,7 @@ from scipy.spatial.distance import cdist
 from scipy.stats import mannwhitneyu
 from sklearn.linear_model import ridge_regression
 
-from nashgossip.runners.audits.findings import RowScores, auc_test
+from nashgossip.runners.audits.auc import RowScores, auc_test
 from nashgossip.runners.audits.least_squares import _ridge
 from nashgossip.runners.audits.row_attacks import distances
 

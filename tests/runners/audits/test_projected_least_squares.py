@@ -5,7 +5,7 @@ import pytest
 from scipy.stats import norm
 
 from nashgossip.games import Space, Variable
-from nashgossip.runners.audits.findings import pooled
+from nashgossip.runners.audits.auc import pooled
 from nashgossip.runners.audits.least_squares import least_squares
 from nashgossip.runners.audits.projected_least_squares import projected_least_squares
 from nashgossip.runners.audits.row_encoder import RowEncoder

@@ -4,7 +4,8 @@ import numpy as np
 import pytest
 
 from nashgossip.runners import load_experiment
-from nashgossip.runners.audits.findings import Budget, Finding, RowScores, concluded, strength
+from nashgossip.runners.audits.auc import RowScores, strength
+from nashgossip.runners.audits.findings import Budget, Finding, concluded
 from nashgossip.runners.audits.seriousness import opening_lines
 
 ROWS = 1000

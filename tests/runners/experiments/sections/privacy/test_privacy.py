@@ -20,7 +20,7 @@ from nashgossip.runners import (
     study,
     virtual,
 )
-from nashgossip.runners.audits.audit import shadow_games
+from nashgossip.runners.audits.shadows import shadow_games
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.evaluation.reference.costs import privacy_sentence
 from nashgossip.runners.experiments import build_lean_game, summaries

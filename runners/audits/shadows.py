@@ -1,0 +1,136 @@
+"""Shadow games, which replay a run with other splits into training rows and held-out rows."""
+
+from collections.abc import Hashable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ...agents import ModelError
+from ...games import Batch, Game, GameError
+from ..engines.published import PublishedBatch, PublishedBatches
+from ..experiments.engine_settings import in_one_process
+from ..experiments.experiment import Experiment
+from ..experiments.prepare import prepare
+from ..experiments.sections.privacy.budgets import with_new_noise
+from ..runs.leaks.first_messages import first_messages
+from .gaps import Groups, MaskedRows, space_of
+from .groups import numbered
+from .victims import row_count
+
+_SHADOW = 1022
+"""The spawn key that separates the random stream of shadow games from other streams with the same seed."""
+
+_TRIES = 10
+"""The largest number of holdout splits that are tried for one shadow game.
+
+Another split is tried if a player's model cannot be trained on the rows that the split gives it.
+"""
+
+
+@dataclass(frozen=True, eq=False)
+class ShadowGame:
+    """The result of one shadow game, a replay of a run with a different split into training and held-out rows.
+
+    Arguments:
+        learned: for each player, a mask of the rows that its model was trained on, `[m + n]`. The m training rows of
+            the audited run come first, followed by its n held-out rows.
+        batches: the published batches, recorded in the same way as in the audited run.
+    """
+
+    learned: Mapping[Hashable, NDArray[np.bool_]]
+    batches: Sequence[PublishedBatch]
+
+
+def shadow_games(
+    experiment: Experiment,
+    game: Game,
+    pools: Mapping[Hashable, tuple[Batch | Sequence[Batch], Batch | Sequence[Batch]]],
+    count: int,
+    *,
+    seed: int,
+    groups: Mapping[Hashable, Groups] | None = None,
+) -> Iterator[ShadowGame]:
+    """Replays the game several times, each time with a different holdout set of the original size.
+
+    Every row is held out in the same number of games, up to a difference of one. Rows keep their missing values, and
+    canaries stay among the training rows. This models a strong attacker, who knows the graph, α, the models, and a pool
+    of rows that contains the private rows.
+
+    Arguments:
+        experiment: the experiment that was played. For a run on `ray`, its equivalent `in_one_process` is
+            used.
+        pools: the training rows and the held-out rows of each attacked player. Rows with missing values come as several
+            batches.
+        count: the number of games.
+        seed: the seed of the games and of the splits. This seed is independent of the seed of the run.
+        groups: the groups of the rows in each pool. Whole groups are then held out, as many as in the run.
+
+    Raises:
+        GameError: ten consecutive splits left a player with rows that its model cannot train on.
+        ModelError: as for `GameError`, but the model failed while the game was being played.
+    """
+    experiment = in_one_process(experiment)
+    rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(_SHADOW,)))
+    sides = {p: [[rows] if isinstance(rows, Batch) else rows for rows in pool] for p, pool in pools.items()}
+    whole = {  # with the variables in the order of the model
+        player: MaskedRows.of([*members, *others], game.space(player).intersection(space_of([*members, *others])))
+        for player, (members, others) in sides.items()
+    }
+    numbers = {player: numbered((groups or {}).get(player), len(rows))[0] for player, rows in whole.items()}
+    times_out = {player: np.zeros(own.max() + 1, dtype=np.int64) for player, own in numbers.items()}
+    for _ in range(count):
+        for attempt in range(1, _TRIES + 1):
+            learned = {}
+            for player, times in times_out.items():
+                # Hold out the rows or groups that were held out least often so far, and break ties at random.
+                ranks = np.lexsort((rng.random(len(times)), times)).argsort()
+                held_out = np.unique(numbers[player][row_count(sides[player][0]) :])
+                learned[player] = ranks[numbers[player]] >= len(held_out)
+            try:
+                batches = _play_shadow(experiment, game, whole, learned, int(rng.integers(2**31)))
+                break
+            except (GameError, ModelError, ValueError):
+                if attempt == _TRIES:
+                    raise
+        for player, mask in learned.items():
+            times_out[player][np.unique(numbers[player][~mask])] += 1
+        yield ShadowGame(learned, batches)
+
+
+def _play_shadow(
+    experiment: Experiment,
+    game: Game,
+    pools: Mapping[Hashable, MaskedRows],
+    learned: Mapping[Hashable, NDArray[np.bool_]],
+    seed: int,
+) -> list[PublishedBatch]:
+    """Plays one shadow game, and returns the batches that its players published.
+
+    `pools` holds the training and held-out rows of each attacked player. The player's mask in `learned` selects the
+    rows on which the player trains.
+    """
+    specs = with_new_noise(game.specs, seed)
+    for player, pool in pools.items():
+        mask = learned[player]
+        chosen = pool.select(np.flatnonzero(mask)).parts()
+        if experiment.audit.canaries:
+            canaries = specs[player].parts[0].select(slice(-experiment.audit.canaries, None))
+            chosen = MaskedRows.of([*chosen, canaries], pool.batch.space).parts()
+        specs[player] = replace(
+            specs[player], data=chosen[0] if len(chosen) == 1 else chosen, holdout=None, holdout_with_gaps=()
+        )
+    game, settings = Game(game.graph, specs, anchored=game.anchored), experiment.play
+    engine = prepare(experiment, game=game, examined=False).engine
+    if experiment.audit.batches:
+        kept = PublishedBatches.of(game, experiment.audit.batches, experiment.audit.stride)
+        engine = engine.with_options(every=settings.moves).with_outputs(kept)
+        for _ in engine._observe(game, seed=seed, moves=settings.moves):
+            pass
+        return kept.batches
+    kept = first_messages(game)
+    engine = engine.with_options(every=1).with_outputs(kept)
+    for _ in engine._observe(game, seed=seed, moves=settings.moves):
+        if pools.keys() <= {one.sender for one in kept.batches}:
+            break
+    return kept.batches

@@ -13,6 +13,7 @@ import numpy as np
 
 from ...agents import ModelError
 from ...agents.models.protocol import limited_threads
+from ...agents.streams import keyed_stream
 from ...games import Batch, Game
 from ...games.game import privacy_caveats
 from ...games.player_spec import exchangeable_rows
@@ -27,7 +28,7 @@ from ..storage.stored import Stored
 from .auc import FEWEST_ROWS, RowScores, auc_test, pooled, strength
 from .calibrated_distance import calibrated_distance, reference_messages
 from .findings import ATTACKS, Audit, Finding, auc_bound, budgets_of, concluded, exposed, listed_attacks
-from .gaps import MaskedRows, space_of
+from .gaps import MaskedRows
 from .groups import by_group, few_of_each_group, numbered, one_of_each_group
 from .least_squares import least_squares
 from .mixture_ratio import mixture_ratio, uses_mixture
@@ -189,7 +190,7 @@ def audit_batches(
     for number, unit in enumerate(units):
         on_step(number, len(units), f"attack on {unit}{after}")
         with limited_threads(1):
-            _attack(unit, np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(number,))))
+            _attack(unit, keyed_stream(seed, number))
     played = 0
     if shadows:
         played = _shadow_attack(experiment, game, units, shadows, seed, notes, on_step)
@@ -200,8 +201,7 @@ def audit_batches(
     for number, unit in enumerate(units):
         on_step(number, len(units), f"{what} of {unit}")
         with limited_threads(1):
-            rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(number, 1)))
-            findings.append(_finding(unit, rng))
+            findings.append(_finding(unit, keyed_stream(seed, number, 1)))
     if any(one.sequence > 0 and game.specs[one.sender].start == "data" for one in kept):
         notes.append(_FIRST_MESSAGE)
     if any(spec.stratified for spec in game.specs.values()):
@@ -322,11 +322,10 @@ def _units(
     for victim in victims:
         steps = nx.single_source_shortest_path_length(graph, victim.player, cutoff=farthest - 1)
         senders = sorted((p for p in steps if p in by_sender), key=positions.__getitem__)
-        parts = (*victim.members, *victim.others)
         for distance in range(1, farthest + 1):
             publishers = tuple(p for p in senders if steps[p] == distance - 1)
             batches = [b for p in publishers for b in by_sender[p]]
-            space = common_space([space_of(parts), *(b.space for b in batches)]) if batches else None
+            space = common_space([victim.space, *(b.space for b in batches)]) if batches else None
             if space is None:
                 continue
             members, others = victim.sides(space)
@@ -380,12 +379,11 @@ def _shadow_attack(
     out.
     """
     attacked = [unit for unit in units if unit.victim.whole]
-    pools = {unit.victim.player: (unit.victim.members, unit.victim.others) for unit in attacked}
-    groups = {unit.victim.player: unit.victim.groups for unit in attacked}
+    victims = list(dict.fromkeys(unit.victim for unit in attacked))
     learned, statistics = [], []  # one entry per game
     on_step(0, shadows, "shadow games")
     try:
-        for number, shadow in enumerate(shadow_games(experiment, game, pools, shadows, seed=seed, groups=groups), 1):
+        for number, shadow in enumerate(shadow_games(experiment, game, victims, shadows, seed=seed), 1):
             on_step(number, shadows, f"{number} of {shadows} shadow games")
             by_sender = batches_by_sender(shadow.batches)
             heard = {unit: tuple(b for p in unit.publishers for b in by_sender.get(p, [])) for unit in attacked}

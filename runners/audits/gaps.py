@@ -85,8 +85,7 @@ class MaskedRows:
         if self.present.all():
             return self.batch
         space = self.batch.space
-        widths = [v.size * ((v.categories or 1) if v.kind == "categorical" else 1) for v in space]
-        mask, candidates = np.repeat(self.present, widths, axis=1), encode(donors)
+        mask, candidates = np.repeat(self.present, encoded_widths(space), axis=1), encode(donors)
         rows, squares, step = encode(self.batch) * mask, candidates**2, max(1, _BLOCK // len(donors))
         nearest = np.concatenate(
             [
@@ -106,6 +105,6 @@ def space_of(parts: Sequence[Batch]) -> Space:
     return Space(tuple({v.name: v for part in parts for v in part.space}.values()))
 
 
-def masked(rows: Batch | MaskedRows) -> MaskedRows:
-    """Returns the rows as `MaskedRows`. All values of a plain batch are marked as present."""
-    return rows if isinstance(rows, MaskedRows) else MaskedRows.of([rows])
+def encoded_widths(space: Space) -> list[int]:
+    """Returns the number of values that encode each variable, with one-hot categories."""
+    return [v.size * ((v.categories or 1) if v.kind == "categorical" else 1) for v in space]

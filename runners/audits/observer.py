@@ -16,18 +16,19 @@ import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
+from ...agents.streams import keyed_stream
 from ...games import Batch, Game, Space
 from ..engines.published import PublishedBatch
 from ..experiments.experiment import Experiment
 from .auc import FEWEST_ROWS
-from .gaps import Groups, MaskedRows, space_of
+from .gaps import Groups, MaskedRows
 from .groups import few_of_each_group
 from .mixture_ratio import mixture_ratio
 from .row_attacks import classes_of, distances, mahalanobis, thinned_rows
 from .row_encoder import RowEncoder
 from .single_messages import closest_message
 from .table_attacks import Matrix
-from .victims import Victim, common_space, label_in, message_graph, victims_of
+from .victims import Victim, common_space, earliest_messages, label_in, message_graph, victims_of
 
 HOPS = (1, 2, 3, 4)
 """The distances from an owner to the observer. The last one includes all larger ones."""
@@ -58,12 +59,12 @@ def auc_by_hops(
     owners = _owners(experiment, game, observer)
     if not messages or not owners:
         return [None] * len(HOPS)
-    private_spaces = (space_of([*owner.members, *owner.others]) for owner in owners)
+    private_spaces = (owner.space for owner in owners)
     space = common_space([*private_spaces, *(one.batch.space for one in messages)])
     if space is None:
         return [None] * len(HOPS)
 
-    rng = np.random.default_rng(np.random.SeedSequence(experiment.seed, spawn_key=(_ATTACKS,)))
+    rng = keyed_stream(experiment.seed, _ATTACKS)
     candidates = _Candidates.of(owners, space, rng)
     scores = _scores(candidates, messages, rng)
     return [_cross_validated_auc(candidates, scores, hops) for hops in HOPS]
@@ -73,7 +74,7 @@ def observer_of(game: Game, seed: int) -> Hashable:
     """Draws the observer from the players that have a sender. All methods get the same one on the same graph."""
     graph = message_graph(game)
     eligible = [player for player in game.players if graph.in_degree(player)] or game.players
-    rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(_OBSERVER,)))
+    rng = keyed_stream(seed, _OBSERVER)
     return eligible[int(rng.integers(len(eligible)))]
 
 
@@ -142,8 +143,7 @@ def _scores(candidates: _Candidates, messages: Sequence[PublishedBatch], rng: np
 
 def _evidence(messages: Sequence[PublishedBatch]) -> list[Sequence[PublishedBatch]]:
     """Returns the sets of messages to attack: all, and the first of each sender, which later ones can dilute."""
-    earliest = {one.sender: one.sequence for one in reversed(messages)}  # They are sorted by sequence number.
-    first = [one for one in messages if one.sequence == earliest[one.sender]]
+    first = earliest_messages(messages)
     if len(first) == len(messages):
         return [messages]
     return [messages, first]

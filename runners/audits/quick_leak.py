@@ -14,13 +14,13 @@ from ..storage.paths import RunPath
 from .auc import FEWEST_ROWS, AucTest, RowScores, auc_test
 from .calibrated_distance import calibrated_distance, reference_messages
 from .findings import ATTACKS, LEVEL
-from .gaps import MaskedRows, space_of
+from .gaps import MaskedRows, encoded_widths
 from .groups import by_group, few_of_each_group, numbered
 from .least_squares import least_squares
 from .row_attacks import MOST_ROWS, mahalanobis, nearest, thinned_rows
 from .row_encoder import RowEncoder
 from .seriousness import seriousness
-from .victims import Victim, batches_by_sender, common_space, label_in, victims_of
+from .victims import Victim, batches_by_sender, label_in, row_count, victims_of
 
 _MOST_VALUES = 8_000_000
 """The number of encoded values, of real and sent rows together, after which no further player is attacked."""
@@ -89,10 +89,8 @@ def _attack_players(
     values = 0
     for victim in sorted(victims, key=lambda one: one.spec.rows):
         sent = messages[victim.player][0]
-        parts = (*victim.members, *victim.others)
-        space = common_space([space_of(parts), sent.space])
-        members = sum(map(len, victim.members))
-        if space is None or members < 2:
+        space = victim.space.intersection(sent.space)
+        if space is None or row_count(victim.members) < 2:
             continue
         most = int(np.clip(_MOST_VALUES // (2 * _width(space)), 8 * FEWEST_ROWS, MOST_ROWS))
         sent = thinned_rows(sent, most).restrict(space)
@@ -117,7 +115,7 @@ def _pooled_by_attack(players: Sequence[Mapping[str, RowScores]]) -> dict[str, A
 
 def _width(space: Space) -> int:
     """Returns the number of values in an encoded row."""
-    return sum(v.size * ((v.categories or 1) if v.kind == "categorical" else 1) for v in space)
+    return sum(encoded_widths(space))
 
 
 def _samples(victim: Victim, space: Space, most: int) -> tuple[MaskedRows, MaskedRows]:

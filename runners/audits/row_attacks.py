@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 from ...games import Batch
 from ..evaluation.quality.copying import equal_to_any
 from .auc import RowScores
-from .gaps import Groups, MaskedRows, masked
+from .gaps import Groups, MaskedRows
 from .groups import by_group, numbered
 from .row_encoder import RowEncoder
 from .table_attacks import Matrix
@@ -152,8 +152,8 @@ def likelihood_ratio(learned: NDArray[np.bool_], shadows: Matrix, observed: Matr
 
 def reconstruction(
     encoder: RowEncoder,
-    members: Batch | MaskedRows,
-    others: Batch | MaskedRows,
+    members: MaskedRows,
+    others: MaskedRows,
     published: Sequence[Batch],
     thinned: Batch,
 ) -> dict[str, Any]:
@@ -174,7 +174,7 @@ def reconstruction(
         than to any other real row. `distance` is the median distance to the nearest published row. Shares have a 95 %
         Clopper-Pearson interval.
     """
-    imputed = [masked(rows).imputed(thinned, encoder.encode) for rows in (members, others)]
+    imputed = [rows.imputed(thinned, encoder.encode) for rows in (members, others)]
     real, m = np.concatenate([encoder.encode(rows) for rows in imputed]), len(members)
     to_published = distances(real, encoder.encode(thinned))
     close = to_published < distances(real, real, apart=True)
@@ -193,9 +193,8 @@ def _share(hits: NDArray[np.bool_]) -> dict[str, Any]:
     return {"share": count / n, "interval": [float(interval.low), float(interval.high)]}
 
 
-def copies(rows: Batch | MaskedRows, published: Sequence[Batch]) -> NDArray[np.bool_]:
+def copies(rows: MaskedRows, published: Sequence[Batch]) -> NDArray[np.bool_]:
     """Returns a mask, `[n]`, of the rows that equal at least one published row. A row's missing values are ignored."""
-    rows = masked(rows)
     space = rows.batch.space
     return equal_to_any(rows.matrix(), np.concatenate([batch.matrix(space.names) for batch in published]))
 

@@ -7,16 +7,17 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...agents import ModelError
-from ...games import Batch, Game, GameError
+from ...agents.streams import keyed_stream
+from ...games import Game, GameError
 from ..engines.published import PublishedBatch, PublishedBatches
 from ..experiments.engine_settings import in_one_process
 from ..experiments.experiment import Experiment
 from ..experiments.prepare import prepare
 from ..experiments.sections.privacy.budgets import with_new_noise
 from ..runs.leaks.first_messages import first_messages
-from .gaps import Groups, MaskedRows, space_of
+from .gaps import MaskedRows
 from .groups import numbered
-from .victims import row_count
+from .victims import Victim, row_count
 
 _SHADOW = 1022
 """The spawn key that separates the random stream of shadow games from other streams with the same seed."""
@@ -43,13 +44,7 @@ class ShadowGame:
 
 
 def shadow_games(
-    experiment: Experiment,
-    game: Game,
-    pools: Mapping[Hashable, tuple[Batch | Sequence[Batch], Batch | Sequence[Batch]]],
-    count: int,
-    *,
-    seed: int,
-    groups: Mapping[Hashable, Groups] | None = None,
+    experiment: Experiment, game: Game, victims: Sequence[Victim], count: int, *, seed: int
 ) -> Iterator[ShadowGame]:
     """Replays the game several times, each time with a different holdout set of the original size.
 
@@ -60,32 +55,32 @@ def shadow_games(
     Arguments:
         experiment: the experiment that was played. For a run on `ray`, its equivalent `in_one_process` is
             used.
-        pools: the training rows and the held-out rows of each attacked player. Rows with missing values come as several
-            batches.
+        victims: the attacked players. If their rows have groups, whole groups are held out, as many as in the run.
         count: the number of games.
         seed: the seed of the games and of the splits. This seed is independent of the seed of the run.
-        groups: the groups of the rows in each pool. Whole groups are then held out, as many as in the run.
 
     Raises:
         GameError: ten consecutive splits left a player with rows that its model cannot train on.
         ModelError: as for `GameError`, but the model failed while the game was being played.
     """
     experiment = in_one_process(experiment)
-    rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(_SHADOW,)))
-    sides = {p: [[rows] if isinstance(rows, Batch) else rows for rows in pool] for p, pool in pools.items()}
-    whole = {  # with the variables in the order of the model
-        player: MaskedRows.of([*members, *others], game.space(player).intersection(space_of([*members, *others])))
-        for player, (members, others) in sides.items()
-    }
-    numbers = {player: numbered((groups or {}).get(player), len(rows))[0] for player, rows in whole.items()}
-    times_out = {player: np.zeros(own.max() + 1, dtype=np.int64) for player, own in numbers.items()}
+    rng = keyed_stream(seed, _SHADOW)
+    whole, numbers, times_out = {}, {}, {}
+    for victim in victims:
+        player = victim.player
+        space = game.space(player).intersection(victim.space)  # The variables have the order of the model.
+        whole[player] = MaskedRows.of(victim.members + victim.others, space)
+        numbers[player], groups = numbered(victim.groups, len(whole[player]))
+        times_out[player] = np.zeros(groups, dtype=np.int64)
     for _ in range(count):
         for attempt in range(1, _TRIES + 1):
             learned = {}
-            for player, times in times_out.items():
+            for victim in victims:
+                player = victim.player
+                times = times_out[player]
                 # Hold out the rows or groups that were held out least often so far, and break ties at random.
                 ranks = np.lexsort((rng.random(len(times)), times)).argsort()
-                held_out = np.unique(numbers[player][row_count(sides[player][0]) :])
+                held_out = np.unique(numbers[player][row_count(victim.members) :])
                 learned[player] = ranks[numbers[player]] >= len(held_out)
             try:
                 batches = _play_shadow(experiment, game, whole, learned, int(rng.integers(2**31)))

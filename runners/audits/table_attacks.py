@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from scipy.special import ndtri
 
 from ...games import Batch, Space
-from .gaps import MaskedRows, masked
+from .gaps import MaskedRows
 
 Matrix = NDArray[np.float64]
 Hits = NDArray[np.bool_]
@@ -102,7 +102,7 @@ def is_table(space: Space) -> bool:
 
 
 def attack_table(
-    members: Batch | MaskedRows, others: Batch | MaskedRows, published: Batch, rng: np.random.Generator
+    members: MaskedRows, others: MaskedRows, published: Batch, rng: np.random.Generator
 ) -> Mapping[str, TableRisk | None]:
     """Runs the singling-out, linkability and attribute inference attacks against one player's table; see `is_table`.
 
@@ -130,7 +130,7 @@ def attack_table(
     n = min(len(members), len(others), _MOST)
     if n < _LEAST:
         return dict.fromkeys(TABLE_ATTACKS)
-    sides = [masked(rows).matrix() for rows in (members, others)]
+    sides = [rows.matrix() for rows in (members, others)]
     ordered = np.concatenate([np.full(v.size, v.kind in ("real", "count")) for v in published.space])
     table = _Table(np.unique(published.matrix(), axis=0), ordered, units_of(np.concatenate(sides)))
     # In targets, `[2, n, d]`, and in hits, `[2, guesses]`, index 0 is the private rows and 1 the held-out rows.

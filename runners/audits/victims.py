@@ -13,7 +13,7 @@ from ...games.player_spec import exchangeable_rows
 from ..engines.published import PublishedBatch
 from ..experiments.experiment import Experiment
 from ..experiments.sections.audit.canaries import canaries_of
-from .gaps import Groups, MaskedRows
+from .gaps import Groups, MaskedRows, space_of
 
 
 @dataclass(frozen=True, eq=False)
@@ -35,6 +35,11 @@ class Victim:
     """
     groups: Groups = None
     """The groups of the training rows, followed by those of the held-out rows."""
+
+    @property
+    def space(self) -> Space:
+        """The variables that any training row or held-out row has."""
+        return space_of(self.members + self.others)
 
     def sides(self, space: Space | None = None) -> tuple[MaskedRows, MaskedRows]:
         """Returns the training rows and the held-out rows over `space`, with their groups."""
@@ -82,6 +87,12 @@ def batches_by_sender(published: Sequence[PublishedBatch]) -> dict[Hashable, lis
     for one in published:
         batches.setdefault(one.sender, []).append(one.batch)
     return batches
+
+
+def earliest_messages(published: Sequence[PublishedBatch]) -> list[PublishedBatch]:
+    """Returns the messages with each sender's lowest sequence number. `published` is sorted by that number."""
+    earliest = {one.sender: one.sequence for one in reversed(published)}
+    return [one for one in published if one.sequence == earliest[one.sender]]
 
 
 def common_space(spaces: Sequence[Space]) -> Space | None:

@@ -25,6 +25,7 @@ from nashgossip.runners import (
 from nashgossip.runners.audits import audit_batches, audit_lines
 from nashgossip.runners.audits.auc import RowScores, exposure, strength
 from nashgossip.runners.audits.audit import RowEncoder, in_one_process
+from nashgossip.runners.audits.gaps import MaskedRows
 from nashgossip.runners.audits.row_attacks import (
     copies,
     density_ratio,
@@ -35,6 +36,7 @@ from nashgossip.runners.audits.row_attacks import (
     reconstruction,
 )
 from nashgossip.runners.audits.shadows import shadow_games
+from nashgossip.runners.audits.victims import victims_of
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines import PublishedBatches
 from nashgossip.runners.experiments.prepare import prepare
@@ -170,14 +172,13 @@ def test_the_likelihood_ratio_is_that_of_the_law_where_the_law_is_known():
 
 def test_every_row_is_held_out_as_often_in_shadow_games():
     game = path_game(lambda: ExponentialFamilyModel(FAMILY), 5, rows=12)
-    pools = {p: (game.specs[p].data, game.specs[p].holdout) for p in game.players}
     plan = load_experiment("ring", PLAN)
-    found = list(shadow_games(plan, game, pools, 6, seed=1))
+    found = list(shadow_games(plan, game, victims_of(plan, game, []), 6, seed=1))
     for player in game.players:
         learned = np.stack([shadow.learned[player] for shadow in found])
         assert (learned.sum(axis=1) == 12).all()
         assert (learned.sum(axis=0) == 3).all()
-    other = next(iter(shadow_games(plan, game, pools, 1, seed=2)))
+    other = next(iter(shadow_games(plan, game, victims_of(plan, game, []), 1, seed=2)))
     assert not np.array_equal(other.learned[0], found[0].learned[0])
     assert {k.sender for k in other.batches} == set(game.players)
 
@@ -202,8 +203,7 @@ def test_shadow_games_are_played_in_one_process(mode: str, changes: tuple[str, .
     assert (found.network.compute.kind, found.network.compute.mean) == (clock, 1.0)
     assert found.changes == plan.changes
     prepare(found, game=game)  # it can be played
-    pools = {p: (game.specs[p].data, game.specs[p].holdout) for p in game.players}
-    [shadow] = shadow_games(plan, game, pools, 1, seed=1)
+    [shadow] = shadow_games(plan, game, victims_of(plan, game, []), 1, seed=1)
     last = {player: max(k.sequence for k in shadow.batches if k.sender == player) for player in game.players}
     if mode == "synchronous":
         assert last == {0: 5, 1: 2 if changes else 5, 2: 5, 3: 5}  # numbered from 0; who leaves publishes no more
@@ -225,7 +225,7 @@ def test_distances_by_hand():
     seen = encoder.encode(rows)
     assert distances(seen[:1], seen[1:]) == pytest.approx([np.sqrt(2)])
     assert distances(seen, seen, apart=True) == pytest.approx([np.sqrt(2), 1, 1])
-    assert copies(rows, [rows.select([1]), rows.select([0])]).tolist() == [True, True, False]
+    assert copies(MaskedRows.of([rows]), [rows.select([1]), rows.select([0])]).tolist() == [True, True, False]
     scores = nearest(encoder, rows.select([0]), rows.select([2]), rows.select([0, 1]))
     assert (scores.members.tolist(), scores.others.tolist()) == ([0.0], [-1.0])
 
@@ -238,7 +238,7 @@ def test_reconstruction_by_hand():
 
     members, others, published = at(0, 10), at(20, 30), at(0, 11, 26)
     encoder = RowEncoder(space, Batch.concatenate([members, others]))
-    told = reconstruction(encoder, members, others, [published], published)
+    told = reconstruction(encoder, MaskedRows.of([members]), MaskedRows.of([others]), [published], published)
     assert (told["copied"]["members"]["share"], told["copied"]["others"]["share"]) == (0.5, 0)
     assert (told["close"]["members"]["share"], told["close"]["others"]["share"]) == (1.0, 1.0)
     assert told["distance"]["members"] == pytest.approx(0.5 / np.std([0, 10, 20, 30]))

@@ -75,8 +75,7 @@ def test_each_row_keeps_its_group_and_shadow_games_hold_out_whole_groups(setting
     assert len(set(zip(heights, victim.groups, strict=True))) == len(set(heights)) == len(set(victim.groups))
     assert set(members.groups).isdisjoint(others.groups)
 
-    pools = {victim.player: (victim.members, victim.others)}
-    (shadow,) = shadow_games(experiment, game, pools, 1, seed=0, groups={victim.player: victim.groups})
+    (shadow,) = shadow_games(experiment, game, [victim], 1, seed=0)
     learned = shadow.learned[victim.player]
     assert set(victim.groups[learned]).isdisjoint(victim.groups[~learned])
     assert len(set(victim.groups[~learned])) == len(set(others.groups))

@@ -14,6 +14,7 @@ from nashgossip.runners.audits.auc import pooled
 from nashgossip.runners.audits.audit import RowEncoder
 from nashgossip.runners.audits.least_squares import least_squares
 from nashgossip.runners.audits.shadows import shadow_games
+from nashgossip.runners.audits.victims import victims_of
 from nashgossip.runners.engines import PublishedBatches
 from nashgossip.topology import attach_alpha, generate_graph
 
@@ -56,7 +57,7 @@ def test_an_audit_of_later_messages_points_to_the_first():
 def test_shadow_games_stratify_as_the_run_did():
     game, _ = played("stratified")
     pool = game.specs[0].parts[0], game.specs[0].holdout
-    (shadow,) = shadow_games(PLAN, game, {0: pool}, 1, seed=0)
+    (shadow,) = shadow_games(PLAN, game, victims_of(PLAN, game, [])[:1], 1, seed=0)
     private = Batch.concatenate(pool).select(shadow.learned[0])
     assert (shadow.batches[0].batch["x"].sum(axis=0) == private["x"].sum(axis=0)).all()
 

@@ -7,6 +7,7 @@ import pytest
 from scipy.stats import binom
 
 from nashgossip.games import Batch, Space, Variable
+from nashgossip.runners.audits.gaps import MaskedRows
 from nashgossip.runners.audits.table_attacks import TABLE_ATTACKS, attack_table, is_table
 
 SPACE = Space(
@@ -35,9 +36,13 @@ def patients(n: int, *seed: int) -> Batch:
     )
 
 
+def attacked(members, others, published, rng):
+    return attack_table(MaskedRows.of([members]), MaskedRows.of([others]), published, rng)
+
+
 def test_who_memorises_is_caught_by_every_attack():
     rng, mine = np.random.default_rng(1), patients(60, 1)
-    found = attack_table(mine, patients(80, 2), mine.select(rng.integers(60, size=600)), rng)
+    found = attacked(mine, patients(80, 2), mine.select(rng.integers(60, size=600)), rng)
     assert tuple(found) == TABLE_ATTACKS
     for name, risk in found.items():
         few = name == "singling out, one column"  # which has the ends of columns, and what is rare
@@ -55,7 +60,7 @@ def test_who_publishes_fresh_rows_is_accused_no_more_often_than_promised():
     runs, accused, covered = 40, dict.fromkeys(TABLE_ATTACKS, 0), dict.fromkeys(TABLE_ATTACKS, 0)
     for k in range(runs):
         rng = np.random.default_rng([3, k])
-        found = attack_table(patients(40, k, 4), patients(40, k, 5), patients(300, k, 6), rng)
+        found = attacked(patients(40, k, 4), patients(40, k, 5), patients(300, k, 6), rng)
         for name, risk in found.items():
             accused[name] += risk is not None and risk.p < 0.05
             covered[name] += risk is None or risk.interval[0] <= 0 <= risk.interval[1]
@@ -68,7 +73,7 @@ def test_the_interval_of_singling_out_covers_where_predicates_overlap():
     runs, covered = 100, dict.fromkeys(TABLE_ATTACKS[:2], 0)
     for k in range(runs):
         drawn = (patients(150, k, 7), patients(150, k, 8), patients(300, k, 9))
-        found = attack_table(*drawn, np.random.default_rng([10, k]))
+        found = attacked(*drawn, np.random.default_rng([10, k]))
         for name in covered:
             risk = found[name]
             covered[name] += risk is None or risk.interval[0] <= 0 <= risk.interval[1]
@@ -80,7 +85,7 @@ def test_a_rare_row_among_many_published_ones_is_found():
     """However much is published beside them, copies of private rows are there to be found."""
     space, rng = Space(tuple(Variable(name, "real") for name in "abcd")), np.random.default_rng(1)
     mine, theirs, fresh = (space.batch({v.name: rng.normal(size=n) for v in space}) for n in (100, 100, 20_000))
-    found = attack_table(mine, theirs, Batch.concatenate([fresh, mine]), rng)
+    found = attacked(mine, theirs, Batch.concatenate([fresh, mine]), rng)
     for name in ("linkability", "inference"):
         assert (found[name].main, found[name].p < 1e-30) == (1.0, True)
         assert found[name].control < 0.1
@@ -94,7 +99,7 @@ def test_what_the_law_gives_away_is_no_risk():
         drawn = np.random.default_rng(seed).integers(8, size=n)
         return space.batch({"a": drawn, "b": 7 - drawn, "x": drawn.astype(float)})
 
-    found = attack_table(rows(50, 1), rows(50, 2), rows(400, 3), np.random.default_rng(4))["inference"]
+    found = attacked(rows(50, 1), rows(50, 2), rows(400, 3), np.random.default_rng(4))["inference"]
     assert (found.main, found.control) == (1.0, 1.0)
     assert found.baseline < 0.5
     assert found.interval[0] <= 0 <= found.interval[1]
@@ -103,13 +108,13 @@ def test_what_the_law_gives_away_is_no_risk():
 
 def test_the_seed_decides():
     mine, theirs, published = patients(40, 1), patients(40, 2), patients(200, 3)
-    same, again, other = (attack_table(mine, theirs, published, np.random.default_rng(k)) for k in (1, 1, 2))
+    same, again, other = (attacked(mine, theirs, published, np.random.default_rng(k)) for k in (1, 1, 2))
     assert same == again
     assert same != other
 
 
 def test_too_few_rows_say_nothing():
-    found = attack_table(patients(7, 1), patients(40, 2), patients(100, 3), np.random.default_rng(1))
+    found = attacked(patients(7, 1), patients(40, 2), patients(100, 3), np.random.default_rng(1))
     assert found == dict.fromkeys(TABLE_ATTACKS)
 
 
@@ -117,7 +122,7 @@ def test_published_rows_that_are_all_alike_count_once():
     published = patients(1, 3).select(np.zeros(50, dtype=np.int64))
     space = Space(tuple(SPACE)[:3])  # both ends of three columns, and a ward, which only this row has
     rows = [b.restrict(space) for b in (patients(30, 1), patients(30, 2), published)]
-    found = attack_table(*rows, np.random.default_rng(1))
+    found = attacked(*rows, np.random.default_rng(1))
     assert found["singling out, one column"].guesses == 7
     assert found["linkability"].main == 1.0  # there is one published row, nearest to everybody: no risk
     assert found["linkability"].control == 1.0

@@ -25,14 +25,14 @@ def measure_membership(played: Played, *, distance: int = 1) -> Sequence[Any]:
     The first message usually comes from a model that was trained on private rows only, and can therefore leak most.
     """
     from ....audits.audit import membership_auc  # It is slow to import.
+    from ....audits.victims import earliest_messages
 
     if not isinstance(distance, int) or distance < 1:
         raise StudyError(f"has the distance {distance!r}, expected a whole number of at least 1")
     game, experiment = played.require_players(), played.experiment
     if experiment.data.pool or experiment.data.distil:
         return None, None
-    earliest = {one.sender: one.sequence for one in reversed(played.published)}  # They are sorted by sequence number.
-    first = [one for one in played.published if one.sequence == earliest[one.sender]]
+    first = earliest_messages(played.published)
     overall = membership_auc(experiment, game, played.published, distance=distance)
     if len(first) == len(played.published):
         return overall, overall

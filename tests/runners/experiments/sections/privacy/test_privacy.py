@@ -21,6 +21,7 @@ from nashgossip.runners import (
     virtual,
 )
 from nashgossip.runners.audits.shadows import shadow_games
+from nashgossip.runners.audits.victims import Victim
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.evaluation.reference.costs import privacy_sentence
 from nashgossip.runners.experiments import build_lean_game, summaries
@@ -295,9 +296,11 @@ def test_an_audit_plays_games_with_new_noise() -> None:
     game = build_game(plan)
     assert isinstance(game, Game)
     rows = game.specs[0].parts[0]
-    pools = {0: (rows, rows.select(slice(0, 0)))}  # nothing is held out: all games have the same rows
+    victim = Victim(
+        0, game.specs[0], (rows,), (), None, whole=True
+    )  # nothing is held out: all games have the same rows
     means = []
-    for shadow in shadow_games(plan, game, pools, 3, seed=1):
+    for shadow in shadow_games(plan, game, [victim], 3, seed=1):
         first = next(batch for batch in shadow.batches if batch.sender == 0)
         means.append(first.batch["x"].mean())
     spread = np.abs(np.subtract.outer(means, means))[np.triu_indices(3, 1)]

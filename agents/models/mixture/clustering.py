@@ -35,12 +35,12 @@ def partition(x: Matrix, weights: Array, k: int, fewest: float, rng: np.random.G
         z = x - mean
     centres, weighted = z[rng.choice(len(z), k, replace=False, p=shares)], z * shares[:, None].astype(np.float32)
     for _ in range(_ITERATIONS):
-        nearest = _nearest(z, centres)
+        nearest = nearest_centres(z, centres)
         masses = np.bincount(nearest, shares, len(centres))
         sums = (nearest == np.arange(len(centres))[:, None]).astype(np.float32) @ weighted
         centres = (sums[masses > 0] / masses[masses > 0, None]).astype(np.float32)
     while True:
-        nearest = _nearest(z, centres)
+        nearest = nearest_centres(z, centres)
         masses, squares = (np.bincount(nearest, w, len(centres)) for w in (shares, shares**2))
         sizes = masses**2 / squares.clip(min=1e-300)
         if len(centres) == 1 or sizes.min() >= fewest:
@@ -48,7 +48,8 @@ def partition(x: Matrix, weights: Array, k: int, fewest: float, rng: np.random.G
         centres = np.delete(centres, sizes.argmin(), axis=0)
 
 
-def _nearest(z: Matrix, centres: Matrix) -> Indices:
+def nearest_centres(z: Matrix | Array, centres: Matrix | Array) -> Indices:
+    """Returns the index of the nearest of the `centres`, `[k, d]`, for each row of `z`, `[n, d]`."""
     return np.asarray((z @ centres.T - 0.5 * (centres**2).sum(axis=1)).argmax(axis=1))
 
 

@@ -125,11 +125,10 @@ class Component:
     def within(self, lowest: Array, highest: Array, columns: Columns) -> "Component":
         """Returns the component with the values of continuous variables clipped to standardised bounds `[d]`."""
         quantiles = (self.low[:, None] + self.step[:, None] * self.codes).clip(lowest[:, None], highest[:, None])
-        low, step = quantiles[:, 0], (quantiles[:, -1] - quantiles[:, 0]) / (CODES - 1)
-        codes = np.rint((quantiles - low[:, None]) / step[:, None].clip(min=1e-20)).clip(0, CODES - 1).astype(np.uint8)
+        codes, low, step = _quantised(quantiles)
         discrete = columns.mask([v.name for v, scale, _ in columns if len(scale.levels)])
         codes[discrete] = self.codes[discrete]
-        return replace(self, codes=codes, low=low.astype(np.float32), step=step.astype(np.float32))
+        return replace(self, codes=codes, low=low, step=step)
 
     def censored(self, lowest: Array, highest: Array, whole: NDArray[np.bool_], columns: Columns) -> "Component":
         """Returns a component of continuous values with about this one's moments, within standardised bounds `[d]`.
@@ -145,9 +144,8 @@ class Component:
             )
             values = _whole_quantiles(centre + spread * quantiles[whole].astype(np.float64))
             quantiles[whole] = ((values - centre) / spread).clip(lowest[whole, None], highest[whole, None])
-        low, step = quantiles[:, 0], (quantiles[:, -1] - quantiles[:, 0]) / (CODES - 1)
-        codes = np.rint((quantiles - low[:, None]) / step[:, None].clip(min=1e-20)).clip(0, CODES - 1)
-        return replace(self, codes=codes.astype(np.uint8), low=low.copy(), step=step.astype(np.float32))
+        codes, low, step = _quantised(quantiles)
+        return replace(self, codes=codes, low=low, step=step)
 
     @property
     def rank(self) -> int:
@@ -288,9 +286,16 @@ def _tabulate(
             codes[at] = scale.nearest_level(quantiles[at])
         else:
             quantiles[at] = _continuous_quantiles(ordered[at], mean[at], variance[at])
-            low[at], step[at] = quantiles[at, 0], (quantiles[at, -1] - quantiles[at, 0]) / (CODES - 1)
-            codes[at] = np.rint((quantiles[at] - low[at, None]) / step[at, None].clip(min=1e-20)).clip(0, CODES - 1)
+            codes[at], low[at], step[at] = _quantised(quantiles[at])
     return codes, low, step, quantiles
+
+
+def _quantised(quantiles: Matrix | Array) -> tuple[NDArray[np.uint8], Matrix, Matrix]:
+    """Returns `codes`, `low` and `step`, such that low + step × code approximates each quantile, `[d, knots]`."""
+    low = quantiles[:, 0]
+    step = (quantiles[:, -1] - low) / (CODES - 1)
+    codes = np.rint((quantiles - low[:, None]) / step[:, None].clip(min=1e-20)).clip(0, CODES - 1)
+    return codes.astype(np.uint8), low.astype(np.float32), step.astype(np.float32)
 
 
 def _continuous_quantiles(ordered: Matrix, mean: Matrix, variance: Matrix) -> Matrix:

@@ -28,7 +28,7 @@ from ....games.privacy import PrivacyError, noise_multiplier, queries_of
 from ....games.releases.queries import Queries
 from ..estimation.frame import Frame
 from ..protocol import Array
-from .adaptive.histograms import column_frames, declared_bounds
+from .adaptive.histograms import as_shares, cell_codes, column_frames, declared_bounds, lowered_counts
 from .adaptive.release import adaptive_rows
 
 SHARES = {"columns": 0.3, "scores": 0.1, "pairs": 0.6}
@@ -105,7 +105,7 @@ def _spanning_tree_rows(
     most = int(np.clip(count / noise, _FEWEST_BINS, _MOST_BINS))
     edges = [_public_bins(field, most, frames.get(j)) for j, field in enumerate(fields)]
     sizes = [len(e) - 1 + field.gap_states for e, field in zip(edges, fields, strict=True)]
-    codes = np.stack([_encode(e, cells.values[:, j], cells.states[:, j]) for j, e in enumerate(edges)], axis=1)
+    codes = np.stack([cell_codes(e, cells.values[:, j], cells.states[:, j]) for j, e in enumerate(edges)], axis=1)
 
     noisy = [queries.noisy(_histogram(codes, [j], sizes), 1.0, noise) for j in range(width)]
     # The player lacks a column if its histogram is significantly too small.
@@ -292,15 +292,6 @@ def _public_bins(field: Field, most: int, frame: Frame | None) -> Array:
     return np.unique(np.r_[np.linspace(low, high, min(most, 32) + 1).round(), exact, exact + 1])
 
 
-def _encode(edges: Array, x: Array, states: NDArray[np.int64]) -> NDArray[np.int64]:
-    """Returns an integer code for each cell of a column.
-
-    The code identifies the bin of the value, or the kind of missing value. It is −1 if the cell is unknown.
-    """
-    bins = np.searchsorted(edges[1:-1], x, "right")
-    return np.where(states == UNKNOWN, -1, np.where(states >= EMPTY, len(edges) - 1 + states - EMPTY, bins))
-
-
 def _histogram(codes: NDArray[np.int64], columns: Sequence[int], sizes: Sequence[int]) -> Array:
     """Returns the contingency table of the given columns, counting only rows in which all of them are known."""
     shape, chosen = [sizes[j] for j in columns], codes[:, columns]
@@ -315,15 +306,11 @@ def _denoised(noisy: Array, count: int, noise: float) -> Array:
     counts is limited to `count`, the number of private rows.
     """
     total = float(np.clip(noisy.sum(), 1.0, count)) if noise * np.sqrt(len(noisy)) < count / 10 else float(count)
-    ordered = np.sort(noisy)[::-1]
-    levels = (np.cumsum(ordered) - total) / np.arange(1, len(noisy) + 1)
-    kept = np.maximum(noisy - max(levels[np.flatnonzero(ordered > levels)[-1]], 0.0), 0.0)
-    kept = (
-        np.where(kept > noise, kept, 0.0)
-        if (kept > noise).sum() > 1 and kept[kept > noise].sum() > 0.9 * kept.sum()
-        else kept
-    )
-    return np.asarray(kept / kept.sum()) if kept.any() else np.full(len(noisy), 1 / len(noisy))
+    kept = lowered_counts(noisy, total)
+    is_clear = kept > noise
+    if is_clear.sum() > 1 and kept[is_clear].sum() > 0.9 * kept.sum():
+        kept[~is_clear] = 0.0
+    return as_shares(kept)
 
 
 def _grouping(marginal: Array, ordered: int, most: int, rare: float) -> NDArray[np.int64]:

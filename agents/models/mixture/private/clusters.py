@@ -6,7 +6,7 @@ import numpy as np
 
 from .....games.releases.queries import Queries
 from ...protocol import Array
-from ..columns import Indices
+from ..clustering import nearest_centres
 from .domain import Domain
 
 SHARES = {
@@ -86,7 +86,7 @@ def private_clusters(
     leading = axes[:_LLOYD_DIMENSIONS]
     z, k = centred @ leading.T, int(np.clip((signal / 70) ** 0.6, 1, _MOST_CLUSTERS))
     centres = _lloyd(z, variances[:_LLOYD_DIMENSIONS], k, count, queries, rng)
-    nearest = _nearest(z, centres)
+    nearest = nearest_centres(z, centres)
     sizes = queries.counts(nearest, k, SHARES["cluster counts"])
     # Most of the weight of a class is known from `count`. With one cluster, all of it is.
     sizes = np.maximum(sizes + (count - sizes.sum()) / k, 1.0)
@@ -104,7 +104,7 @@ def _lloyd(z: Array, variances: Array, k: int, count: float, queries: Queries, r
     bound = _clipping_bound(np.sqrt(variances.sum()), np.sqrt(z.shape[1]) * queries.deviation(share) * k / count)
     centres = 0.3 * np.sqrt(variances) * rng.standard_normal((k, len(variances))) * (k > 1)
     for _ in range(_LLOYD_STEPS if k > 1 else 0):
-        nearest = _nearest(z, centres)
+        nearest = nearest_centres(z, centres)
         sizes = queries.counts(nearest, k, SHARES["Lloyd counts"] / _LLOYD_STEPS)
         sums = queries.totals(z, nearest, k, bound, share)
         centres = sums / sizes.clip(min=count / k / 4)[:, None]
@@ -186,7 +186,3 @@ def _centred(x: Array, centre: Array | float) -> Array:
     centred = x - centre
     centred[np.isnan(centred)] = 0.0
     return centred
-
-
-def _nearest(z: Array, centres: Array) -> Indices:
-    return np.asarray((z @ centres.T - 0.5 * (centres**2).sum(axis=1)).argmax(axis=1))

@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 from torch import Tensor
 
 from ...protocol import Source, State
-from .predictor import TorchPredictor
+from .predictor import TorchPredictor, copied_arrays
 
 _WARM_UP = 100
 """The number of first steps over which the learning rate rises."""
@@ -47,15 +47,15 @@ class AveragedNetwork:
     def copy_to(self, predictor: TorchPredictor) -> None:
         """Gives the averaged weights to a new predictor of the same kind."""
         predictor.load(self.learner.state())
-        predictor.set_parameters(predictor.get_parameters() | _arrays(self._average))
+        predictor.set_parameters(predictor.get_parameters() | copied_arrays(self._average))
         predictor.inputs.load(self.learner.inputs.state())  # As a parameter, the scaling has only single precision.
 
     def state(self) -> State:
         """Returns the network, its average and the state of the optimiser."""
         return {
             "learner": self.learner.state(),
-            "average": _arrays(self._average),
-            "optimizer": [_arrays(self._optimizer.state.get(one, {})) for one in self._parameters],
+            "average": copied_arrays(self._average),
+            "optimizer": [copied_arrays(self._optimizer.state.get(one, {})) for one in self._parameters],
             "steps": self.steps,
         }
 
@@ -89,10 +89,6 @@ class AveragedNetwork:
                 self._average[name].lerp_(values, share)
             else:
                 self._average[name] = values.clone(memory_format=torch.contiguous_format)
-
-
-def _arrays(tensors: dict[str, Tensor]) -> dict[str, NDArray[Any]]:
-    return {name: np.array(values.cpu().numpy(), order="C") for name, values in tensors.items()}
 
 
 def _beside(parameter: Tensor, values: NDArray[Any]) -> Tensor:

@@ -218,9 +218,7 @@ class TorchPredictor(ABC):
     def get_parameters(self) -> dict[str, NDArray[Any]]:
         """Returns the trainable parameters, the buffers that training changes, and the scaling unless it is fixed."""
         with self._mode.training():
-            arrays = {
-                name: np.array(values.cpu().numpy(), order="C") for name, values in self.trained_tensors().items()
-            }
+            arrays = copied_arrays(self.trained_tensors())
         if self._fixed_scaling:
             return arrays
         return arrays | {f"<inputs>.{name}": x.astype(np.float32) for name, x in self.inputs.state().items()}
@@ -239,8 +237,7 @@ class TorchPredictor(ABC):
 
     def state(self) -> State:
         """Returns a copy of the network's parameters and buffers, and of the scaling of its inputs."""
-        arrays = {name: np.array(values.cpu().numpy(), order="C") for name, values in self.network.state_dict().items()}
-        return {"inputs": self.inputs.state(), "network": arrays}
+        return {"inputs": self.inputs.state(), "network": copied_arrays(self.network.state_dict())}
 
     def load(self, state: State) -> None:
         """Restores a result of `state()`."""
@@ -333,6 +330,11 @@ class TorchPredictor(ABC):
             except RuntimeError:  # `Tensor.view` needs the contiguous layout
                 continue
             return
+
+
+def copied_arrays(tensors: dict[str, Tensor]) -> dict[str, NDArray[Any]]:
+    """Returns contiguous NumPy copies of tensors on any device."""
+    return {name: np.array(values.cpu().numpy(), order="C") for name, values in tensors.items()}
 
 
 def _cycle(progress: float) -> float:

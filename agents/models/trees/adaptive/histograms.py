@@ -52,8 +52,7 @@ class Histogram:
 
     def codes(self, values: Array, states: NDArray[np.int64]) -> NDArray[np.int64]:
         """Returns the code of each cell, or −1 if the cell is unknown."""
-        bins = np.searchsorted(self.edges[1:-1], values, "right")
-        return np.where(states == UNKNOWN, -1, np.where(states >= EMPTY, self.bins + states - EMPTY, bins))
+        return cell_codes(self.edges, values, states)
 
     def cells(self, codes: NDArray[np.int64], rng: np.random.Generator) -> tuple[Array, NDArray[np.int64]]:
         """Returns values that are drawn evenly within the bins of the codes, and their states."""
@@ -86,6 +85,27 @@ def declared_bounds(field: Field) -> tuple[float, float]:
     high = high if field.units.high is None else min(high, field.units.high)
     low, high = field.to_steps([low, high]).tolist()
     return low, high
+
+
+def cell_codes(edges: Array, x: Array, states: NDArray[np.int64]) -> NDArray[np.int64]:
+    """Returns an integer code for each cell of a column.
+
+    The code identifies the bin of the value, or the kind of missing value. It is −1 if the cell is unknown.
+    """
+    bins = np.searchsorted(edges[1:-1], x, "right")
+    return np.where(states == UNKNOWN, -1, np.where(states >= EMPTY, len(edges) - 1 + states - EMPTY, bins))
+
+
+def lowered_counts(counts: Array, total: float) -> Array:
+    """Returns non-negative counts. If they sum to more than `total`, all are lowered by the same amount, down to 0."""
+    ordered = np.sort(counts)[::-1]
+    levels = (np.cumsum(ordered) - total) / np.arange(1, len(counts) + 1)
+    return np.asarray(np.maximum(counts - max(levels[np.flatnonzero(ordered > levels)[-1]], 0.0), 0.0))
+
+
+def as_shares(counts: Array) -> Array:
+    """Returns probabilities in proportion to non-negative counts, or equal ones if all counts are 0."""
+    return np.asarray(counts / counts.sum()) if counts.any() else np.full(len(counts), 1 / len(counts))
 
 
 def noisy_histogram(
@@ -129,7 +149,7 @@ def _category_shares(counts: Array, is_gap: NDArray[np.bool_], rows: int, noise:
     signal = signal_variance(categories - mean, noise) if len(categories) > 3 else mean**2 / 3
     if signal < 10 * noise**2:
         counts = np.r_[mean + (categories - mean) * signal / (signal + noise**2), counts[is_gap]]
-    return _nearest_shares(counts, rows)
+    return as_shares(lowered_counts(counts, rows))
 
 
 def _bin_shares(counts: Array, edges: Array, frame: Frame, rows: int, noise: float) -> Array:
@@ -145,15 +165,7 @@ def _bin_shares(counts: Array, edges: Array, frame: Frame, rows: int, noise: flo
         bins[is_opposite] = 0.0
     if not (bins > 0).any():
         bins[np.abs(middles).argmin()] = 1.0
-    return _nearest_shares(np.r_[bins, counts[len(bins) :]], rows)
-
-
-def _nearest_shares(counts: Array, rows: int) -> Array:
-    """Returns probabilities. Counts that sum to more than `rows` are all lowered by the same amount, down to 0."""
-    ordered = np.sort(counts)[::-1]
-    levels = (np.cumsum(ordered) - rows) / np.arange(1, len(counts) + 1)
-    kept = (counts - max(levels[np.flatnonzero(ordered > levels)[-1]], 0.0)).clip(min=0)
-    return np.asarray(kept / kept.sum()) if kept.any() else np.full(len(counts), 1 / len(counts))
+    return as_shares(lowered_counts(np.r_[bins, counts[len(bins) :]], rows))
 
 
 def _subdivided(coarse: Histogram) -> Histogram:

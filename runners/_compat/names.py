@@ -266,6 +266,7 @@ MODULES: dict[str, str] = {
     ),
     "runners.storage.tables": "runners.storage.growing_table",
     "runners.studies.budgets": "runners.studies.ranking.budgets",
+    "runners.studies.checks.models": "runners.experiments.sections.model.entries",
     "runners.studies.claims": "runners.studies.definition.study_file",
     "runners.studies.clock_columns": "runners.studies.columns.clock_columns",
     "runners.studies.column_checks": "runners.studies.columns.column_checks",

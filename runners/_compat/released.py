@@ -15,6 +15,7 @@ from ...games.families import Cells
 from ...games.phases import Change, Phases
 from ...games.theory.schedule import Schedule
 from ...topology import attach_alpha
+from ...topology._support.machine_limits import free_memory
 from ..engines.cluster import capacity
 from ..engines.cluster.nodes import StartEstimate
 from ..engines.observation import Measurements, Observation
@@ -169,15 +170,9 @@ def available_memory() -> int:
     This function is deprecated. It returns the bytes of memory that are available on this machine within the cgroup
     limits of this process.
     """
-    lines = (line.split() for line in Path("/proc/meminfo").read_text().splitlines())
-    left = [1024 * next(int(words[1]) for words in lines if words[0] == "MemAvailable:")]
-    own = next((line[3:] for line in Path("/proc/self/cgroup").read_text().splitlines() if line[:3] == "0::"), "/")
-    group = Path("/sys/fs/cgroup", own.lstrip("/"))
-    for folder in (group, *group.parents):
-        most = folder / "memory.max"
-        if most.is_file() and (text := most.read_text().strip()) != "max":
-            left.append(max(0, int(text) - int((folder / "memory.current").read_text())))
-    return min(left)
+    if (free := free_memory()) is None:
+        raise OSError("this system does not report its available memory")
+    return max(0, free)
 
 
 def estimate_start(

@@ -4,7 +4,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from ..reports.frame import PageTable, render_page, write_page
-from ..reports.numbers import MISSING
+from ..reports.numbers import MISSING, size_unit
 from ..storage.atomic import write_whole
 from ..storage.export import write_table
 from .quality import METRICS
@@ -102,5 +102,5 @@ def warnings_of(results: Results) -> list[str]:
 def _size(count: float | None) -> str:
     if count is None:
         return MISSING
-    unit, scale = next(((u, s) for u, s in (("GB", 1e9), ("MB", 1e6), ("kB", 1e3)) if count >= 0.9995 * s), ("B", 1))
+    unit, scale = size_unit(float(f"{count:.3g}"))
     return f"{count / scale:.3g} {unit}"

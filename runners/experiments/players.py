@@ -42,6 +42,7 @@ from .sections.defence import defences_of
 from .sections.model.black_boxes import black_box
 from .sections.model.bounds import public_bounds, unconverted_bounds
 from .sections.model.devices import on_present_devices
+from .sections.model.entries import generator_of
 from .sections.model.lookup import kind_finder
 from .sections.model.personal import personal_sections, with_personal
 from .sections.model.variables import offers_of
@@ -118,8 +119,8 @@ def model_factories(
             raise ExperimentError(f"model.players.{players[k]}.options is {own['options']!r}, expected options by name")
         stream = np.random.SeedSequence(experiment.seed, spawn_key=(Purpose.WEIGHTS, 0 if common else k))
         seed = int(stream.generate_state(1)[0])
-        kind = own.get("kind", model.kind)
-        options = {**(model.options if kind == model.kind else {}), **own.get("options", {}), **changes}
+        kind, options = generator_of(model, own)
+        options |= changes
         where = f"model.players.{players[k]}.options" if own.keys() & {"kind", "options"} else "model.options"
         budget = (private or {}).get(k)
         try:

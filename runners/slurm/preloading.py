@@ -2,12 +2,12 @@
 
 import re
 from collections.abc import Callable, Iterable
-from typing import Any
 
 from ...games.data.errors import DatasetNotFound
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ..experiments.experiment import Experiment, ExperimentError, inputs_of
 from ..experiments.prepare import build_measurements, prepare
+from ..experiments.sections.model.entries import all_generators_of
 from ..experiments.sections.model.lookup import kind_tags
 
 _TOKENIZER_FILES = ["*.json", "*.txt", "*.model", "*.jinja", "*.tiktoken"]
@@ -78,13 +78,7 @@ def _hub_models(experiment: Experiment) -> list[tuple[str, bool]]:
 
     Unlike other pretrained models, these are not loaded when the game is built.
     """
-    models, common = list[tuple[Any, Any]](), experiment.model
-    for own in ({}, *common.players.values()):
-        kind = own.get("kind", common.kind)
-        options = {**(common.options if kind == common.kind else {}), **own.get("options", {})}
-        models.append((kind, options))
-        if isinstance(second := options.get("generator"), dict):
-            models.append((second.get("kind"), second.get("options") or {}))
+    models = all_generators_of(experiment)
     absent = [
         one.path for one in inputs_of(experiment).entries if one.folder is None and not _BUILT_IN.fullmatch(one.path)
     ]

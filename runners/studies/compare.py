@@ -2,7 +2,7 @@
 
 import logging
 import os
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict
 from functools import partial
 from pathlib import Path
@@ -32,6 +32,7 @@ from .columns.curves import CURVE_COLUMNS, PREDICTED_CURVES, TRAINING_TIME, curv
 from .columns.method_columns import RUN_NAME, method_columns
 from .columns.run_columns import summary_columns
 from .columns.training_time import training_times
+from .definition.overwrites import dotted_settings
 from .definition.study_file import FigureSection, StudyError, StudyFile
 from .directory import open_study, write_tables, write_trial
 from .log import warn
@@ -177,7 +178,7 @@ def _differences(
 
 def _own_settings(plans: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
     """Returns, for each experiment, its values of the dotted keys in which the experiments differ."""
-    settings = [dict(_leaves({key: value for key, value in plan.items() if key not in _APART})) for plan in plans]
+    settings = [dotted_settings({key: value for key, value in plan.items() if key not in _APART}) for plan in plans]
     shared = {key for key, value in settings[0].items() if all(key in one and one[key] == value for one in settings)}
     keys = dict.fromkeys(key for one in settings for key in one if key not in shared)
     return [{key: one[key] for key in keys if key in one} for one in settings]
@@ -185,18 +186,6 @@ def _own_settings(plans: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
 
 def _distinct(settings: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
     return [one for k, one in enumerate(settings) if one not in settings[:k]]
-
-
-def _leaves(tree: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
-    """Yields the dotted key and the value of each leaf of a nested mapping.
-
-    Unlike `flat`, this function treats an empty mapping as a leaf, because a variant may have to set one.
-    """
-    for name, value in tree.items():
-        if isinstance(value, Mapping) and value:
-            yield from _leaves(value, f"{prefix}{name}.")
-        else:
-            yield f"{prefix}{name}", value
 
 
 def _results_of(

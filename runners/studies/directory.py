@@ -251,7 +251,7 @@ def new_study_folder(name: str) -> Path:
 
 def require_place(where: RunPath) -> None:
     """Raises `StudyError` unless a directory is unused or already holds a study."""
-    if not (where / "study.yaml").is_file() and not is_vacant(where):
+    if not holds_study(where) and not is_vacant(where):
         raise StudyError(f"{where} exists already and holds no study.yaml; choose another --out, or move it away")
 
 
@@ -305,7 +305,7 @@ def differing_keys(where: RunPath, study: StudyFile) -> list[str]:
 
     The two studies may differ in their texts and in how their results are presented.
     """
-    if not (where / "study.yaml").is_file():
+    if not holds_study(where):
         return []
     file, study = played_definition(where), parse_study(dump_study(study))
     stored = parse_study(dump_study(load_study(file))).whole()  # earlier versions wrote credentials, and fewer keys

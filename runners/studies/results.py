@@ -375,7 +375,7 @@ class Study:
         """Returns a summary of the study as plain values for JSON. An entry that does not apply is None."""
         rows = self.table.to_pylist()
         objective = objective_of(self)
-        ranked = [p for p in objective.ranked(self.points.to_pylist()) if objective.is_known(p)] if objective else []
+        ranked = objective.best_first(self.points.to_pylist()) if objective else []
         ratios = [abs(row["rate_ratio"] - 1) for row in rows if row.get("rate_ratio") is not None]
         return {
             "study": self.file.name,

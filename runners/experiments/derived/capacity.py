@@ -6,6 +6,7 @@ from ....agents.models.mixture.class_rows import MAX_CLUSTERS
 from ....games import PlayerSpec
 from ..experiment import Experiment
 from ..left_out import DEFAULT_MIXTURE
+from ..sections.model.entries import given_options, has_own_kinds
 from .messages import class_count
 
 _CLUSTERS = 10
@@ -29,9 +30,7 @@ def capacity(experiment: Experiment, players: Sequence[PlayerSpec]) -> dict[str,
 
     With the general defaults, small players would have one cluster per class, and many players would fill the memory.
     """
-    model = experiment.model
-    given = [model.options, *(own.get("options", {}) for own in model.players.values())]
-    if any(options.keys() & {"rows_per_cluster", "max_clusters"} for options in given):
+    if given_options(experiment.model) & {"rows_per_cluster", "max_clusters"}:
         return {}
     rows = max(spec.rows for spec in players) // _CLUSTERS
     options = {"rows_per_cluster": min(max(rows, _FEWEST_ROWS_PER_CLUSTER), _MOST_ROWS_PER_CLUSTER)}
@@ -43,9 +42,7 @@ def capacity(experiment: Experiment, players: Sequence[PlayerSpec]) -> dict[str,
 def has_too_many_clusters(experiment: Experiment, players: Sequence[PlayerSpec]) -> bool:
     """Returns whether all players have mixtures without a budget, which could be too large with their defaults."""
     model = experiment.model
-    if model.kind != DEFAULT_MIXTURE or experiment.privacy.has_budget:
-        return False
-    if any("kind" in own for own in model.players.values()):
+    if model.kind != DEFAULT_MIXTURE or experiment.privacy.has_budget or has_own_kinds(model):
         return False
     return _cluster_limit(players) < MAX_CLUSTERS
 

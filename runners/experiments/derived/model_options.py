@@ -10,6 +10,7 @@ from ....games.personal import NETWORKS
 from ..experiment import Experiment, left_out
 from ..left_out import DEFAULT_MIXTURE
 from ..sections.data.summaries import target_of
+from ..sections.model.entries import given_options, has_own_kinds
 from .capacity import capacity, has_too_many_clusters
 from .recipe import recipe_model_options
 from .table_options import table_options
@@ -54,9 +55,9 @@ def personal_options(experiment: Experiment, generator_options: Options) -> Opti
 def _leaves_covariance_open(experiment: Experiment) -> bool:
     model = experiment.model
     is_default = model.kind == DEFAULT_MIXTURE and "model.kind" in left_out(experiment)
-    if not is_default or "covariance" in model.options or experiment.privacy.has_budget:
+    if not is_default or experiment.privacy.has_budget:
         return False
-    return not any("kind" in own or "covariance" in own.get("options", {}) for own in model.players.values())
+    return not has_own_kinds(model) and "covariance" not in given_options(model)
 
 
 def _have_one_array(players: Iterable[PlayerSpec]) -> bool:

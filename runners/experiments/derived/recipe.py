@@ -10,6 +10,7 @@ from ....games.privacy import noise_multiplier
 from ....games.space import is_text
 from ..experiment import Experiment
 from ..left_out import DEFAULT_MIXTURE, DEFAULT_TREES
+from ..sections.model.entries import given_options, has_own_kinds
 from .capacity import capacity
 from .table_options import may_pass_rows_on, target_option
 
@@ -28,7 +29,7 @@ def recipe_model_options(experiment: Experiment, players: Collection[PlayerSpec]
     They make each player pass the releases of the others on as faithfully as possible.
     """
     model = experiment.model
-    if model.kind not in (DEFAULT_TREES, DEFAULT_MIXTURE) or any("kind" in own for own in model.players.values()):
+    if model.kind not in (DEFAULT_TREES, DEFAULT_MIXTURE) or has_own_kinds(model):
         return {}
     if model.kind == DEFAULT_TREES:
         wanted = target_option(experiment, players)
@@ -37,7 +38,7 @@ def recipe_model_options(experiment: Experiment, players: Collection[PlayerSpec]
         wanted = {"covariance": "shared", **clusters}
     if may_pass_rows_on(experiment):
         wanted["resample"] = True
-    given = set(model.options).union(*(own.get("options", {}) for own in model.players.values()))
+    given = given_options(model)
     return {name: value for name, value in wanted.items() if name not in given}
 
 

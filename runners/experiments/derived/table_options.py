@@ -14,6 +14,7 @@ from ....games.personal import Personal
 from ..experiment import Experiment, left_out
 from ..left_out import DEFAULT_TREES
 from ..sections.data.summaries import target_of
+from ..sections.model.entries import given_options, has_own_kinds
 from ..sections.model.lookup import kind_finder
 
 _SMALLEST_SKEW = 0.1
@@ -53,7 +54,7 @@ def has_default_trees(experiment: Experiment) -> bool:
     if DataRule.DERIVED_TABLE_MODELS not in experiment.data.rules:
         return False
     model = experiment.model
-    names_model = "model.kind" not in left_out(experiment) or any("kind" in own for own in model.players.values())
+    names_model = "model.kind" not in left_out(experiment) or has_own_kinds(model)
     return model.kind == DEFAULT_TREES and not names_model and not experiment.privacy.has_budget
 
 
@@ -96,8 +97,8 @@ def _has_trees_without_copy(spec: PlayerSpec) -> bool:
 def _open_options(experiment: Experiment) -> set[str]:
     """Returns the options that can be set for all players."""
     model = experiment.model
-    given = set(model.options).union(*(own.get("options", {}) for own in model.players.values()))
-    if "label" in given or any("kind" in own for own in model.players.values()):
+    given = given_options(model)
+    if "label" in given or has_own_kinds(model):
         return set()
     kind = kind_finder(experiment)(model.kind, model.options)
     if not kind.declared:  # Another constructor may set the options itself.

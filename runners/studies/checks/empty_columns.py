@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 from ..columns.column_checks import measure_columns, with_known_means
 from ..columns.declarations import is_prediction
 from ..columns.measures.section import measures_at
+from ..definition.selection import selects
 from ..definition.study_file import StudyFile
 from ..planning.trials import Trial
 from ..ranking.budgets import WITHIN, budgeted, budgets_of, curve_behind
@@ -24,8 +25,7 @@ class _Request(NamedTuple):
     where: Mapping[str, Any]
 
     def covers(self, values: Mapping[str, Any]) -> bool:
-        wanted = {key: one if isinstance(one, list) else [one] for key, one in self.where.items() if key in values}
-        return all(values[key] in options for key, options in wanted.items())
+        return selects({key: one for key, one in self.where.items() if key in values}, values)
 
     def problems(self, study: StudyFile, obstacles: Obstacles) -> Iterator[tuple[str, str]]:
         """Yields what is missing at a point, and why."""

@@ -10,9 +10,9 @@ from ....topology._support.extras import EXTRAS, install_command, missing_extra
 from ...experiments.experiment import Experiment, inputs_of
 from ...experiments.files.loading import experiment_of
 from ...experiments.prepare import prepare
+from ...experiments.sections.model.entries import all_generators_of, personal_models_of
 from ..definition.study_file import StudyError
 from ..planning.trials import Trial
-from .models import generators_of, personal_models_of
 
 _OF_MODELS = {
     **dict.fromkeys(("cnn", "mlp", "hvae", "dependency-network"), ("neural", "torch")),
@@ -60,8 +60,7 @@ def missing_extras(experiment: Experiment) -> list[str]:
 
 def _needs(experiment: Experiment) -> Iterator[tuple[str, str, str]]:
     """Yields each feature that needs an extra, with that extra and its modules."""
-    generators = generators_of(experiment)
-    kinds = [kind for kind, _ in generators] + [_kind(options.get("generator")) for _, options in generators]
+    kinds = [kind for kind, _ in all_generators_of(experiment)]
     for kind in (*kinds, *(section["kind"] for section in personal_models_of(experiment))):
         if kind in _OF_MODELS:
             yield f"the model {kind}", *_OF_MODELS[kind]

@@ -12,8 +12,8 @@ from ....games.exchange.settings import merges_parameters
 from ....games.families.registry import FAMILIES
 from ....games.personal import ENSEMBLE, NETWORKS, SAME
 from ...experiments.experiment import Experiment, ExperimentError
+from ...experiments.sections.model.entries import generators_of, personal_models_of
 from ...experiments.sections.model.kinds import BLACK_BOXES, ModelKind, find_kind
-from .models import generators_of, personal_models_of
 
 
 @dataclass(frozen=True)

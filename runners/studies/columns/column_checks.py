@@ -12,7 +12,7 @@ from .alone import ALONE_METRICS, SCORE_ROWS
 from .curves import CURVE_COLUMNS, MEASURED_CURVES
 from .measures.catalogue import TRIAL_MEASURES
 from .measures.scores import PLAYER_NUMBERS
-from .measures.section import built_in_measures, user_metrics
+from .measures.section import built_in_measures, declared_columns, user_metrics
 from .method_columns import GENERATOR, MESSAGES, METHOD_METRICS, PREDICTOR
 from .metric_references import column_name
 from .metrics import clashing_column
@@ -60,8 +60,7 @@ def _within(study: StudyFile, player_metrics: Collection[str]) -> list[str]:
 
 def measure_columns(measures: Mapping[str, Any]) -> list[str]:
     """Returns the names of the columns that come from a run's results and from the built-in measures in `measures`."""
-    of_measures = [column for name, _ in built_in_measures(measures) for column in TRIAL_MEASURES[name].columns]
-    return [*summary_columns({}), *of_measures, *CONTEXT_COLUMNS]
+    return [*summary_columns({}), *declared_columns(measures), *CONTEXT_COLUMNS]
 
 
 def require_objective(
@@ -98,7 +97,7 @@ def require_objective(
         return True
     if column in (*_NOT_METRICS, *study.vary):
         raise StudyError(f"the objective asks for column {column!r}, which is not a numeric result of a trial")
-    known = dict.fromkeys([*table_columns(study, player_metrics), *(name for row in rows for name in row)])
+    known = dict.fromkeys([*table_columns(study, player_metrics), *own_columns])
     if column in known:
         return True
     own = [column_name(name) for name in user_metrics(study.measure)]

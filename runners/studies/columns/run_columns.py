@@ -16,6 +16,18 @@ _LEFT_OUT = ("seconds", "gain.error", "gain.worst_player", "gain.metric", "gain.
 The table does have a column `seconds`, but that column holds the duration of the whole trial.
 """
 
+
+_OPTIONAL = (
+    "predicted_long_run",
+    "personal_models",
+    "generators_scored",
+    "accuracy_min",
+    "auc_min",
+    "gain_r2",
+    "gain_rmse",
+)
+"""The columns that every trial has, although a summary omits them where they do not apply."""
+
 SUMMARY_COLUMNS = {c.name: c.name.replace(".", "_") for c in RUN_COLUMNS if c.single and c.name not in _LEFT_OUT}
 """Maps the name of each metric of a run to its column in the table of a study."""
 
@@ -37,13 +49,8 @@ def run_columns(metrics: Mapping[str, Any]) -> dict[str, Any]:
     column `mean_NAME` for each of the user's player metrics.
     """
     row = {column: metrics[name] for name, column in SUMMARY_COLUMNS.items() if name in metrics}
-    row.setdefault("predicted_long_run", None)  # A summary omits it unless the graph keeps changing.
-    row.setdefault("personal_models", None)
-    row.setdefault("generators_scored", None)
-    row.setdefault("accuracy_min", None)
-    row.setdefault("auc_min", None)
-    row.setdefault("gain_r2", None)
-    row.setdefault("gain_rmse", None)
+    for column in _OPTIONAL:
+        row.setdefault(column, None)
     rate, predicted = row["measured_rate"], row["predicted_rate"]
     row["rate_ratio"] = rate / predicted if rate is not None and predicted else None
     return row | {f"mean_{name}": mean for name, mean in (metrics.get("metrics") or {}).items()}

@@ -46,9 +46,10 @@ def study_search(
         experiment: the value of `experiment` in the study.
         out: the directory of the study, if it is known.
     """
-    folders = [] if isinstance(experiment, str) else list(experiment.get(SEARCH, {}).get("folders", ()))
-    definitions = [] if isinstance(experiment, str) else list(experiment.get(SEARCH, {}).get("definitions", ()))
-    pinned = {} if isinstance(experiment, str) else dict(experiment.get(SEARCH, {}).get("pinned", {}))
+    given = {} if isinstance(experiment, str) else experiment.get(SEARCH, {})
+    folders = list(given.get("folders", ()))
+    definitions = list(given.get("definitions", ()))
+    pinned = dict(given.get("pinned", {}))
     for named in (experiment, source, out):
         if named is not None and not isinstance(named, Mapping):
             path = run_path(named)

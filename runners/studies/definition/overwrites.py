@@ -129,7 +129,7 @@ def _apply(writes: Iterator[_Write]) -> tuple[dict[str, tuple[str, Any]], list[t
     """
     kept, replaced = dict[str, tuple[str, Any]](), list[tuple[str, str, str]]()
     for write in writes:
-        new = dict(_leaves(write.key, write.value))
+        new = dotted_settings({write.key: write.value})
         for key in [key for key in kept if _overlap(key, write.key)]:
             source, value = kept.pop(key)
             if short_for := _expanded(key, value, write.key):
@@ -155,7 +155,7 @@ def _expanded(key: str, value: Any, inner: str) -> str | None:
     tree: dict[str, Any] = {}
     put_key(tree, key, value)
     put_key(tree, inner, None)
-    return next((name for top in tree.items() for name, leaf in _leaves(*top) if leaf is not None), None)
+    return next((name for name, leaf in dotted_settings(tree).items() if leaf is not None), None)
 
 
 def _tells_apart(choices: Mapping[str, Mapping[str, Any]], varied: Any, key: str) -> bool:
@@ -168,7 +168,7 @@ def _tells_apart(choices: Mapping[str, Mapping[str, Any]], varied: Any, key: str
     for name in names:
         leaves: dict[str, Any] = {}
         for setting, value in _settings_of(choices.get(name, {})):
-            leaves |= _leaves(setting, value)
+            leaves |= dotted_settings({setting: value})
         values.add(repr(leaves.get(key)))
     return len(values) > 1
 
@@ -191,16 +191,18 @@ def full_key(key: str) -> str:
     """Expands a short key to its full dotted key."""
     tree: dict[str, Any] = {}
     override(tree, f"{key}=0")
-    ((name, value),) = tree.items()
-    return next(_leaves(name, value))[0]
+    return next(iter(dotted_settings(tree)))
 
 
-def _leaves(key: str, value: Any) -> Iterator[tuple[str, Any]]:
-    if isinstance(value, Mapping) and value:
-        for name, inner in value.items():
-            yield from _leaves(f"{key}.{name}", inner)
-    else:
-        yield key, value
+def dotted_settings(tree: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
+    """Returns nested settings by their dotted keys. Unlike `flat`, it keeps an empty mapping, which is a value too."""
+    settings = {}
+    for name, value in tree.items():
+        if isinstance(value, Mapping) and value:
+            settings.update(dotted_settings(value, f"{prefix}{name}."))
+        else:
+            settings[f"{prefix}{name}"] = value
+    return settings
 
 
 def _overlap(one: str, other: str) -> bool:

@@ -6,7 +6,7 @@ from typing import Any, TypeAlias
 
 from ...experiments.files.python_values import Settings
 from ...storage.paths import RunPath, run_path
-from ...storage.stored import Stored, directory_of
+from ...storage.stored import Stored, directory_of, holds_study
 from ..columns.metric_references import metric_entries, stored_entries
 from .study_file import StudyError, StudyFile, load_study, parse_study
 
@@ -50,7 +50,7 @@ def read_request(
     else:
         file = load_study(source, settings)
         listed_metrics = {}
-        resumed = (run_path(source) / "study.yaml").is_file()
+        resumed = holds_study(run_path(source))
         if resumed and out is None:
             out = source
     added_metrics = _entries(measure)

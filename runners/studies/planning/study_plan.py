@@ -84,12 +84,11 @@ def plan_study(request: StudyRequest) -> StudyPlan:
     main = Plans.of(file, base, sources)
 
     require_figures(file, main.player_metrics)
-    if revised and out is not None:
-        inputs = chain(*main.inputs.values(), *candidates.inputs.values())
-        if missing := missing_input(run_path(out), search, inputs):
-            raise StudyError(missing)
     stored_rows = [] if revised else _stored_rows(out, file)
-    return StudyPlan(request, main, candidates, stored_rows, changed_input)
+    plan = StudyPlan(request, main, candidates, stored_rows, changed_input)
+    if revised and out is not None and (missing := missing_input(run_path(out), search, plan.inputs)):
+        raise StudyError(missing)
+    return plan
 
 
 def _stored_rows(out: RunPath | str | None, file: StudyFile) -> list[dict[str, Any]]:

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple, TypeAlias
 
 import numpy as np
 
+from ....agents.streams import keyed_stream
 from ..._compat.stored_settings import replaced_defaults
 from ..._compat.studies.stored_studies import restored_noise, restored_topology
 from ...experiments.capabilities import simulates_time
@@ -290,7 +291,7 @@ def _sample(study: StudyFile) -> list[dict[str, Any]]:
         raise StudyError("mode is sample, but `vary` is empty; name the keys to draw")
 
     laws = {key: _law(key, law) for key, law in study.vary.items()}
-    rng = np.random.default_rng(np.random.SeedSequence(study.seed, spawn_key=(_SAMPLE,)))
+    rng = keyed_stream(study.seed, _SAMPLE)
     return [{key: draw(rng) for key, draw in laws.items()} for _ in range(study.trials)]
 
 

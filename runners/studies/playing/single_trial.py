@@ -29,10 +29,9 @@ from ...plain_values import finite
 from ...storage.credentials import without_credentials
 from ..columns.column_checks import CONTEXT_COLUMNS, measure_columns
 from ..columns.curves import PREDICTED_CURVES, RECORDED_CURVES, TRAINING_TIME, curve_of
-from ..columns.measures.catalogue import TRIAL_MEASURES
 from ..columns.measures.leak import KEPT_MESSAGES
 from ..columns.measures.played import Played
-from ..columns.measures.section import built_in_measures, measured, measures_at, user_metrics
+from ..columns.measures.section import built_in_measures, declared_columns, measured, measures_at, user_metrics
 from ..columns.metrics import StudyMetricError, metric_columns
 from ..columns.training_time import training_times, untrained_personal
 from ..directory import (
@@ -109,7 +108,9 @@ def play_trial(
             ready, least_use = prepare_trial(base, trial)
             played = _play(ready, dict(built_in_measures(applied)))
             del ready
-            metrics = _with_empty_columns(measured(played, applied), measures)
+            metrics = measured(played, applied)
+            for column in declared_columns(measures):  # A measure may apply only to other settings.
+                metrics.setdefault(column, None)
             for name, entry in user_metrics(measures).items():
                 taken = {*row, "seconds", *measure_columns(measures), *metrics} - _REPLACEABLE
                 metrics |= metric_columns(name, entry, played.outcome, taken, str(trial))
@@ -181,12 +182,6 @@ def _archive_for(measures: Collection[str], game: Game | FleetGame, seed: int) -
 
         return PublishedBatches.of(game, KEPT_MESSAGES, keep_first=True, receivers=[observer_of(game, seed)])
     return None
-
-
-def _with_empty_columns(metrics: dict[str, Any], measures: Mapping[str, Any]) -> dict[str, Any]:
-    """Adds the columns of the built-in measures that do not apply to a trial."""
-    columns = (column for name, _ in built_in_measures(measures) for column in TRIAL_MEASURES[name].columns)
-    return metrics | {column: None for column in columns if column not in metrics}
 
 
 def _unscored(played: Played) -> dict[str, str]:

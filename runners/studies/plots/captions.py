@@ -67,22 +67,17 @@ def remove_notes(figure: Picture) -> None:
     figure.supxlabel("", in_layout=False)
 
 
-def caption_of(section: FigureSection, figure: Picture | None = None, reference: str = "equilibrium") -> str:
-    """Returns the caption of a figure.
-
-    If the drawn `figure` is given, the caption also explains the markers and the confidence intervals.
-    """
+def caption_of(section: FigureSection, figure: Picture, reference: str = "equilibrium") -> str:
+    """Returns the caption of a drawn figure, which also explains the markers and the confidence intervals."""
     labels = Labels(section.labels, reference=reference)
-    shown, over = labels.shared(section.y)[0], labels.axis(section.x or "time")
     by = labels.axis(section.by) if section.by else ""
-    if figure is not None:  # the drawn labels have the units of the trials' clocks
-        panel = (figure.panels or figure.axes)[0]
-        shown, over = panel.get_ylabel(), panel.get_xlabel()
-        if section.kind == "map":
-            shown, over = labels.axis(section.y[1]), f"{over} and {shown}"
-        elif legend := panel.get_legend():
-            by = legend.get_title().get_text()
+    panel = (figure.panels or figure.axes)[0]
+    shown, over = panel.get_ylabel(), panel.get_xlabel()  # The drawn labels have the units of the trials' clocks.
+    if section.kind == "map":
+        shown, over = labels.axis(section.y[1]), f"{over} and {shown}"
+    elif legend := panel.get_legend():
+        by = legend.get_title().get_text()
     title = " ".join((section.title.strip() or f"{shown} against {over}{f', by {by}' if by else ''}").split())
-    details = "; ".join(filter(None, [figure.shows, str(figure.get_label())])) if figure is not None else ""
+    details = "; ".join(filter(None, [figure.shows, str(figure.get_label())]))
     first = title[0].upper() if title[0].isascii() else title[0]  # Greek symbols keep their case
     return f"{first}{title[1:]}{f': {details}' if details else ''}."

@@ -11,6 +11,7 @@ from matplotlib.collections import LineCollection
 from matplotlib.lines import Line2D
 from numpy.typing import NDArray
 
+from ....topology.graph import first_names
 from ...engines.clocks import Axis, mixed_clocks_note
 from ...evaluation.pictures import LINE_STYLES, Panels, Picture, curve_style, plain_texts
 from ...storage.stored import Stored
@@ -179,7 +180,7 @@ def _average(table: pa.Table, rows: Rows, section: FigureSection, x: str) -> _Me
         if trials := _with_curves(series, measured):
             lines.append(_line_of(number, with_run_names(label, series), trials, measured, predicted, section))
         else:
-            hidden.append(label)
+            hidden.append(label[:LONGEST])
     same_grid = all(np.array_equal(line.grid, lines[0].grid) for line in lines)
     intervals = intervals_of([line.sample for line in lines], comparable=same_grid)
     return _Means(
@@ -305,7 +306,7 @@ def _notes(means: _Means, rows: Rows, section: FigureSection, x: str) -> list[st
     elif means.includes_training:
         notes.append(_TRAINED)
     if means.hidden:
-        notes.append(_hidden_note(means.hidden))
+        notes.append(f"no value fits these axes: {first_names(means.hidden, _MOST_HIDDEN)}")
     if _asks_for_band(section) and not means.has_bands:
         notes.append(_NO_BAND)
     if x == "moves" and mixed_clocks_note(clocks_of(rows)):
@@ -318,10 +319,3 @@ def _shading_note(means: _Means) -> str:
         return _BAND
     reference = means.lines[means.intervals.reference or 0]
     return means.intervals.describe(f"the line {reference.label[:LONGEST]}")
-
-
-def _hidden_note(labels: Sequence[str]) -> str:
-    names = [label[:LONGEST] for label in labels[:_MOST_HIDDEN]]
-    if len(labels) > _MOST_HIDDEN:
-        names.append("…")
-    return f"no value fits these axes: {', '.join(names)}"

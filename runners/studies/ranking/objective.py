@@ -48,8 +48,11 @@ class Objective:
 
     def ranked(self, points: Sequence[_Row]) -> list[_Row]:
         """Sorts rows of `Study.points` from the best to the worst. Rows that cannot be ranked come last."""
-        known = sorted(filter(self.is_known, points), key=lambda point: point[self.column], reverse=self.maximise)
-        return [*known, *(point for point in points if not self.is_known(point))]
+        return [*self.best_first(points), *(point for point in points if not self.is_known(point))]
+
+    def best_first(self, points: Sequence[_Row]) -> list[_Row]:
+        """Returns only the points whose value is known, from the best to the worst."""
+        return sorted(filter(self.is_known, points), key=lambda point: point[self.column], reverse=self.maximise)
 
 
 class Wording(Protocol):
@@ -78,7 +81,7 @@ def headline(
         varied: the varied keys.
         words: the wording of the objective's column.
     """
-    column, ranked = objective.column, [point for point in objective.ranked(points) if objective.is_known(point)]
+    column, ranked = objective.column, objective.best_first(points)
 
     setting = partial(setting_text, varied)
     if not ranked:

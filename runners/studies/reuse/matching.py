@@ -18,8 +18,7 @@ from ...plain_values import finite
 from ...storage.credentials import without_credentials
 from ...storage.paths import RunPath
 from ..columns.column_checks import measure_columns
-from ..columns.measures.catalogue import TRIAL_MEASURES
-from ..columns.measures.section import built_in_measures, measures_at
+from ..columns.measures.section import declared_columns, measures_at
 from ..definition.study_file import StudyFile, dump_study, load_study, parse_study
 from ..directory import (
     METRIC_CODE,
@@ -183,7 +182,7 @@ def _has_row_of(result: Result, trial: Trial, file: StudyFile) -> bool:
     """Returns whether a result has a trial's varied values, and all columns that its measures have in this version."""
     row = without_credentials(result["row"])  # Format 6 stored the paths of objects in the cache.
     values = json.loads(json.dumps(without_credentials(finite(dict(trial.values)))))
-    columns = (column for name, _ in built_in_measures(file.measure) for column in TRIAL_MEASURES[name].columns)
+    columns = declared_columns(file.measure)
     return all(row.get(key) == value for key, value in values.items()) and all(column in row for column in columns)
 
 

@@ -6,6 +6,7 @@ from ..._compat.studies.stored_studies import as_begun, with_former_defaults
 from ...experiments.files.input_record import forget_checksums
 from ...storage.credentials import without_credentials
 from ...storage.paths import RunPath, listing, run_path
+from ...storage.stored import holds_study
 from ..definition.study_file import StudyFile, load_study
 from ..directory import (
     DEFINING_FILES,
@@ -30,7 +31,7 @@ _EARLIER = "earlier"
 
 def continued(study: StudyFile, out: RunPath | str | None) -> StudyFile:
     """Returns a study with the defaults and the seeds of the study in `out`, as far as they still apply."""
-    if out is None or not (run_path(out) / "study.yaml").is_file():
+    if out is None or not holds_study(run_path(out)):
         return study
     stored = load_study(run_path(out) / "study.yaml")
     former = with_former_defaults(study.base(), stored.model_dump(by_alias=True) | {"experiment": stored.base()})
@@ -79,7 +80,7 @@ def changed_sources(where: RunPath, plans: Plans, candidates: Plans) -> list[str
 
 def budget_changes_settings(where: RunPath, plans: Plans, candidates: Plans) -> bool:
     """Returns whether a changed budget derives other settings for a finished trial in a directory of this study."""
-    if not (where / "study.yaml").is_file():
+    if not holds_study(where):
         return False
     if budgets_of(load_study(played_definition(where)).budget) == budgets_of(plans.file.budget):
         return False

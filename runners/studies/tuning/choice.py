@@ -93,7 +93,7 @@ def choose(study: StudyFile, results: Sequence[Result], earlier: Tuning | None =
             candidates += [one for one in earlier.candidates if one.group == group]
             continue
         own = [means[p] for p in range(start, start + len(options)) if p in means and p not in failures]
-        ranked = [point for point in objective.ranked(own) if objective.is_known(point)] if objective else []
+        ranked = objective.best_first(own) if objective else []
         known = {point["point"]: point for point in ranked}
         for p, settings in enumerate(options, start):
             if objective is not None and p in known:

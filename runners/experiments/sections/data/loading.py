@@ -37,20 +37,21 @@ def prepared_data(
     return prepared
 
 
-def load_tests(
-    experiment: Experiment, players: Sequence[Hashable], prepared: PreparedData | None = None
-) -> Sequence[Dataset | None] | None:
+def load_tests(experiment: Experiment, players: Sequence[Hashable]) -> Sequence[Dataset | None] | None:
     """Returns the test set of each player, or None if the experiment has no test rows.
 
-    The entry of a player is None if only other players have test rows. `prepared` saves reading the data again.
+    The entry of a player is None if only other players have test rows.
     """
-    return checked_tests(experiment, players, prepared)[0]
+    return checked_tests(experiment, players)[0]
 
 
 def checked_tests(
     experiment: Experiment, players: Sequence[Hashable], prepared: PreparedData | None = None
 ) -> tuple[Sequence[Dataset | None] | None, list[Finding]]:
-    """Returns the result of `load_tests`, and the findings on test rows from other files, of which it also warns."""
+    """Returns the result of `load_tests`, and the findings on test rows from other files, of which it also warns.
+
+    `prepared` saves reading the data again.
+    """
     if not experiment.data.tested:
         return None, []
     with as_experiment_errors(), parsing_once():

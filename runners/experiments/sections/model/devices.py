@@ -1,11 +1,13 @@
 """Checks whether the compute devices (CPU or GPU) requested by an experiment's models are available."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
+from contextlib import suppress
 from importlib.util import find_spec
 from typing import Any
 
 from .....games.model_traits import is_accelerator
 from ...experiment import Experiment, ExperimentError
+from .entries import all_generators_of
 from .kinds import find_kind
 
 
@@ -15,16 +17,10 @@ def devices_of(experiment: Experiment) -> set[str]:
     No model is built, and models with invalid settings are skipped.
     """
     model, devices = experiment.model, set[str | None]()
-    models: list[Any] = [] if model.family is not None else [{}, *model.players.values()]
-    for own in models:
-        try:
-            kind = own.get("kind", model.kind)
-            options = {**(model.options if kind == model.kind else {}), **own.get("options", {})}
-            devices.add(find_kind(kind).device(options))
-            if isinstance(beside := options.get("generator"), Mapping):
-                devices.add(find_kind(beside["kind"]).device(beside.get("options") or {}))
-        except (ValueError, TypeError, LookupError, AttributeError):
-            continue  # Building the game reports the error.
+    if model.family is None:
+        for kind, options in all_generators_of(experiment):
+            with suppress(ValueError, TypeError, LookupError, AttributeError):  # Building the game reports the error.
+                devices.add(find_kind(kind).device(options))
     for personal in (dict(model.personal), *(own.get("personal") for own in model.players.values())):
         if isinstance(personal, dict) and isinstance(given := personal.get("options"), dict):
             devices.add(given.get("device") if isinstance(given.get("device"), str) else None)

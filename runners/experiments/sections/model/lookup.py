@@ -7,6 +7,7 @@ from .....games.model_traits import ModelTags
 from .....topology import UnknownNameError
 from ...._compat.model_kinds import find_released_kind
 from ...experiment import Experiment, ExperimentError
+from .entries import generators_of
 from .kinds import KindFinder, find_kind
 
 
@@ -34,11 +35,9 @@ def unavailable_kinds(experiment: Experiment) -> list[str]:
 
 
 def _tags_by_kind(experiment: Experiment) -> dict[str, ModelTags | None]:
-    model = experiment.model
-    if model.family is not None:
+    if experiment.model.family is not None:
         return {}
-    names = [model.kind, *(str(own["kind"]) for own in model.players.values() if "kind" in own)]
-    found: dict[str, ModelTags | None] = dict.fromkeys(names)
+    found: dict[str, ModelTags | None] = {kind: None for kind, _ in generators_of(experiment)}
     for name in found:
         with suppress(UnknownNameError, ExperimentError):
             found[name] = kind_tags(experiment, name)

@@ -52,6 +52,11 @@ def built_in_measures(measures: Mapping[str, Any]) -> list[tuple[str, Mapping[st
     return [(reference["kind"], _own_options(reference["options"])) for reference in references]
 
 
+def declared_columns(measures: Mapping[str, Any]) -> list[str]:
+    """Returns the columns that the built-in measures among `measures` fill."""
+    return [column for name, _ in built_in_measures(measures) for column in TRIAL_MEASURES[name].columns]
+
+
 def _own_options(options: Mapping[str, Any]) -> dict[str, Any]:
     return {key: value for key, value in options.items() if key != _WHERE}
 

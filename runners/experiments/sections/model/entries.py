@@ -1,0 +1,50 @@
+"""Combines the common settings of the section `model` with the entries of `model.players`."""
+
+from collections.abc import Mapping
+from typing import Any, TypeAlias
+
+from ...experiment import Experiment
+from .keys import ModelSection
+
+KindAndOptions: TypeAlias = tuple[str, dict[str, Any]]
+
+
+def generator_of(model: ModelSection, entry: Mapping[str, Any]) -> KindAndOptions:
+    """Returns the generator of a player with this entry. Only the common kind inherits the common options."""
+    kind = str(entry.get("kind", model.kind))
+    inherited = model.options if kind == model.kind else {}
+    return kind, inherited | _options_in(entry)
+
+
+def generators_of(experiment: Experiment) -> list[KindAndOptions]:
+    """Returns the common generator, and that of each entry of `model.players`."""
+    return [generator_of(experiment.model, entry) for entry in ({}, *experiment.model.players.values())]
+
+
+def all_generators_of(experiment: Experiment) -> list[KindAndOptions]:
+    """Returns the result of `generators_of`, and the second models that the option `generator` names."""
+    found = generators_of(experiment)
+    seconds = [options.get("generator") for _, options in found]
+    return found + [(str(one.get("kind")), _options_in(one)) for one in seconds if isinstance(one, Mapping)]
+
+
+def personal_models_of(experiment: Experiment) -> list[dict[str, Any]]:
+    """Returns the common section `model.personal` and that of each entry of `model.players`, if they have a kind."""
+    entries: tuple[Any, ...] = ({}, *(own.get("personal") for own in experiment.model.players.values()))
+    sections = (dict(experiment.model.personal) | own for own in entries if isinstance(own, dict))
+    return [section for section in sections if isinstance(section["kind"], str)]
+
+
+def has_own_kinds(model: ModelSection) -> bool:
+    """Returns whether an entry of `model.players` names a kind."""
+    return any("kind" in entry for entry in model.players.values())
+
+
+def given_options(model: ModelSection) -> set[str]:
+    """Returns the names of the options that are given to any player's generator."""
+    return set(model.options).union(*map(_options_in, model.players.values()))
+
+
+def _options_in(entry: Mapping[str, Any]) -> dict[str, Any]:
+    options = entry.get("options")
+    return options if isinstance(options, dict) else {}  # Building the game reports any other value.

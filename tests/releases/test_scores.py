@@ -10,10 +10,12 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
+from nashgossip.runners import run_experiment
 from nashgossip.runners.cli.main import app
 
 from ..runners.cli.pictures import no_layout as no_layout
 from ..runners.cli.pictures import no_pictures as no_pictures
+from .promises import is_worse, replays
 from .record_scores import FILES, command_for, results_of, write_data
 
 HERE = Path(__file__).parent
@@ -36,7 +38,7 @@ def cases():
 
 
 def shortfalls(found, recorded):
-    """Describes each recorded result that is missing or worse. An accuracy may be lower by two standard errors."""
+    """Describes each lost output, each larger privacy loss, and each accuracy that is two standard errors lower."""
     lost = {*recorded["outputs"].split()} - {*found["outputs"].split()}
     # This note explains why there is no gain, and so goes once the gain is measured.
     if "gain.mean" in found["outputs"].split():
@@ -46,8 +48,6 @@ def shortfalls(found, recorded):
         error = math.sqrt(score * (1 - score) / TEST_ROWS)
         if found["scores"].get(name, 0) < score - 2 * error:
             problems.append(f"{name} is {found['scores'].get(name)}, and was {score}")
-    if recorded["distance"] is not None and not found["distance"] <= recorded["distance"] * ROUNDING:
-        problems.append(f"distance is {found['distance']}, and was {recorded['distance']}")
     for name, spent in recorded["privacy"].items():
         if found["privacy"].get(name, math.inf) > spent * ROUNDING:
             problems.append(f"{name} is {found['privacy'].get(name)}, and was {spent}")
@@ -66,6 +66,23 @@ def test_a_file_scores_as_well_as_on_each_release_that_played_it(file, tmp_path,
     recorded = {release: files[file.stem] for release, files in RECORDS.items() if file.stem in files}
     assert any(one["scores"] for one in recorded.values())  # The first releases report accuracy for few files.
     assert {release: shortfalls(found, one) for release, one in recorded.items()} == {one: [] for one in recorded}
+    for distance in {one["distance"] for one in recorded.values()} - {None}:
+        assert not is_worse(tmp_path / "out", found["distance"], distance, distance_of)
+
+
+def distance_of(outcome):
+    return outcome.equilibrium_error["rms"]
+
+
+@pytest.mark.slow
+def test_a_distance_may_differ_by_chance_but_not_double(tmp_path):
+    out = tmp_path / "out"
+    run = run_experiment("private", ["topology.arguments.n=5", "play.moves=4"], out=out, progress=False)
+    distance = run.summary["equilibrium_error"]["rms"]
+    unluckiest = max(map(distance_of, replays(run.experiment)))
+    assert unluckiest > distance
+    assert not is_worse(out, unluckiest, distance, distance_of)
+    assert is_worse(out, 2 * distance, distance, distance_of)
 
 
 def test_every_release_and_every_file_has_recorded_scores():
@@ -74,12 +91,7 @@ def test_every_release_and_every_file_has_recorded_scores():
 
 
 def test_the_comparison_finds_a_lower_score_a_lost_output_and_less_privacy():
-    recorded = {"scores": {"accuracy": 0.9}, "privacy": {"epsilon": 1.0}, "outputs": "accuracy gain", "distance": 1}
+    recorded = {"scores": {"accuracy": 0.9}, "privacy": {"epsilon": 1.0}, "outputs": "accuracy gain"}
     assert shortfalls(recorded | {"scores": {"accuracy": 0.88}, "outputs": "accuracy auc gain"}, recorded) == []
-    worse = {"scores": {"accuracy": 0.85}, "privacy": {"epsilon": 2.0}, "outputs": "accuracy", "distance": 2}
-    assert [problem.split()[0] for problem in shortfalls(worse, recorded)] == [
-        "gain",
-        "accuracy",
-        "distance",
-        "epsilon",
-    ]
+    worse = {"scores": {"accuracy": 0.85}, "privacy": {"epsilon": 2.0}, "outputs": "accuracy"}
+    assert [problem.split()[0] for problem in shortfalls(worse, recorded)] == ["gain", "accuracy", "epsilon"]

@@ -14,11 +14,9 @@ import pyarrow.parquet as pq
 import pytest
 from typer.testing import CliRunner
 
-from nashgossip.runners import Run, read_run, read_study, run_experiment
+from nashgossip.runners import Run, read_run, read_study
 from nashgossip.runners._compat.upgrade import upgrade_run
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.experiments.files.loading import load_experiment
-from nashgossip.runners.runs.axes import records_with_axes
 from nashgossip.runners.runs.records import RecordWriter, read_records
 from nashgossip.runners.storage import CheckpointStore, NewerVersionError
 from nashgossip.runners.storage.directory import FORMAT, format_of
@@ -29,7 +27,7 @@ from ..runners.cli.pictures import no_pictures as no_pictures
 HERE = Path(__file__).parent
 RELEASES = sorted(file.parent.name for file in HERE.glob("*/runs.tar.xz"))
 TABLES = {"run": ["run"], "players": ["players"], "measurements": ["measurements", "looks"]}
-FINISHED, KILLED = ("rounds", "virtual", "ray", "fleet", "audited"), ("killed-rounds", "killed-virtual")
+FINISHED = ("rounds", "virtual", "ray", "fleet", "audited", "private")
 MORE = 6
 """Moves that a run that was killed goes on for."""
 
@@ -37,9 +35,13 @@ MORE = 6
 @pytest.fixture(scope="module", params=RELEASES)
 def stored(request, tmp_path_factory):
     """What a release stored; tests that go on with it take a copy."""
-    folder = tmp_path_factory.mktemp(request.param)
-    with tarfile.open(HERE / request.param / "runs.tar.xz") as archive:
-        archive.extractall(folder, filter="data")
+    return unpack(request.param, tmp_path_factory.mktemp(request.param))
+
+
+def unpack(release, folder):
+    for file in (HERE / release / "runs.tar.xz", HERE / "private" / f"{release}.tar.xz"):
+        with tarfile.open(file) as archive:
+            archive.extractall(folder, filter="data")
     return folder
 
 
@@ -100,71 +102,6 @@ def test_every_record_is_read_and_nothing_is_written(stored, tmp_path):
     code, _ = invoke("report", stored / "virtual", "--out", tmp_path / "page.html")
     assert (code, "<svg" in (tmp_path / "page.html").read_text("utf-8")) == (0, True)
     assert digest(stored) == before
-
-
-def undisturbed(run, moves, out):
-    """The records of the same experiment, played by today's code from its beginning."""
-    run_experiment(load_experiment(run / "experiment.yaml"), [f"play.moves={moves}"], out=out, progress=False)
-    return out / "records"
-
-
-def require_same(found, expected):
-    for table in TABLES:
-        one, other = (read_records(records, table) for records in (found, expected))
-        if table == "run":  # earlier versions did not record moves and simulated time here
-            one = records_with_axes(read_run(found.parent))
-            require_same_column(one["simulated_time"], other["simulated_time"], "run.simulated_time")
-        for name in ("time", "player", "moves", "error", "regret", "error_rms", "nash_gap", "accepted", "held_out"):
-            if name in one.column_names:
-                require_same_column(one[name], other[name], f"{table}.{name}")
-
-
-def require_same_column(found, expected, name):
-    """Equal but for rounding: the archives come from another processor, whose linear algebra rounds otherwise."""
-    if pa.types.is_floating(found.type):
-        np.testing.assert_allclose(found.to_numpy(), expected.to_numpy(), rtol=1e-12, atol=1e-15, err_msg=name)
-    else:
-        assert found.to_pylist() == expected.to_pylist(), name
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("name", KILLED)
-def test_a_killed_run_ends_as_if_nothing_had_happened(name, stored, tmp_path):
-    run = copy(stored / name, tmp_path)
-    moves = int(read_records(run / "records")["time"][-1].as_py()) + MORE
-    code, said = invoke("resume", run, "--moves", moves)
-    assert code == 0, said
-    assert len(read_records(run / "records")) == moves + 1
-    require_same(run / "records", undisturbed(run, moves, tmp_path / "whole"))
-    assert format_of(run) == FORMAT
-    unrecorded = any((stored / name / "records").glob("looks-*"))
-    assert ("did not record which messages each move used" in said) == unrecorded
-
-
-@pytest.mark.slow_after(1)
-@pytest.mark.parametrize("name", ["rounds", "virtual", "fleet"])
-def test_a_finished_run_plays_on(name, stored, tmp_path):
-    run = copy(stored / name, tmp_path)
-    assert "has ended" in invoke("resume", run)[1]
-    assert digest(run) == digest(stored / name)
-    code, said = invoke("resume", run, "--moves", 20)
-    assert code == 0, said
-    require_same(run / "records", undisturbed(run, 20, tmp_path / "whole"))
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("name", ["killed-tables", "killed-hospitals"])
-def test_black_boxes_go_on(name, stored, tmp_path):
-    run = copy(stored / name, tmp_path)
-    moves = int(read_records(run / "records")["time"][-1].as_py()) + MORE
-    code, said = invoke("resume", run, "--moves", moves)
-    assert code == 0, said
-    whole = undisturbed(run, moves, tmp_path / "whole")
-    for column in ("moves", "staleness", "accepted"):
-        assert read_records(run / "records", "players")[column].equals(read_records(whole, "players")[column])
-    for column in ("held_out", "log_density", "accuracy"):  # at the end: how often they are measured goes by `moves`
-        last = [read_records(records, "measurements")[column].to_numpy()[-5:] for records in (run / "records", whole)]
-        np.testing.assert_allclose(*last, rtol=1e-6)
 
 
 def test_a_graph_of_arrays_plays_with_the_noise_version_that_releases_stored(tmp_path):
@@ -228,8 +165,13 @@ def test_a_study_goes_on(stored, tmp_path):
     assert read_study(study).table["trial"].to_pylist() == [0, 2]
     code, said = invoke("study", study, "--jobs", 1)
     assert (code, "2 are finished already" in said) == (0, True), said
-    for column in ("seed", "equilibrium_error_rms", "nash_gap_max", "messages"):
-        require_same_column(read_study(study).table[column], whole.table[column], column)
+    for before, now in zip(whole.table.to_pylist(), read_study(study).table.to_pylist(), strict=True):
+        kept = before if before["trial"] in (0, 2) else ("seed", "alpha.self_weight", "moves", "messages")
+        assert {column: now[column] for column in kept} == {column: before[column] for column in kept}
+        # The four coordinates have independent noise, so a distance has at most a quarter of the floor's square as its
+        # variance. The difference of two distances has twice that.
+        error = before["predicted_noise_floor_rms"] * np.sqrt(2 / 4)
+        assert now["equilibrium_error_rms"] == pytest.approx(before["equilibrium_error_rms"], abs=4 * error)
     assert format_of(study) == FORMAT
     code, _ = invoke("report", stored / "study", "--out", tmp_path / "page.html")
     assert (code, "<svg" in (tmp_path / "page.html").read_text("utf-8")) == (0, True)

@@ -7,10 +7,11 @@ record, unless it needs a Python object from its author's cache. An experiment f
 run is played anew. These files beside an archive are checked too:
 
 - `expected.json` has the number of records or trials in each folder, and the summary of each run. A killed run is first
-  played to its planned end. Its counts and its private releases must stay. Other differences are printed, as a
-  correction may explain them.
+  played to its planned end. Its counts must stay, and its scores may be worse only within standard errors. Other
+  differences are printed, because random numbers may change between versions.
 - `programs/NAME.py` must print `programs/NAME.txt` in a fresh copy of the archive.
 
+Every resumed run must keep its private releases, and in one process also its records up to its newest checkpoint.
 The exit status is 1 if anything fails.
 """
 
@@ -30,7 +31,14 @@ from typer.testing import CliRunner
 from nashgossip import read_run, read_study
 from nashgossip.runners.cli.main import app
 
-COUNTS = ("moves", "messages", "personal_models")
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "releases"))
+
+from promises import history_of, is_worse, require_history
+
+COUNTS = ("moves", "messages", "personal_models", "epsilon_max")
+
+SCORES = (("accuracy", "mean", -1), ("r2", "mean", -1), ("equilibrium_error", "rms", 1))
+"""The section and the key of each score in a summary, and the sign that makes it a loss."""
 
 CACHED_OBJECT = re.compile(r"kind: .*@[0-9a-f]{12}\b")
 """How a stored experiment names a model that was given as a Python object."""
@@ -102,22 +110,39 @@ def check_run(path, expected):
         changed = differences(path, expected["summary"])
         assert not changed, changed
     if "after_resume" in expected:
-        releases = {file: file.read_bytes() for file in path.glob("releases.safetensors")}
-        command("resume", path)
-        assert all(file.read_bytes() == stored for file, stored in releases.items()), "the privacy noise changed"
+        resume(path)
         changed = differences(path, expected["after_resume"])
         assert changed.keys().isdisjoint(COUNTS), changed
+        for score in SCORES:
+            check_score(path, expected["after_resume"], *score)
     for file in drafted_experiments(path):
         command("run", file, "--out", f"{path.name}-{file.stem}")
         assert read_run(f"{path.name}-{file.stem}").ended
     if CACHED_OBJECT.search((path / "experiment.yaml").read_text("utf-8")):
         return "read and reported; its model is an object that the archive lacks"
     before = max(read_run(path).times, default=0)  # a run can be killed before its first record
-    command("resume", path, "--moves", int(before) + 3)
+    resume(path, "--moves", int(before) + 3)
     after = read_run(path)
     assert after.ended
     assert after.times[-1] > before
     return "; CHANGED: ".join([f"resumed from {before:g} to {after.times[-1]:g}", *changed.values()])
+
+
+def resume(path, *options):
+    releases = {file: file.read_bytes() for file in path.glob("releases.safetensors")}
+    history = history_of(path)
+    command("resume", path, *options)
+    assert all(file.read_bytes() == stored for file, stored in releases.items()), "the privacy noise changed"
+    require_history(path, history)
+
+
+def check_score(path, expected, section, key, sign):
+    recorded = expected.get(section, {}).get(key)
+    if recorded is None:
+        return
+    found = read_run(path).summary[section][key]
+    worse = is_worse(path, sign * found, sign * recorded, lambda outcome: sign * outcome.summary()[section][key])
+    assert not worse, f"{section}.{key} is {found}, and was {recorded}"
 
 
 def drafted_experiments(run):

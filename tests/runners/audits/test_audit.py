@@ -24,7 +24,6 @@ from nashgossip.runners import (
 )
 from nashgossip.runners.audits import audit_batches, audit_lines
 from nashgossip.runners.audits.auc import RowScores, exposure, strength
-from nashgossip.runners.audits.audit import RowEncoder, in_one_process
 from nashgossip.runners.audits.gaps import MaskedRows
 from nashgossip.runners.audits.row_attacks import (
     copies,
@@ -35,10 +34,12 @@ from nashgossip.runners.audits.row_attacks import (
     nearest,
     reconstruction,
 )
+from nashgossip.runners.audits.row_encoder import RowEncoder
 from nashgossip.runners.audits.shadows import shadow_games
 from nashgossip.runners.audits.victims import victims_of
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines import PublishedBatches
+from nashgossip.runners.experiments.engine_settings import in_one_process
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.runs import RunDirectoryError
 from nashgossip.runners.storage.directory import FORMAT

@@ -55,7 +55,8 @@ _OUTPUT = " ".join(
 
 MODULES: dict[str, str] = {
     "runners.audits.attacks": "runners.audits.audit runners.audits.row_attacks",
-    "runners.audits.audit": "runners.audits.row_attacks",
+    "runners.audits.audit": "runners.audits.row_attacks runners.audits.shadows runners.audits.victims",
+    "runners.audits.findings": "runners.audits.auc",
     "runners.audits.shadows": "runners.audits.audit",
     "runners.audits.tables": "runners.audits.table_attacks",
     "runners.cli.main": "runners.cli.options",
@@ -275,6 +276,7 @@ MODULES: dict[str, str] = {
     ),
     "runners.storage.tables": "runners.storage.growing_table",
     "runners.studies.budgets": "runners.studies.ranking.budgets",
+    "runners.studies.checks.models": "runners.experiments.sections.model.entries",
     "runners.studies.claims": "runners.studies.definition.study_file",
     "runners.studies.clock_columns": "runners.studies.columns.clock_columns",
     "runners.studies.column_checks": "runners.studies.columns.column_checks",

@@ -11,12 +11,14 @@ import yaml
 from nashgossip.games import Game
 from nashgossip.games.privacy_caveats import privacy_caveats
 from nashgossip.runners import audit_run, build_game, load_experiment, read_run
-from nashgossip.runners.audits.audit import membership_auc, shadow_games, victims_of
-from nashgossip.runners.audits.findings import RowScores, auc_test
+from nashgossip.runners.audits.auc import RowScores, auc_test
+from nashgossip.runners.audits.audit import membership_auc
 from nashgossip.runners.audits.groups import one_of_each_group
 from nashgossip.runners.audits.observer import auc_by_hops
 from nashgossip.runners.audits.quick_leak import _samples
 from nashgossip.runners.audits.seriousness import opening_lines
+from nashgossip.runners.audits.shadows import shadow_games
+from nashgossip.runners.audits.victims import victims_of
 
 from ..cli.pictures import no_pictures as no_pictures
 from .test_quick_leak import call, stored
@@ -73,8 +75,7 @@ def test_each_row_keeps_its_group_and_shadow_games_hold_out_whole_groups(setting
     assert len(set(zip(heights, victim.groups, strict=True))) == len(set(heights)) == len(set(victim.groups))
     assert set(members.groups).isdisjoint(others.groups)
 
-    pools = {victim.player: (victim.members, victim.others)}
-    (shadow,) = shadow_games(experiment, game, pools, 1, seed=0, groups={victim.player: victim.groups})
+    (shadow,) = shadow_games(experiment, game, [victim], 1, seed=0)
     learned = shadow.learned[victim.player]
     assert set(victim.groups[learned]).isdisjoint(victim.groups[~learned])
     assert len(set(victim.groups[~learned])) == len(set(others.groups))

@@ -11,6 +11,7 @@ from .simulation_state import loads_earlier_states
 from .trace_files import reads_trace_file
 
 MOVED: dict[str, dict[str, str]] = {
+    "runners.evaluation.quality.examiner": {"runners.evaluation.quality.variety": "_features_over"},  # for pickles
     "runners.evaluation.table_metrics": {"runners.evaluation.quality.table_metrics": "tstr_auc=pooled_tstr_auc"},
     "runners": {
         "games.phases": "Change Stages=Phases present_game",
@@ -64,6 +65,7 @@ MODULES: dict[str, str] = {
     "runners.cli.tables": _OUTPUT,
     "runners.command": "runners.cli.main",
     "runners.diagnosis": "runners.evaluation",
+    "runners.cli.output.cells": "runners.evaluation.amounts",
     "runners.engines.assignment": "runners.network.assignment",
     "runners.engines.averaging": "games.exchange.settings",
     "runners.engines.cluster.actors": "runners.engines.cluster.driver.actors runners.engines.cluster.driver.failures",
@@ -260,6 +262,7 @@ MODULES: dict[str, str] = {
     "runners.runs.trained.new_rows": "games.data.new_rows",
     "runners.runs.personal": "runners.runs.trained.personal",
     "runners.runs.records": "runners.runs.record_schemas runners.runs.record_writer runners.runs.results",
+    "runners.runs.results": "runners.evaluation.ending",
     "runners.runs.run": "runners.runs.directory runners.runs.provenance runners.runs.writer",
     "runners.runs.stored_models": "runners.runs.trained.stored_models",
     "runners.runs.story": "runners.runs.samples",

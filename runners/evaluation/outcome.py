@@ -148,7 +148,7 @@ class Outcome:
         if any(player.constant_answer for player in players):
             scores = counted_scores(self._player_rows, self.measurements, ())
             constant = constant_note(all_comparisons(scores, self.cares_about), names_rows=True)
-        return " ".join(filter(None, (*self._status(score=True).values(), gains, constant)))
+        return " ".join(filter(None, (*self._status().values(), gains, constant)))
 
     def figures(self) -> dict[str, Any]:
         """Returns the metrics of the run by name, as listed in `RUN_COLUMNS`.
@@ -242,19 +242,19 @@ class Outcome:
         return {
             "outcome": diagnosis.outcome,
             "headline": self.headline,
-            "status": self._status(score=False),
+            "status": self._status(),
             "theory": agreement_with_theory(self),
             "reasons": list(diagnosis.reasons),
             "signatures": [{**vars(sign), "players": [str(p) for p in sign.players]} for sign in diagnosis.signatures],
             "sender_scores": None if diagnosis.senders is None else diagnosis.senders.scores.tolist(),
         }
 
-    def _status(self, *, score: bool) -> dict[str, str]:
-        """Returns the opening sentences of the headline by topic, with or without the mean `score`."""
+    def _status(self) -> dict[str, str]:
+        """Returns the opening sentences of the headline by topic."""
         players = examined_players(self)
         sentences = {
             "ending": ending_sentence(self),
-            "personal": personal_sentence(players, generators=not self.diagnosis.by_quality, score=score),
+            "personal": personal_sentence(players, generators=not self.diagnosis.by_quality),
             "missing": missing_scores(players),
             "unlabelled": accuracy_sentence(players),
         }

@@ -113,7 +113,7 @@ class Run:
     def _texts(self) -> dict[str, str]:
         try:
             answer = self._answer()
-        except RecordsError as error:  # The headline is still worth showing.
+        except (RecordsError, RunDirectoryError) as error:  # The headline is still worth showing.
             return {"warning": str(error)}
         return {} if answer is None else titled_texts(answer, self._model_names())
 

@@ -30,6 +30,8 @@ def main():
         environment = os.environ | {"PYTHONPATH": str(unpack_package(arguments.commit, folder))}
         words = command(sys.executable, "run", "private", "--runner=virtual", "--out=private")
         subprocess.run([*words, *(f"--set={one}" for one in SETTINGS)], cwd=folder, env=environment, check=True)
+        about = folder / "private" / "about.json"  # Early releases store the path of their program.
+        about.write_text(about.read_text("utf-8").replace(f"{scratch}/", ""), "utf-8")
         with tarfile.open(HERE / "private" / f"{arguments.name}.tar.xz", "x:xz") as archive:
             for file in sorted((folder / "private").rglob("*.*")):
                 if file.suffix not in (".png", ".svg", ".html"):

@@ -98,7 +98,7 @@ def _table_quality(outcome: Outcome) -> list[Table | Text]:
 
 def _why_no_rate(outcome: Outcome) -> str:
     """States that the convergence rate was not measured, with the reason if it is known."""
-    if outcome.prediction.samples_factor is not None:
+    if outcome.prediction.samples_factor is not None and outcome.honest_error is None:
         return "it reaches the noise floor too soon to measure this"
     if outcome.prediction.mode is None and outcome.graph is not None and len(outcome.players) > MOST_SOLVED:
         return f"not measured for more than {MOST_SOLVED:,} players"

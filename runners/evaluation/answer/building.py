@@ -135,8 +135,8 @@ def _take_theory(details: dict[str, str], figures: Figures, agreement: str | Non
         if "distance" in details:
             details["distance"] += "; the predicted floor and speed assume that all players are honest"
         return "no prediction for this attack" if figures.get("honest_error.predicted_rms") is None else ""
-    if figures["equilibrium_error.rms"] is not None:
-        return "; ".join(filter(None, (agreement, details.pop("distance"))))
+    if figures["equilibrium_error.rms"] is not None and "distance" in details:
+        return "; ".join(filter(None, (agreement, f"distance {details.pop('distance')}")))
     return details.pop("class shares", "no prediction was tested")
 
 

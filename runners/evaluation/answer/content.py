@@ -209,7 +209,7 @@ def _gain_lines(gain: Mapping[str, Any]) -> Iterator[dict[str, str]]:
                 continue
             error = "" if values["error"] is None else f" ± {display.gain_text(values['error'], '.2g')}"
             cells = {
-                "metric": display.heading,
+                "metric": display.heading if display.better == "higher" else f"reduction in {display.heading}",
                 "rows": _SHORT_ROWS[rows],
                 "mean gain": display.gain_text(values["mean"]) + error,
                 "worst (player)": f"{display.gain_text(values['worst'])} ({values['worst_player']:.16})",

@@ -34,12 +34,13 @@ def traffic_text(figures: Figures) -> str:
 
 def convergence_texts(figures: Figures, clock: Clock) -> dict[str, str]:
     """Returns a text for each measure of convergence that was measured or predicted, by title."""
+    if consensus := _consensus(figures, clock):  # Players that merge parameters do not seek the equilibrium.
+        return {"consensus": consensus}
     texts = {
         "distance": _distance(figures),
         "speed": _speed(figures, clock),
         "regret": _regret(figures),
         "class shares": _class_shares(figures),
-        "consensus": _consensus(figures, clock),
     }
     return {title: text for title, text in texts.items() if text}
 
@@ -50,7 +51,7 @@ def _distance(figures: Figures) -> str:
     if measured is None and floor is None:
         return ""
     method = figures.get("predicted.long_run")
-    text = "distance not measured" if measured is None else f"distance {measured:.3g} from the {reference_name(method)}"
+    text = "not measured" if measured is None else f"{measured:.3g} from the {reference_name(method)}"
     if floor is None:
         return f"{text}, not predicted"
     if floor == 0:

@@ -12,6 +12,7 @@ if TYPE_CHECKING:
     from ..player_outcome import PlayerOutcome
 
 NONE_SCORED = "No personal model was scored; that needs test rows or a baseline, and training that succeeds."
+"""Stored runs hold this sentence, and their answer replaces it if the driver has scored the models later."""
 
 GENERATORS_TOO = (
     "The final accuracy, AUC, R² and RMSE describe personal models, which send nothing. Log-likelihoods, the scores "
@@ -26,10 +27,10 @@ def scored_personal(players: Sequence["PlayerOutcome"]) -> int | None:
     return len(_scored(honest(players))) if any(player.personal is not None for player in players) else None
 
 
-def personal_sentence(players: Sequence["PlayerOutcome"], *, generators: bool = True, score: bool = True) -> str:
+def personal_sentence(players: Sequence["PlayerOutcome"], *, generators: bool = True) -> str:
     """Returns a sentence on the scored personal models, or an empty string if no player has a personal model.
 
-    `generators` is whether the players have trained generators too, and `score` whether to state the mean accuracy.
+    `generators` is whether the players have trained generators too.
     """
     if scored_personal(players) is None:
         return ""
@@ -40,16 +41,14 @@ def personal_sentence(players: Sequence["PlayerOutcome"], *, generators: bool = 
         return "Only attackers have a scored personal model, so there is no mean score."
     if not scored:
         return NONE_SCORED
-    accuracies = [player.accuracy for player in scored if score and player.accuracy is not None]
-    mean = f", with a mean accuracy of {sum(accuracies) / len(scored):.3f}" if len(accuracies) == len(scored) else ""
     models = "model" if len(scored) == 1 else "models"
     if any(player.generator_scored for player in scored):
         return (
-            f"Final predictions are those of the personal {models} of {_owners(scored, players)}{mean}; "
+            f"Final predictions are those of the personal {models} of {_owners(scored, players)}; "
             "log-likelihoods and all other scores describe the generators."
         )
     others = "; other metrics describe the generators" if generators else ""
-    return f"Scores and gains describe the personal {models} of {_owners(scored, players)}{mean}{others}."
+    return f"Scores and gains describe the personal {models} of {_owners(scored, players)}{others}."
 
 
 def _owners(scored: Sequence["PlayerOutcome"], players: Sequence["PlayerOutcome"]) -> str:

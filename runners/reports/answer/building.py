@@ -35,5 +35,5 @@ def _interim_answer(run: Run) -> Answer:
     if run.prediction is None:
         details["prediction"] = "the run directory contains no prediction, because the run has not started"
     elif "distance" in details:
-        facts["theory"] = f"tested when the run ends; {details.pop('distance')}"
+        facts["theory"] = f"tested when the run ends; distance {details.pop('distance')}"
     return Answer(comparisons, run.headline, facts, titles=titles_of(run.graph), details=details)

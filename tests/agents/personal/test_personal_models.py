@@ -114,7 +114,8 @@ def test_scores_and_gains_describe_only_personal_models():
     assert [player.gains.get("accuracy").alone for player in outcome.players[:2]] == pytest.approx([1 / 3] * 2)
     summary = outcome.summary()
     assert (summary["personal_models"], summary["accuracy"]["mean"], summary["gain"]["players"]) == (2, 1, 2)
-    assert "describe the personal models of 2 of 3 players (0, 1), with a mean accuracy of 1.000" in outcome.headline
+    assert "describe the personal models of 2 of 3 players (0, 1)" in outcome.headline
+    assert outcome.summary()["accuracy"]["mean"] == 1
     assert outcome.frame()["personal_model"].tolist()[:2] == ["network", "LogisticRegression"]
     assert "personal_models" not in played(game_with()).summary()
 

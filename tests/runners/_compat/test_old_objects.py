@@ -1,8 +1,12 @@
 """Sections and runs can be built, copied and unpickled as with released versions."""
 
+import pickle
+
+import pytest
+
 from nashgossip.games._compat.rule_versions import DATA_VERSIONS
 from nashgossip.games.data.reading_rules import DataRule
-from nashgossip.runners import Run, load_experiment
+from nashgossip.runners import Run, build_game, load_experiment, play
 from nashgossip.runners._compat.stored_settings import with_stored_split
 from nashgossip.runners.experiments.sections.data.keys import DataSection
 
@@ -25,6 +29,14 @@ def test_a_pickled_run_keeps_its_path(tmp_path):
     run = Run.__new__(Run)
     run.__setstate__({"_path": tmp_path, "_absolute": tmp_path, "_begun": True})
     assert run.path == tmp_path
+
+
+def test_a_pickled_outcome_finds_the_functions_that_left_the_examiner():
+    outcome = play(build_game(load_experiment("ring")), moves=3)
+    released = pickle.dumps(outcome, protocol=2).replace(b"quality.variety\n", b"quality.examiner\n")
+    assert b"examiner\n_features_over" in released
+    with pytest.deprecated_call():
+        assert str(pickle.loads(released)) == str(outcome)
 
 
 def test_a_run_of_a_development_version_keeps_its_rules():

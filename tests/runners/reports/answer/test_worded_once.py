@@ -56,12 +56,27 @@ def test_status_of_an_earlier_version_comes_from_its_headline(lossy, tmp_path):
     assert read_run(folder)._answer().status == lossy._answer().status != lossy.headline
 
 
-def test_run_with_damaged_records_can_be_printed(lossy, tmp_path):
+@pytest.mark.parametrize("file", ["records/run.parquet", "scores.json"])
+def test_run_with_a_damaged_file_can_be_printed(lossy, tmp_path, file):
     folder = shutil.copytree(lossy.folder, tmp_path / "run")
-    (folder / "records" / "run.parquet").write_bytes(b"damaged")
+    (folder / file).write_bytes(b"damaged")
     shown = str(read_run(folder))
     assert lossy.headline in shown
-    assert "run.parquet" in shown
+    assert file.rpartition("/")[2] in shown
+
+
+def test_baseline_is_not_compared_with_the_equilibrium():
+    shown = str(play(build_game(load_experiment("ring")), moves=3, exchange="fedavg"))
+    assert "consensus distance" in shown
+    assert "equilibrium" not in shown
+    assert "Nash gap" not in shown
+
+
+def test_attacked_run_is_not_said_to_reach_its_noise_floor(capsys):
+    outcome = play(build_game(load_experiment("poisoned", ["play.samples=1"])), moves=3)
+    assert outcome.prediction.samples_factor is not None
+    Console(width=1000).print(run_summary(outcome, outcome._answer()))
+    assert "reaches the noise floor" not in capsys.readouterr().out
 
 
 def test_run_far_above_its_noise_floor_is_not_said_to_agree_with_it(lossy):

@@ -12,7 +12,7 @@ from ...agents.metrics.declaration import (
 from ...agents.metrics.measures import MEASURES
 from ...agents.metrics.recorded import COUNTERS, PRIVACY, STALENESS
 from ...agents.metrics.results import Scores
-from ..evaluation.quality.examiner import Variety
+from ..evaluation.quality.variety import Variety
 from ..evaluation.trace import RECORD_METRICS
 
 BAND = ("rms", "low", "high")

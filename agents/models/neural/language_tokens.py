@@ -10,7 +10,7 @@ import torch
 from numpy.typing import NDArray
 from torch import Tensor
 
-from ....games.data.readers.texts import decode_texts, encode_texts
+from ....games.texts import decode_texts, encode_texts
 from .pretrained import PretrainedError, loading
 
 EXTRA = "language-models"

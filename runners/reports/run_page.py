@@ -128,7 +128,7 @@ def page_of(
         if drawing is None
         else drawing.note,
         players=players,
-        players_notes=term_notes(players.heads),
+        players_notes=_notes_on(players),
         regret_note=REGRET_NOTE,
         nat_in_bits=NAT_IN_BITS,
         accuracies=_accuracy_table(view),
@@ -198,12 +198,19 @@ def _messages(gossip: Gossip, rows: int) -> Iterator[str]:
 
 def _weights(view: Run) -> list[str]:
     """Returns the sentence on the spectral radius of fixed weights, or on the reference of changing graphs."""
+    if not _plays_the_game(view):
+        return []
     prediction = view.prediction or {}
     if (method := prediction.get("long_run")) is not None:
         return [] if view.diagnosis else [f"{LONG_RUN_NOTES[method].capitalize()}."]  # A diagnosis lists it.
     if (rho := prediction.get("spectral_radius")) is None or view.experiment.alpha.rule is not None:
         return []
     return [f"The spectral radius of the weights is {rho:.3g}."]
+
+
+def _plays_the_game(view: Run) -> bool:
+    """Returns whether the players seek the equilibrium of the weights α, and do not follow a baseline."""
+    return view.experiment.play.exchange == "data"
 
 
 def _reference(view: Run) -> str:
@@ -257,6 +264,14 @@ def players_table(view: Run) -> PageTable:
     for row, player in zip(cells, shown, strict=True):
         row[place:place] = _share_cells(player, classes)
     return PageTable(title, heads, cells, max(0, count - len(shown)))
+
+
+def _notes_on(players: PageTable) -> list[str]:
+    """Explains the terms in the table of players, and the rows of its gains, which need not be those of its scores."""
+    notes = term_notes(players.heads)
+    if any(head.startswith("gain") for head in players.heads):
+        notes.append("unless its heading names other rows, a gain is on the player's own held-out rows, if it has any")
+    return notes
 
 
 def _share_cells(player: Mapping[str, Any], classes: Sequence[str]) -> list[str]:
@@ -327,7 +342,8 @@ def _pictures(view: Run, axis: Axis | None) -> list[tuple[str, str, bool]]:
     """
     resemblance = draw_resemblance(view)
     weights = draw_weights(view)
-    influence = draw_influence(view) if weights is None and len(view.graph or ()) <= _DENSE else None
+    has_influence = weights is None and _plays_the_game(view) and len(view.graph or ()) <= _DENSE
+    influence = draw_influence(view) if has_influence else None
     figures = {
         "Similarity of generated and real rows, by column (diagonal) and by pair of columns.": resemblance,
         "Metrics at each measurement during the run.": draw_measurements(view, axis),

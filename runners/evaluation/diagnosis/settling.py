@@ -136,6 +136,6 @@ def _judge_level(run: Evidence, distance: _Distance, limit: float, tolerance: fl
     allowed = float(np.sqrt(((1 + tolerance) * floor) ** 2 + margin))
     agrees = level <= allowed
     return agrees, (
-        f"It is {level:.4g}, which {'agrees with' if agrees else 'exceeds'} the predicted {floor:.4g} (up to "
-        f"{allowed:.4g} is allowed: {100 * tolerance:.0f} % and {limit:.1f} standard errors)"
+        f"Over that half it is {level:.4g}, which {'agrees with' if agrees else 'exceeds'} the predicted {floor:.4g} "
+        f"(up to {allowed:.4g} is allowed: {100 * tolerance:.0f} % and {limit:.1f} standard errors)"
     )

@@ -96,7 +96,9 @@ function lastOf(sheets) { const seen = sheets.filter((s) => s.time <= (T ? data.
 function drawStory(c, w, h, order) {
   const at = lastOf(data.story), lines = data.story[at].players, image = story[at];
   if (!image.complete || !image.naturalWidth) return;
-  const wide = image.naturalWidth, high = image.naturalHeight / lines.length, scale = Math.sqrt((w * h) / N / 5 / wide / high);
+  const wide = image.naturalWidth, high = image.naturalHeight / lines.length;
+  const tallest = Math.max(20, h / 2 - 26); // Two players and their names fit above each other.
+  const scale = Math.min(Math.sqrt((w * h) / N / 5 / wide / high), tallest / high);
   const [u, v] = [wide * scale, high * scale];
   c.imageSmoothingEnabled = scale < 1;
   c.font = "12px system-ui"; c.textAlign = "center";

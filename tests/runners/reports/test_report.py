@@ -102,7 +102,7 @@ def test_a_report_says_how_it_ended_and_shows_what_was_recorded(ring: Path, page
     assert view.summary is not None
     assert f"outcome: {outcome_label(view.summary['outcome'])}" in page
     assert "All 41 records are shown." in page
-    assert "and slow links. None of these was found." in page
+    assert "and slow links. No check gave a warning" in page
     assert data["predicted"]["floor"] == view.summary["predicted"]["noise_floor_rms"]
     packed = data["measures"]["regret"]
     codes = np.frombuffer(base64.b64decode(packed["codes"]), "<u2").reshape(41, 10)

@@ -72,6 +72,16 @@ def test_baseline_is_not_compared_with_the_equilibrium():
     assert "Nash gap" not in shown
 
 
+@pytest.mark.slow
+def test_report_shows_the_influence_of_the_game_only_and_names_the_rows_of_gains(lossy, tmp_path):
+    game = render_report(lossy)
+    baseline = render_report(run_experiment("ring", ["play.exchange=fedavg", "play.moves=3"], out=tmp_path / "run"))
+    for text in ("Influence:", "spectral radius"):
+        assert text in game
+        assert text not in baseline
+    assert "Unless its heading names other rows, a gain is on" in game
+
+
 def test_attacked_run_is_not_said_to_reach_its_noise_floor(capsys):
     outcome = play(build_game(load_experiment("poisoned", ["play.samples=1"])), moves=3)
     assert outcome.prediction.samples_factor is not None

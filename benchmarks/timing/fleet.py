@@ -14,7 +14,9 @@ from nashgossip.games import FleetGame
 from nashgossip.games.families import synthetic_family
 from nashgossip.games.fleet import FleetClosedForm, FleetSchedule, array_graph, predict_fleet, synthetic_fleet
 from nashgossip.games.fleet.blocks import Blocks
-from nashgossip.runners.engines.fleet.simulation import Clocks, Rounds, fleet
+from nashgossip.runners.engines.fleet.clocks import Clocks
+from nashgossip.runners.engines.fleet.rounds import Rounds
+from nashgossip.runners.engines.fleet.simulation import fleet
 
 STATISTICS, DEGREE = 16, 8
 FLOAT = np.dtype("float32")

@@ -88,6 +88,7 @@ MODULES: dict[str, str] = {
     "runners.engines.durations": "runners.network.durations",
     "runners.engines.event_queue": "runners.engines.local.event_queue",
     "runners.engines.fleet": "runners.engines.fleet.simulation",
+    "runners.engines.fleet.simulation": "runners.engines.fleet.clocks",
     "runners.engines.fleet_clocks": "runners.engines.fleet.simulation",
     "runners.engines.fleet_engine": "runners.engines.fleet.engine",
     "runners.engines.latency_lists": "runners.network.latency_lists",

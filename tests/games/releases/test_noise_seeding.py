@@ -105,5 +105,6 @@ def test_a_run_that_was_stored_without_a_noise_version_keeps_version_1(tmp_path)
     assert budgets_of(load_experiment(file), [0])[0].noise_version == 3
     content = yaml.safe_load(file.read_text())
     del content["privacy"]["noise_version"]
+    del content["data"]["blind"]  # No release stored this key without a noise version.
     file.write_text(yaml.safe_dump(content))
     assert budgets_of(load_experiment(file), [0])[0].noise_version == 1

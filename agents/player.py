@@ -1,7 +1,7 @@
 """The player, which holds a model, private rows and a mailbox, and moves by the rules of its exchange method.
 
-A player has no clock, network or thread. The engine decides when it moves and delivers its messages. All
-that depends on optional settings is given to it by the builders in `parts`.
+A player has no clock, network or thread. The engine decides when it moves and delivers its messages. The builders
+in `parts` give it its mailbox, its exchange method and its optional parts.
 """
 
 import operator

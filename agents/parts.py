@@ -15,8 +15,8 @@ asks for it, so a process loads only what its players use.
 from typing import Any, Protocol, cast
 
 from ..games import Game, PlayerSpec
+from ..games.checks.personal_scope import has_personal
 from ..games.personal import is_continual
-from ..games.personal_scope import has_personal
 from .exchange.interface import Exchanger, Participant
 from .exchange.plan import ExchangePlan
 from .exchange.rows.best_response import BestResponse

@@ -15,7 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..games import BatchError, PlayerSpec, Space
-from ..games.balancing import ignores_weights
+from ..games.checks.balancing import ignores_weights
 from ..games.former_edges import IncomingWeights, previous_weights
 from ..games.messages.encoding import is_lossy
 from ..games.messages.stratified import Stratified

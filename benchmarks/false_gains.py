@@ -13,8 +13,8 @@ from functools import partial
 import numpy as np
 from numpy.typing import NDArray
 
-from nashgossip.agents.metrics.comparison import _class_gains, _Classified, _likelihood_gain
 from nashgossip.agents.metrics.gains import Gain
+from nashgossip.agents.metrics.scoring.comparison import _class_gains, _Classified, _likelihood_gain
 
 ROWS = (2, 3, 5, 7, 10, 15, 20, 30, 40, 50)
 

@@ -11,15 +11,15 @@ import numpy as np
 from .. import topology
 from ..topology._support.phrases import first_names
 from .adversaries import FreeRider, Poisoner, SignFlipper
-from .balancing import require_balanced_edge, require_balanced_sender
+from .checks.balancing import require_balanced_edge, require_balanced_sender
 from .errors import GameError, naming_player
 from .exchange.settings import Exchange
 from .families.base import Array, BoundaryError
 from .gossip import gossip_degrees
+from .metadata.same_encoders import require_same_encoders
 from .model_traits import ModelFactory, Tabulated
 from .player_spec import PlayerSpec, row_spaces
 from .releases.requirements import require_private
-from .same_encoders import require_same_encoders
 from .space import Space, SpaceError, Variable
 
 if TYPE_CHECKING:

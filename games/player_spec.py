@@ -10,7 +10,6 @@ from numpy.typing import NDArray
 from ..topology._compat.adapters import warn_old
 from ..topology._support.plugins import Reference, load_plugin
 from .adversaries import RULES, Attack, Defence, Screen, Trust, Verifier
-from .columns import Column
 from .errors import GameError
 from .exchange.moments import LabelledRows
 from .exchange.settings import Exchange
@@ -19,11 +18,12 @@ from .families.discrete import MOST_CELLS
 from .gossip import Gossip
 from .learned_weights import NOT_PRIVATE, LearnedWeights
 from .messages.encoding import is_lossy
+from .metadata.columns import Column
+from .metadata.row_groups import RowGroups
 from .model_traits import ModelFactory, ModelTraits, Tabulated, require_adapted
 from .personal import Personal, is_continual, standardises_arrays
 from .privacy import Privacy, PrivacyError, released_mean
 from .releases.kept import Query, Release
-from .row_groups import RowGroups
 from .space import Batch, Space, is_numeric_scalar, require_count
 from .step_size import StepSize
 

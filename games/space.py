@@ -684,7 +684,7 @@ def from_matrix(space: Space, matrix: NDArray[np.float64]) -> Batch:
 
 
 def is_text(variable: Variable) -> bool:
-    """Returns whether a variable stores text as bytes, like those from `games.texts.text_variable`."""
+    """Returns whether a variable stores text as bytes, like those from `games.metadata.texts.text_variable`."""
     return variable.kind == "categorical" and len(variable.shape) == 1 and variable.categories == TEXT_BYTES
 
 

@@ -9,11 +9,11 @@ from typing import Any, final, get_args
 from ..agents.metrics.view_table import ViewTable
 from ..agents.releases import releases_of
 from ..games import Batch, FleetGame, Game, Prediction, Space, Variable
+from ..games.checks.personal_scope import has_personal
+from ..games.checks.rounding_warning import warn_of_rounding
 from ..games.game import sampling_warning
-from ..games.personal_scope import has_personal
 from ..games.phases import Change, Phases
 from ..games.releases.privacy_warning import warn_of_privacy
-from ..games.rounding_warning import warn_of_rounding
 from ..games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ..topology._support.ignored import warn_ignored
 from .engines.base import BaseEngine, Traits

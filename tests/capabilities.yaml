@@ -29,8 +29,8 @@ a user's engine: runners/engines/test_engine_objects.py::test_a_users_engine_get
 # Theory
 noise floor: runners/engines/local/test_floor.py::test_error_and_regret_settle_where_theory_says
 convergence rate: runners/engines/local/test_floor.py::test_measured_speed_is_the_predicted_one
-replay of a schedule: games/theory/test_replay.py::test_runs_are_as_far_from_the_equilibrium_as_it_says
-model collapse: games/theory/test_collapse.py::test_drift_and_loss_of_variance_are_the_predicted_ones
+replay of a schedule: games/theory/replays/test_replay.py::test_runs_are_as_far_from_the_equilibrium_as_it_says
+model collapse: games/theory/model_collapse/test_collapse.py::test_drift_and_loss_of_variance_are_the_predicted_ones
 poisoning: games/theory/test_poison.py::test_play_comes_to_rest_where_it_is_predicted
 joint tables: runners/engines/test_table_play.py::test_total_variation_to_the_oracle_is_within_3_standard_errors
 graph design: games/theory/graph_design/test_design.py::test_played_error_matches_the_prediction
@@ -58,7 +58,7 @@ estimators as generators: agents/models/test_estimator.py::test_black_boxes_reac
 hierarchical VAE: agents/models/neural/test_hvae.py::test_it_keeps_the_protocol
 flows: agents/models/neural/test_flow.py::test_flows_keep_to_the_protocol
 diffusion: agents/models/neural/test_diffusion.py::test_it_plays_by_the_protocol
-language models: agents/models/neural/test_language.py::test_it_plays_by_the_protocol
+language models: agents/models/neural/language_models/test_language.py::test_it_plays_by_the_protocol
 different models in one game: runners/experiments/sections/model/test_neural_games.py::test_three_kinds_of_models_play_one_game
 personal networks: agents/personal/test_continual.py::test_a_stored_run_loads_its_classifier
 personal scikit-learn models: agents/models/scikit_learn/test_own_fit.py::test_results_equal_those_of_the_estimator_also_after_loading

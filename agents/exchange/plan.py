@@ -5,10 +5,10 @@ from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from ...games import Game, Gossip, PlayerSpec, Space
+from ...games.checks.personal_scope import personal_variables
 from ...games.exchange.moments import LabelledRows, Moments, pooled_moments
 from ...games.exchange.settings import SERVER, Exchange
 from ...games.personal import Personal, standardises_arrays
-from ...games.personal_scope import personal_variables
 from ...topology._support.ignored import warn_caller
 
 

@@ -11,7 +11,7 @@ from ..player import Player
 from ..plugins import is_number
 from .context import MetricContext, PlayerMetric
 from .declaration import Declaration
-from .scores import mean_log_density
+from .scoring.scores import mean_log_density
 
 
 @final

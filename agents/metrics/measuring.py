@@ -8,12 +8,12 @@ from ...games import Batch
 from ...games.exchange.settings import merges_parameters
 from ..player import Player
 from . import measures
-from .baseline import compare_with_baseline
-from .generator_scores import keeps_generator_scores
-from .regret import estimate_regret
-from .remembered import remembering
 from .results import Baseline
-from .scores import score
+from .scoring.baseline import compare_with_baseline
+from .scoring.generator_scores import keeps_generator_scores
+from .scoring.regret import estimate_regret
+from .scoring.remembered import remembering
+from .scoring.scores import score
 
 
 @final
@@ -77,7 +77,7 @@ class PlayerMeasurement:
 
     def _add_personal(self, results: dict[str, Any], player: Player, test: Batch | Sequence[Batch] | None) -> None:
         """Joins the generator's results with those of the personal model."""
-        from .personal import measure_personal
+        from .scoring.personal import measure_personal
 
         own = measure_personal(
             player, self.baseline, test, self.label, last=self.last, states=self.states, pool=self.pool

@@ -140,7 +140,7 @@ def take_moves(player: Player) -> NDArray[np.int32]:
 
     The result is an integer array with one row per move. A row starts with the move number, the graph index and the
     sequence number of the player's next message. The remaining columns identify the received messages by their sequence
-    numbers, and are padded with -1. `games.theory.move_log.MoveLog` describes the layout.
+    numbers, and are padded with -1. `games.theory.replays.move_log.MoveLog` describes the layout.
     """
     count, rows = len(player.log), player.logged
     for _ in range(count):  # a concurrent move may append a row

@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 
 from ...games import Batch, Space, SpaceError, Variable
 from ...games.exchange.moments import Moments
-from ...games.grid import PRESENT
+from ...games.metadata.grid import PRESENT
 from .protocol import Array, Source, State, has_numeric_target
 
 _CHUNK = 4096

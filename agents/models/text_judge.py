@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
 from ...games import Batch, Space, Variable
-from ...games.texts import decode_texts, text_variable
+from ...games.metadata.texts import decode_texts, text_variable
 from .ngram import NgramModel
 from .protocol import Array, Source
 

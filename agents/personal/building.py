@@ -11,11 +11,11 @@ from typing import Any, Protocol
 import numpy as np
 
 from ...games import Game, GameError, PlayerSpec, Space
-from ...games.columns import Column
+from ...games.checks.personal_scope import personal_variables
 from ...games.data.errors import abridged
+from ...games.metadata.columns import Column
 from ...games.model_traits import ModelFactory, building_on_cpu
 from ...games.personal import ENSEMBLE, ONLY_NETWORKS_CONTINUE, Personal, is_continual
-from ...games.personal_scope import personal_variables
 from ...games.player_spec import row_spaces
 from ...topology import require_name
 from ..models.classifiers import Inputs

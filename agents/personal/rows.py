@@ -6,8 +6,8 @@ from typing import cast
 import numpy as np
 
 from ...games import Space
+from ...games.checks.personal_scope import personal_variables
 from ...games.personal import Personal
-from ...games.personal_scope import personal_variables
 from ...games.player_spec import class_histogram
 from ..deferred_calls import flush
 from ..exchange.interface import Participant

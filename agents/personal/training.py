@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any, cast
 
 import numpy as np
 
+from ...games.checks.personal_scope import personal_variables
 from ...games.personal import Personal
-from ...games.personal_scope import personal_variables
 from ..deferred_calls import flush
 from ..exchange.parameters.fine_tuning import mixed_with_own_rows
 from ..models.exponential_family import ExponentialFamilyModel

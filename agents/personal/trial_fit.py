@@ -7,9 +7,9 @@ from collections.abc import Hashable, Mapping
 from typing import Any
 
 from ...games import Game
+from ...games.checks.personal_scope import personal_variables
 from ...games.model_traits import building_on_cpu
 from ...games.personal import Personal
-from ...games.personal_scope import personal_variables
 from ..models.scikit_learn.predictor import SklearnPredictor
 from ..models.scikit_learn.trial import try_fit
 from .building import personal_model_of, unusable

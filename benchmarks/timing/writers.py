@@ -18,10 +18,10 @@ from transformers import AutoModelForCausalLM, AutoTokenizer
 
 from nashgossip.agents import Source
 from nashgossip.agents.models.neural import LanguageModel
-from nashgossip.agents.models.neural.language import tiny_language_model
+from nashgossip.agents.models.neural.language_models.language import tiny_language_model
 from nashgossip.games import Batch, Space
 from nashgossip.games.data.readers.texts import load_python_texts
-from nashgossip.games.texts import decode_texts, text_variable
+from nashgossip.games.metadata.texts import decode_texts, text_variable
 
 STEPS, BATCH, TEXTS, LENGTH = 5, 32, 100, 64
 STAGES = (f"{STEPS} steps on {BATCH} texts", f"generate {TEXTS} texts", f"score {TEXTS} texts")

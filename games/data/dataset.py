@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ..columns import Column
+from ..metadata.columns import Column
 from ..space import Batch, describe_variables
 from .coding import Coding
 from .errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, counted, numbered, require_option

@@ -1,7 +1,3 @@
-from .collapse import Collapse as Collapse
-from .collapse import RealShare as RealShare
-from .collapse import best_owners as best_owners
-from .collapse import predict_collapse as predict_collapse
 from .costs import Curation as Curation
 from .costs import Poisoned as Poisoned
 from .costs import PrivacyCost as PrivacyCost
@@ -27,6 +23,10 @@ from .message_size import MessageSize as MessageSize
 from .message_size import rows_for_error as rows_for_error
 from .mixtures import predicted_mixtures as predicted_mixtures
 from .mixtures import total_variation as total_variation
+from .model_collapse.collapse import Collapse as Collapse
+from .model_collapse.collapse import RealShare as RealShare
+from .model_collapse.collapse import best_owners as best_owners
+from .model_collapse.collapse import predict_collapse as predict_collapse
 from .prediction import Mode as Mode
 from .prediction import predict_tables as predict_tables
 from .schedule import Schedule as Schedule

@@ -13,8 +13,8 @@ from ..families.base import Array, ExponentialFamily
 from ..game import Game, specs_of
 from ..player_spec import PlayerSpec
 from ..privacy import clipped_mean, release_noise, row_bound
-from .collapse import location_statistics
 from .equilibrium import ClosedForm, NoClosedFormError, rms, row_rms
+from .model_collapse.collapse import location_statistics
 
 # --- hostile players --------------------------------------------------------------------------------------------------
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from typing import Literal
 
 from ...topology.graph import is_nonnegative
-from ..balancing import balanced_classes
+from ..checks.balancing import balanced_classes
 from ..game import Game
 from ..player_spec import MAX_ROWS
 from .equilibrium import NoClosedFormError

@@ -17,7 +17,8 @@ from ..space import Space
 from ..training_weights import clipped_graph
 from .equilibrium import ClosedForm, NoClosedFormError
 from .joint_tables import TableClosedForm
-from .replay import MoveLog, expected_means
+from .replays.move_log import MoveLog
+from .replays.replay import expected_means
 
 
 def predicted_mixtures(game: Game, label: str | None = None, *, carrier: str | None = None) -> Array:

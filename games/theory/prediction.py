@@ -23,7 +23,7 @@ from .equilibrium import ClosedForm, NoClosedFormError, is_of_bits, rms
 from .error_process import ErrorProcess, update_matrix
 from .joint_tables import Linearised, TableClosedForm, closed_form_of
 from .message_noise import effective_rows, has_plain_noise
-from .replay import Replay
+from .replays.result import Replay
 from .sampled_floor import walked_floor
 from .schedule import Schedule, mode_rates
 from .simulated_floor import simulate_schedule

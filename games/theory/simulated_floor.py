@@ -10,7 +10,9 @@ from ..families.base import Array
 from ..game import Game
 from ..gossip import heard_by
 from .equilibrium import ClosedForm
-from .replay import MoveLog, ReplayError, replay
+from .replays.move_inputs import ReplayError
+from .replays.move_log import MoveLog
+from .replays.replay import replay
 from .schedule import Schedule
 
 _MOST_MOVES = 10_000

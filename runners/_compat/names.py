@@ -260,9 +260,12 @@ MODULES: dict[str, str] = {
     "runners.runs.generate": "runners.runs.trained.generate",
     "runners.runs.meanwhile": "runners.runs.progress",
     "runners.runs.new_rows": "games.data.new_rows",
+    "runners.runs.records": "runners.runs.record_tables.records",
     "runners.runs.trained.new_rows": "games.data.new_rows",
     "runners.runs.personal": "runners.runs.trained.personal",
-    "runners.runs.records": "runners.runs.record_schemas runners.runs.record_writer runners.runs.results",
+    "runners.runs.record_tables.records": (
+        "runners.runs.record_tables.record_schemas runners.runs.record_tables.record_writer runners.runs.results"
+    ),
     "runners.runs.results": "runners.evaluation.ending",
     "runners.runs.run": "runners.runs.directory runners.runs.provenance runners.runs.writer",
     "runners.runs.stored_models": "runners.runs.trained.stored_models",
@@ -429,7 +432,7 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
     },
     "runners.reports.plots.graph": {"draw_graph": [takes_old(view="run")]},
     "runners.reports.plots.matrices": {"draw_influence": [takes_old(view="run")]},
-    "runners.runs.record_writer": {"RecordWriter": [old_members(write_look="write_measurement")]},
+    "runners.runs.record_tables.record_writer": {"RecordWriter": [old_members(write_look="write_measurement")]},
     "runners.runs.run": {
         "Run": [
             unpickles_old_run,

@@ -27,7 +27,7 @@ from ..evaluation.reference.base import examine_present
 from ..evaluation.trace import Record
 from ..playing import Playthrough, Step
 from ..runs import samples
-from ..runs.records import WholeRows
+from ..runs.record_tables.records import WholeRows
 from ..runs.run import Run
 from ..storage.file_names import readable
 from ..storage.paths import RunPath

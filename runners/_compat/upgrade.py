@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 from ...topology._support.json_text import load_json
 from ..experiments.drafting.file_kinds import names_data
 from ..experiments.files.loading import dump_experiment, load_experiment
-from ..runs.records import unrecorded_moves
+from ..runs.record_tables.records import unrecorded_moves
 from ..runs.requests import Request, requests_in
 from ..storage.atomic import whole_file, write_whole
 from ..storage.checkpoints import CheckpointError, CheckpointStore, stores_in

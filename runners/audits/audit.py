@@ -15,8 +15,8 @@ from ...agents import ModelError
 from ...agents.models.protocol import limited_threads
 from ...agents.streams import keyed_stream
 from ...games import Batch, Game
+from ...games.checks.privacy_caveats import privacy_caveats
 from ...games.player_spec import exchangeable_rows
-from ...games.privacy_caveats import privacy_caveats
 from ..engines.published import NoBatchesError, PublishedBatch, read_published
 from ..experiments.experiment import Experiment
 from ..experiments.files.loading import load_stored, written_content

@@ -7,7 +7,7 @@ from typing import Any, Literal
 from rich.table import Table
 
 from ...games import FleetGame, Game, Prediction, predict
-from ...games.balancing import balanced_classes
+from ...games.checks.balancing import balanced_classes
 from ...games.messages.encoding import message_bytes
 from ...games.theory.message_size import rows_for_error
 from ...games.theory.schedule import Schedule

@@ -38,9 +38,9 @@ def _showing_ignored(term: "Terminal") -> Iterator[None]:
     show_other = warnings.showwarning
 
     def show(message: Warning | str, category: type[Warning], *where: Any, **more: Any) -> None:
+        from ...games.checks.rounding_warning import RoundingWarning
         from ...games.data.errors import DatasetWarning
         from ...games.privacy import PrivacyWarning
-        from ...games.rounding_warning import RoundingWarning
         from ..storage.credentials import without_credentials
 
         if not issubclass(category, IgnoredSettingWarning | RoundingWarning | PrivacyWarning | DatasetWarning):

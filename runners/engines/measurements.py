@@ -11,7 +11,7 @@ from typing import Any, TypeAlias, final
 from ...agents import Player
 from ...agents.metrics.results import Baseline
 from ...games import Batch, Game
-from ...games.personal_scope import has_personal
+from ...games.checks.personal_scope import has_personal
 
 MeasurePlayer: TypeAlias = Callable[[Player, Batch | Sequence[Batch] | None], dict[str, Any]]
 """A picklable function of a player and its test rows. It returns the player's entry for some fields of `Observation`.
@@ -98,7 +98,7 @@ class Measurements:
             pooled: whether the function may hold the held-out rows of all players.
         """
         from ...agents.metrics.measuring import PlayerMeasurement
-        from ...agents.metrics.pooled_rows import pooled_held_out
+        from ...agents.metrics.scoring.pooled_rows import pooled_held_out
 
         personal = has_personal(game)
         return PlayerMeasurement(

@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING, ParamSpec, TypeVar
 
 from ...agents.parts import unused_settings
 from ...games import Game
+from ...games.checks.spreading import spreading_warning
 from ...games.exchange.settings import ExchangeError
 from ...games.game_features import first_users
-from ...games.spreading import spreading_warning
 from ...topology._support.ignored import warn_ignored
 from .capabilities import RUN_FEATURES
 from .compatibility import Remedy, Setup, changes, reason_ignored, remedies, supporting

@@ -5,8 +5,8 @@ from dataclasses import dataclass, replace
 from typing import Any, Self, final
 
 from ...games import FleetGame, Game
+from ...games.checks.personal_scope import has_personal
 from ...games.fleet.prediction import FleetSchedule
-from ...games.personal_scope import has_personal
 from ...games.theory.schedule import Schedule
 from ..network.settings import Network
 from .base import BaseEngine, Traits

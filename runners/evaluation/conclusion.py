@@ -8,11 +8,11 @@ import networkx as nx
 import numpy as np
 
 from ...agents.metrics.gains import Gains
-from ...agents.metrics.generator_scores import keeps_generator_scores
+from ...agents.metrics.scoring.generator_scores import keeps_generator_scores
 from ...games import FleetGame, Game, Prediction
+from ...games.checks.privacy_caveats import privacy_caveats
 from ...games.phases import Change, Phases
 from ...games.player_spec import numeric_target
-from ...games.privacy_caveats import privacy_caveats
 from ..engines.measurements import Measurements
 from ..engines.observation import LazySequence, Observation
 from .consensus_summary import consensus_figures

@@ -12,7 +12,7 @@ from ...agents.metrics.view_table import ViewTable
 from ...games import Game
 from ...games.exchange.settings import merges_parameters
 from ...games.theory.costs import honest_players
-from ...games.theory.replay import MoveLog
+from ...games.theory.replays.move_log import MoveLog
 from ..engines.observation import LazySequence, Observation, PlayerArrays
 from .consensus_distance import ConsensusMeter
 from .diagnosis.comparison import RunningMean

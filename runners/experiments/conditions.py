@@ -8,10 +8,10 @@ from typing import Any, TypeAlias
 
 from ...agents.exchange.unused_settings import review_personal_settings
 from ...games import FleetGame, Game, Gossip
+from ...games.checks.spreading import spreading_warning
 from ...games.data.sets.registry import DATA_SETS
 from ...games.data.spec import OWN_FILES
 from ...games.game import sampling_warning
-from ...games.spreading import spreading_warning
 from ...topology import require_name
 from ...topology._support.ignored import warn_ignored
 from ..network.durations import Duration

@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 
 from ...games import Batch, Dataset, FleetGame, Game
+from ...games.checks.privacy_caveats import privacy_caveats
 from ...games.data.checks.findings import findings_of
 from ...games.data.errors import PICKLE_SUFFIXES, counted, numbered, warn_misread
 from ...games.data.partition.owners import owner_notes
@@ -26,8 +27,7 @@ from ...games.data.readers.tables.cells import TABLE_SUFFIXES
 from ...games.data.spec import OWN_FILES, Source
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game import player_title, title_of
-from ...games.grid import UNKNOWN, Grid
-from ...games.privacy_caveats import privacy_caveats
+from ...games.metadata.grid import UNKNOWN, Grid
 from .conditions import require_game
 from .experiment import Experiment, ExperimentError, inputs_of
 from .files.loading import experiment_of

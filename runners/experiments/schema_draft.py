@@ -10,10 +10,10 @@ import numpy as np
 import yaml
 
 from ...games import Dataset
-from ...games.columns import Column
 from ...games.data.pipeline import PreparedData
 from ...games.data.preprocessing.columns.columns import key_of
-from ...games.dates import EPOCH
+from ...games.metadata.columns import Column
+from ...games.metadata.dates import EPOCH
 from .data_view import DataView
 from .experiment import ExperimentError
 from .files.plain_yaml import dump_yaml

@@ -6,7 +6,7 @@ from itertools import chain
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from ...agents.metrics.generator_scores import keeps_generator_scores
+from ...agents.metrics.scoring.generator_scores import keeps_generator_scores
 from ...games import Game
 from ...games.learned_weights import LearnedWeights
 from ...games.personal import Personal
@@ -21,8 +21,8 @@ from ..experiments.files.plain_yaml import dump_yaml
 from ..reports.layout import drawing_of
 from ..reports.run_page import MOST_POINTS, page_of
 from ..runs.provenance import about
-from ..runs.record_schemas import SHARE_SCHEMA
-from ..runs.record_writer import RecordWriter
+from ..runs.record_tables.record_schemas import SHARE_SCHEMA
+from ..runs.record_tables.record_writer import RecordWriter
 from ..runs.run import Run
 from ..runs.samples import draw_sheet, write_sheet
 from ..runs.writer import RunWriter

@@ -33,7 +33,7 @@ from ..experiments.sections.changes.keys import RECURRING_KINDS
 from ..experiments.sections.changes.recurring import shown_graph
 from ..runs.axes import timeline_of
 from ..runs.length import length_text
-from ..runs.records import evenly_spaced
+from ..runs.record_tables.records import evenly_spaced
 from ..runs.run import Run
 from ..runs.samples import Sheet, read_sheets, read_story
 from ..runs.trained.names import message_content

@@ -1,5 +1,5 @@
 from .directory import RunDirectoryError as RunDirectoryError
-from .record_writer import RecordWriter as RecordWriter
+from .record_tables.record_writer import RecordWriter as RecordWriter
 from .samples import Sheet as Sheet
 from .samples import read_sheets as read_sheets
 from .trackers import MissingExtraError as MissingExtraError

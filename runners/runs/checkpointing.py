@@ -10,7 +10,7 @@ from ..engines.base import BaseEngine
 from ..engines.checkpointing import Checkpointing, RunStorage
 from ..engines.checkpointing import Interrupted as Interrupted
 from ..experiments.experiment import Experiment
-from .records import read_trace
+from .record_tables.records import read_trace
 from .run import Run
 from .writer import RunWriter
 

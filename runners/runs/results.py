@@ -7,13 +7,13 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from ...games.theory.replay import Replay
+from ...games.theory.replays.result import Replay
 from ..evaluation.columns import MOST_PLAYERS, outcome_rows
 from ..evaluation.outcome import Outcome
 from ..evaluation.quality.resemblance import resemblance_of
 from .directory import QUALITY, RESEMBLANCE
-from .record_schemas import BAND, DISTANCE_SCHEMA, EXPECTED_SCHEMA
-from .records import evenly_spaced
+from .record_tables.record_schemas import BAND, DISTANCE_SCHEMA, EXPECTED_SCHEMA
+from .record_tables.records import evenly_spaced
 
 _MOST_EXPECTED = 100_000
 

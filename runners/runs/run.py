@@ -42,8 +42,8 @@ from .directory import RunDirectoryError as RunDirectoryError
 from .length import position_of
 from .private_copy import PrivateCopy
 from .provenance import FINDINGS, IGNORED
-from .record_schemas import DISTANCE_SCHEMA, EXPECTED_SCHEMA, RUN_SCHEMA, SHARE_SCHEMA
-from .records import WholeRows, read_measurements, read_whole_rows
+from .record_tables.record_schemas import DISTANCE_SCHEMA, EXPECTED_SCHEMA, RUN_SCHEMA, SHARE_SCHEMA
+from .record_tables.records import WholeRows, read_measurements, read_whole_rows
 from .trained.names import stored_models
 
 _OF_EVERY_END = ("summary.json", "diagnosis.json", "players.json")

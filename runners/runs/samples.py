@@ -18,8 +18,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...games import Batch, FleetGame, Game, Variable
+from ...games.metadata.texts import decode_texts
 from ...games.space import is_text
-from ...games.texts import decode_texts
 from ...topology._support.json_text import parse_json
 from ..engines.observation import Observation
 from ..evaluation.colours import COLOURS
@@ -29,7 +29,7 @@ from ..evaluation.quality.examiner import Examiner
 from ..storage.atomic import write_whole
 from ..storage.paths import RunPath, listing
 from ..storage.stored import Stored, directory_of
-from .records import evenly_spaced
+from .record_tables.records import evenly_spaced
 
 _SHEETS, _STORY = "sheets", "story"
 """Two subfolders of a run directory, one for the grids of generated images and one for the animation frames."""

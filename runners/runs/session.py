@@ -50,8 +50,8 @@ from .introduction import introduce
 from .leaks.first_messages import first_messages, measures_leak
 from .length import position_of
 from .progress import Progress, ProgressDisplay, optional_display
-from .record_writer import RecordWriter
-from .records import read_measurements, read_trace
+from .record_tables.record_writer import RecordWriter
+from .record_tables.records import read_measurements, read_trace
 from .requests import Request
 from .run import Run
 from .samples import AnimationRecorder, draw_sheet, write_sheet

@@ -15,7 +15,7 @@ import pyarrow.parquet as pq
 
 from ...agents.releases import releases_of
 from ...games import Batch, FleetGame, Game, Prediction
-from ...games.theory.replay import Replay
+from ...games.theory.replays.result import Replay
 from ...topology import write_graph
 from ..engines.clocks import Clock
 from ..evaluation.columns import MOST_PLAYERS

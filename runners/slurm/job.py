@@ -179,7 +179,7 @@ def _progress(directory: str) -> float | None:
                 return numbers[-1]
         if not (where / PACKING).is_file():  # Without actors or a checkpoint, the run starts from the beginning.
             return 0.0
-        from ..runs.record_schemas import RUN_SCHEMA
+        from ..runs.record_tables.record_schemas import RUN_SCHEMA
         from ..runs.run import Run
         from ..storage.growing_table import read_table
 

@@ -12,7 +12,7 @@ from ray import cloudpickle
 
 from nashgossip.agents import Blueprint, JointTable, Player, blueprints
 from nashgossip.agents.metrics.measures import held_out
-from nashgossip.agents.metrics.regret import estimate_regret
+from nashgossip.agents.metrics.scoring.regret import estimate_regret
 from nashgossip.agents.metrics.views import mean_parameters
 from nashgossip.games import Game, GameError, PlayerSpec, Space, Variable
 from nashgossip.games.families import FAMILIES, synthetic_family

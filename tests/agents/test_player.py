@@ -16,7 +16,7 @@ from nashgossip.agents.actors.asynchronous import pause
 from nashgossip.agents.edges import Neighbour
 from nashgossip.agents.exchange.rows.mixture import new_rows
 from nashgossip.agents.metrics.measures import held_out, measure
-from nashgossip.agents.metrics.regret import estimate_regret
+from nashgossip.agents.metrics.scoring.regret import estimate_regret
 from nashgossip.agents.metrics.views import mean_parameters
 from nashgossip.agents.streams import PURPOSES, stream
 from nashgossip.games import Batch, Bernoulli, ExponentialFamily, Gaussian, PlayerSpec, Space, StepSize, Variable

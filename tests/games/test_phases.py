@@ -26,7 +26,7 @@ from nashgossip.runners.network.durations import Duration
 from nashgossip.runners.network.settings import Churn, Link, Network
 from nashgossip.runners.playing import Playthrough
 from nashgossip.runners.runs import RecordWriter
-from nashgossip.runners.runs.records import read_trace
+from nashgossip.runners.runs.record_tables.records import read_trace
 from nashgossip.topology import GraphSequence, attach_alpha, generate_graph, membership, mixing_matrix, spectral_radius
 
 from ..trees import through_a_file

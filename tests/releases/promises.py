@@ -13,7 +13,7 @@ from scipy.stats import t
 from nashgossip.runners._compat.upgrade import upgraded_checkpoint
 from nashgossip.runners.experiments.files.loading import load_stored
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.runs.records import read_records
+from nashgossip.runners.runs.record_tables.records import read_records
 from nashgossip.runners.storage import CheckpointStore
 
 REPLAYS = 16

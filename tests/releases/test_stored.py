@@ -17,8 +17,8 @@ from typer.testing import CliRunner
 from nashgossip.runners import Run, read_run, read_study
 from nashgossip.runners._compat.upgrade import upgrade_run
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.runs.record_writer import RecordWriter
-from nashgossip.runners.runs.records import read_records
+from nashgossip.runners.runs.record_tables.record_writer import RecordWriter
+from nashgossip.runners.runs.record_tables.records import read_records
 from nashgossip.runners.storage import CheckpointStore, NewerVersionError
 from nashgossip.runners.storage.directory import FORMAT, format_of
 

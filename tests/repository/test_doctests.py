@@ -19,7 +19,7 @@ MODULES = sorted(
 
 BESIDE = {
     "nashgossip.agents.models.neural.diffusion": "diffusers",
-    "nashgossip.agents.models.neural.language": "transformers",
+    "nashgossip.agents.models.neural.language_models.language": "transformers",
 }
 """Modules whose examples need the library of an extra."""
 

@@ -16,9 +16,9 @@ from .judge import JudgeError as JudgeError
 from .judge import TwoSample as TwoSample
 from .judge import frechet_distance as frechet_distance
 from .judge import two_sample_test as two_sample_test
-from .language import LanguageModel as LanguageModel
-from .language import tiny_language_model as tiny_language_model
-from .language import train_language_model as train_language_model
+from .language_models.language import LanguageModel as LanguageModel
+from .language_models.language import tiny_language_model as tiny_language_model
+from .language_models.language import train_language_model as train_language_model
 from .latent_flow import LatentFlowModel as LatentFlowModel
 from .pretrained import PretrainedError as PretrainedError
 from .pretrained import PretrainedFeatures as PretrainedFeatures

@@ -7,11 +7,11 @@ from typing import Any
 import numpy as np
 
 from ....games import Batch, Space
-from ....games.columns import Column
 from ....games.data.preprocessing.classes import is_integer_label
 from ....games.data.preprocessing.columns.columns import word_of
 from ....games.data.preprocessing.columns.stored_types import typed_frame
-from ....games.grid import PRESENT
+from ....games.metadata.columns import Column
+from ....games.metadata.grid import PRESENT
 from ..protocol import Array
 
 _TEXT_TYPES = ("object", "str", "string")

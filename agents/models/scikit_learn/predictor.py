@@ -10,8 +10,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, Space
-from ....games.columns import Column
 from ....games.data.errors import warn_misread
+from ....games.metadata.columns import Column
 from ....topology._support.phrases import abridged
 from ..classifiers import Inputs, not_trained
 from ..protocol import Source, State, require_at_least

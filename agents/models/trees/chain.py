@@ -8,8 +8,8 @@ from typing import Any, NamedTuple, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ....games.grid import EMPTY, PRESENT, UNKNOWN, Cells
 from ....games.messages.stratified import stratify_by
+from ....games.metadata.grid import EMPTY, PRESENT, UNKNOWN, Cells
 from ..protocol import Array
 from .clustered.clusters import ClusteredRows, Clusters
 from .clustered.copula import Copula

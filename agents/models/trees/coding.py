@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules, Spans
 from ....games.data.preprocessing.schemas.rules import WINDOW, Rule, comparable
-from ....games.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
+from ....games.metadata.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
 from ..protocol import Array
 from .curves import Curve, derives_from, fit_curves
 from .marginal import Marginal, holds_codes, inner_range, isolate

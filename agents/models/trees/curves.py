@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games.data.preprocessing.schemas.rules import Rule
-from ....games.grid import UNKNOWN, Cells, Field
+from ....games.metadata.grid import UNKNOWN, Cells, Field
 from ..protocol import Array
 
 _KNOTS, _MOST_EXTRA_KNOTS = 128, 1000

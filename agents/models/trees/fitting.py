@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 from ....games.data.preprocessing.schemas.allowed import Allowed
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
 from ....games.data.preprocessing.schemas.rules import find_rules
-from ....games.grid import UNKNOWN, Cells, Field
+from ....games.metadata.grid import UNKNOWN, Cells, Field
 from ..protocol import Array
 from .chain import Chain, encode
 from .clustered.clustering import Clustering, copula_roles, suits_clusters

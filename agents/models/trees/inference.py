@@ -4,7 +4,7 @@ import numpy as np
 from scipy.special import logsumexp
 
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules, with_unknown
-from ....games.grid import PRESENT, UNKNOWN, Cells
+from ....games.metadata.grid import PRESENT, UNKNOWN, Cells
 from ..protocol import Array
 from .chain import Chain, Drawn
 

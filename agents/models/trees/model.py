@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 from ....games import Batch, Privacy, Space, SpaceError
 from ....games.data.preprocessing.schemas.allowed import mended
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
-from ....games.grid import PRESENT, UNKNOWN, Cells, Grid
+from ....games.metadata.grid import PRESENT, UNKNOWN, Cells, Grid
 from ....games.model_traits import ModelTags
 from ..accounting import PrivacyPlan, ReleaseAccountant
 from ..protocol import Array, Source, State, has_numeric_target, limited_threads, not_learned, require_at_least

@@ -6,7 +6,7 @@ from typing import final
 import numpy as np
 from numpy.typing import NDArray
 
-from ....games.grid import PRESENT, Cells
+from ....games.metadata.grid import PRESENT, Cells
 
 
 @final

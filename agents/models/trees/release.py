@@ -23,7 +23,7 @@ from numpy.typing import NDArray
 from ....games import Privacy
 from ....games.data.preprocessing.schemas.allowed import Allowed, mended, refined, spans_between
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
-from ....games.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
+from ....games.metadata.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
 from ....games.privacy import PrivacyError, noise_multiplier, queries_of
 from ....games.releases.queries import Queries
 from ..estimation.frame import Frame

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple, final
 import numpy as np
 
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
-from ....games.grid import PRESENT, UNKNOWN, Cells, Grid
+from ....games.metadata.grid import PRESENT, UNKNOWN, Cells, Grid
 from ..protocol import limited_threads
 from ..sampling import allocate
 from . import inference

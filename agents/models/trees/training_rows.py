@@ -7,7 +7,7 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ....games.grid import PRESENT, UNKNOWN, Cells, Grid
+from ....games.metadata.grid import PRESENT, UNKNOWN, Cells, Grid
 from ..narrow_types import narrowed
 from ..protocol import Array, Source
 

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from pathlib import Path
 
-from ...inferences import Inference
+from ...metadata.inferences import Inference
 from ..dataset import Dataset
 from ..spec import FOLDER, DataSpec, Source
 from .shards import Shard

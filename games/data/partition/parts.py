@@ -8,7 +8,7 @@ from typing import Any, final
 
 import numpy as np
 
-from ...inferences import Inference
+from ...metadata.inferences import Inference
 from ...space import Variable
 from ..dataset import Dataset
 from ..errors import DataSpecError

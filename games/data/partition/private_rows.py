@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....topology import require_name
-from ...row_groups import RowGroups
+from ...metadata.row_groups import RowGroups
 from ...space import Batch, Space
 from ..errors import DataSpecError
 from ..spec import DataSpec

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
-from ...columns import Column
+from ...metadata.columns import Column
 from ...space import Batch
 from ..dataset import Dataset
 from .splits import Rows, SplitError, largest_remainders

@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ...columns import Column
+from ...metadata.columns import Column
 from ...space import Space, Variable, batch_with_pixels
 from ..dataset import Dataset, values_of
 from ..errors import DatasetCorrupt, DatasetOptionError, abridged, counted, numbered

@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
 from ....topology._support.phrases import abridged
-from ...inferences import Inference, of_columns
+from ...metadata.inferences import Inference, of_columns
 from ..dataset import Dataset
 from ..spec import OWN_FILES, DataSpec, Source
 

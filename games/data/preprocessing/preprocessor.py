@@ -6,8 +6,8 @@ from typing import Any
 
 import numpy as np
 
-from ...inferences import Inference
-from ...same_encoders import require_same_encoders
+from ...metadata.inferences import Inference
+from ...metadata.same_encoders import require_same_encoders
 from ...space import is_text
 from ..dataset import Dataset
 from ..errors import abridged, warn_misread

@@ -5,8 +5,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, fields, replace
 from typing import Any
 
-from ...columns import Column
-from ...inferences import Inference
+from ...metadata.columns import Column
+from ...metadata.inferences import Inference
 from ...space import Space, Variable
 from ..coding import Coding, Scale
 from ..dataset import Dataset

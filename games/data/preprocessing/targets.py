@@ -6,7 +6,7 @@ from dataclasses import replace
 import numpy as np
 from numpy.typing import NDArray
 
-from ...columns import Column, with_units
+from ...metadata.columns import Column, with_units
 from ...space import Units, Variable
 from ..dataset import Dataset, values_of
 from ..errors import DataSpecError, abridged

@@ -19,9 +19,9 @@ import numpy as np
 from ....topology import require_name
 from ....topology._support.encodings import encoding_of
 from ....topology._support.extras import missing_extra
+from ...metadata.texts import cut_bytes, encode_texts, text_variable
 from ...space import Space, Variable
 from ...space import is_text as is_text  # a released version had it here
-from ...texts import cut_bytes, encode_texts, text_variable
 from ..class_count import require_few_classes
 from ..dataset import Dataset, label_column
 from ..errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option, unreadable

@@ -8,8 +8,8 @@ from typing import Any
 import numpy as np
 
 from ....topology import require_name
+from ...metadata.texts import encode_texts, text_variable
 from ...space import Space, Variable
-from ...texts import encode_texts, text_variable
 from ..dataset import Dataset, label_column
 from ..errors import DatasetCorrupt, is_whole, require_option
 from .downloads import locate

@@ -13,7 +13,9 @@ from ....games.families.composite import ClassConditional
 from ....games.theory.equilibrium import ClosedForm
 from ....games.theory.message_noise import has_plain_noise, message_variances
 from ....games.theory.prediction import ABOVE_NOISE, Mode
-from ....games.theory.replay import HISTORIES, Replay, independent_statistics
+from ....games.theory.replays.record_errors import independent_statistics
+from ....games.theory.replays.result import Replay
+from ....games.theory.replays.states import HISTORIES
 from ....games.theory.schedule import Schedule
 
 

@@ -13,9 +13,9 @@ import numpy as np
 from ....agents.models.sampling import own_sources
 from ....agents.parts import model_of
 from ....games import FleetGame, Game, PlayerSpec, predict
+from ....games.checks.rounding_warning import inflates_variances
 from ....games.fleet.closed_form import FleetClosedForm
 from ....games.model_traits import building_on_cpu
-from ....games.rounding_warning import inflates_variances
 from ....games.theory.covariance import floor_limits
 from ....games.theory.equilibrium import ClosedForm, row_rms
 from ....games.theory.message_noise import has_plain_noise, message_variances

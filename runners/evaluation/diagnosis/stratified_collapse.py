@@ -8,7 +8,7 @@ import numpy as np
 from ....games import Game
 from ....games.families.discrete import Bernoulli, Categorical
 from ....games.families.real import GaussianDiagonal, GaussianFull
-from ....games.theory.volume import log_volume
+from ....games.theory.model_collapse.volume import log_volume
 from ....topology.graph import names_of
 from .evidence import Evidence
 
@@ -24,7 +24,7 @@ def hidden_collapse(run: Evidence, tolerance: float) -> str | None:
     Stratified sampling of messages preserves the variance of frequent values, but it preserves neither rare values nor
     correlations. The run counts as collapsing if more than the fraction `tolerance` of the statistics no longer vary in
     any of the tested players. Gaussian models count as collapsing if they have lost more than this fraction of their
-    volume (see `games.theory.volume.log_volume`).
+    volume (see `games.theory.model_collapse.volume.log_volume`).
     """
     if not run.lost or run.means is None or not _stratifies(run):
         return None

@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Game
-from ....games.theory.move_log import MoveLog, Senders, newest_used, senders_by_graph
+from ....games.theory.replays.move_log import MoveLog, Senders, newest_used, senders_by_graph
 from ....topology.graph import first_names
 from ...engines.observation import PlayerArrays
 from ..trace import Record

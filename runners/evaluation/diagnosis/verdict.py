@@ -11,7 +11,7 @@ from ....games import FleetGame, Game, Prediction, predict
 from ....games.phases import Phases
 from ....games.theory.equilibrium import ClosedForm, row_rms
 from ....games.theory.noise_bounds import variance_bound
-from ....games.theory.replay import Replay
+from ....games.theory.replays.result import Replay
 from ....games.theory.schedule import Schedule
 from ....games.training_weights import learned_weights
 from ...engines.observation import LazySequence, PlayerArrays

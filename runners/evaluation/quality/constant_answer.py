@@ -11,9 +11,9 @@ from statistics import fmean
 import numpy as np
 
 from ....agents.metrics.gains import Rows
-from ....agents.metrics.pooled_rows import pooled_held_out
+from ....agents.metrics.scoring.pooled_rows import pooled_held_out
 from ....games import Batch, Game
-from ....games.personal_scope import has_personal
+from ....games.checks.personal_scope import has_personal
 from ....games.player_spec import personal_label
 from ....games.space import is_numeric_scalar
 from ...engines.measurements import Measurements

@@ -10,8 +10,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, FleetGame, Game, PlayerSpec
-from ....games.columns import Column
 from ....games.game import title_of
+from ....games.metadata.columns import Column
 from ....games.player_spec import exchangeable_rows, row_spaces
 from ....topology.graph import names_of
 from ..diagnosis.signatures import Signature

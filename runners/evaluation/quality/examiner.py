@@ -11,13 +11,13 @@ from numpy.typing import NDArray
 
 from ....agents.metrics.gains import Gains
 from ....agents.metrics.results import RegretEstimate, Scores
-from ....agents.metrics.scores import bits_together
+from ....agents.metrics.scoring.scores import bits_together
 from ....agents.models.text_judge import distinct_ngrams, self_similarity
 from ....games import Batch, Game, GameError
 from ....games.game import specs_of
+from ....games.metadata.texts import decode_texts
 from ....games.player_spec import class_histogram, class_shares_among, label_of, numeric_target
 from ....games.space import is_text
-from ....games.texts import decode_texts
 from ....games.theory.coverage import not_covered
 from ....games.theory.mixtures import predicted_mixtures, private_mixtures, total_variation
 from ....games.training_weights import lacks_fixed_equilibrium

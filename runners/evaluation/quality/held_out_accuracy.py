@@ -2,13 +2,13 @@
 
 from collections.abc import Hashable, Iterator
 
-from ....agents.metrics.comparison import prediction_metrics
 from ....agents.metrics.gains import Rows
-from ....agents.metrics.pooled_rows import MOST_REBUILT, pooled_held_out
+from ....agents.metrics.scoring.comparison import prediction_metrics
+from ....agents.metrics.scoring.pooled_rows import MOST_REBUILT, pooled_held_out
 from ....agents.models.protocol import GenerativeModel, HasClasses, State, lift_budget
 from ....games import Batch, Game, PlayerSpec
+from ....games.checks.personal_scope import has_personal
 from ....games.model_traits import building_on_cpu
-from ....games.personal_scope import has_personal
 from ..outcome import Outcome
 from .honest_scores import honest
 from .player_scores import PlayerScore

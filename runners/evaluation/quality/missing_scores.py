@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from ....agents.metrics.baseline import IS_COMMONS
 from ....agents.metrics.results import FAILED, FAILED_ALONE
+from ....agents.metrics.scoring.baseline import IS_COMMONS
 from ....topology.graph import names_of
 from .honest_scores import honest
 

@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from ....agents.metrics.generator_scores import GENERATOR_INSTEAD
 from ....agents.metrics.results import FAILED
+from ....agents.metrics.scoring.generator_scores import GENERATOR_INSTEAD
 from ....topology.graph import first_names
 from .honest_scores import honest
 

@@ -7,17 +7,17 @@ from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import replace
 from typing import cast
 
-from ....agents.metrics.comparison import class_variable, compare
 from ....agents.metrics.gains import Gains
-from ....agents.metrics.generator_scores import joined_gains
-from ....agents.metrics.pooled_rows import pooled_held_out
 from ....agents.metrics.results import BaselineResult
+from ....agents.metrics.scoring.comparison import class_variable, compare
+from ....agents.metrics.scoring.generator_scores import joined_gains
+from ....agents.metrics.scoring.pooled_rows import pooled_held_out
 from ....agents.models.protocol import GenerativeModel, HasLogDensity, State, lift_budget
 from ....agents.models.sampling import rows_over
 from ....agents.parts import model_of
 from ....games import Batch, Game, PlayerSpec
+from ....games.checks.personal_scope import personal_variables
 from ....games.model_traits import building_on_cpu
-from ....games.personal_scope import personal_variables
 
 
 def with_pooled_gains(game: Game, results: Mapping[Hashable, BaselineResult]) -> dict[str, Gains]:

@@ -7,19 +7,19 @@ from typing import cast
 import numpy as np
 
 from ....agents.blueprint import blueprints
-from ....agents.metrics.baseline import train_alone
-from ....agents.metrics.comparison import model_metrics
 from ....agents.metrics.gains import Rows
-from ....agents.metrics.generator_scores import keeps_generator_scores
-from ....agents.metrics.pooled_rows import pooled_held_out
-from ....agents.metrics.scores import most_densities, score_model, visible_rows, visible_variables
+from ....agents.metrics.scoring.baseline import train_alone
+from ....agents.metrics.scoring.comparison import model_metrics
+from ....agents.metrics.scoring.generator_scores import keeps_generator_scores
+from ....agents.metrics.scoring.pooled_rows import pooled_held_out
+from ....agents.metrics.scoring.scores import most_densities, score_model, visible_rows, visible_variables
 from ....agents.models.exponential_family import ExponentialFamilyModel
 from ....agents.models.protocol import GenerativeModel, HasByteDensity
 from ....agents.models.sampling import own_sources
 from ....agents.personal.training import train_personal
 from ....games import Batch, Game, PlayerSpec, Space
+from ....games.checks.personal_scope import personal_variables
 from ....games.model_traits import building_on_cpu
-from ....games.personal_scope import personal_variables
 from ...engines.measurements import Measurements
 from ..outcome import Outcome
 from .player_scores import PlayerScore

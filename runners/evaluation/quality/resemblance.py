@@ -8,8 +8,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, Game
-from ....games.columns import Column
-from ....games.grid import PRESENT, UNKNOWN
+from ....games.metadata.columns import Column
+from ....games.metadata.grid import PRESENT, UNKNOWN
 from ....games.theory.mixtures import total_variation
 from .table_rows import table_rows
 

@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from ....games.grid import PRESENT, Cells, Field
+from ....games.metadata.grid import PRESENT, Cells, Field
 from .table_rows import Sample
 
 _FOLDS = 3

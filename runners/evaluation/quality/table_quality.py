@@ -9,7 +9,7 @@ import numpy as np
 
 from ....games import Batch, Game
 from ....games.game import title_of
-from ....games.grid import PRESENT, UNKNOWN
+from ....games.metadata.grid import PRESENT, UNKNOWN
 from ....games.player_spec import numeric_target
 from ....games.training_weights import weights_change
 from ....topology import UnanchoredError, influence

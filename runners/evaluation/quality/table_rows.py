@@ -8,8 +8,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, FleetGame, Game, Space
-from ....games.columns import Column, with_units
-from ....games.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field, Grid
+from ....games.metadata.columns import Column, with_units
+from ....games.metadata.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field, Grid
 
 MOST_COLUMNS = 60
 """The maximum number of columns that are compared, since the number of pairs grows quadratically."""

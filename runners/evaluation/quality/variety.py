@@ -11,8 +11,8 @@ from numpy.typing import NDArray
 from ....agents.weighting.guard import energy_test, features
 from ....games import Batch, Game, Space
 from ....games.game import specs_of
+from ....games.metadata.texts import decode_texts
 from ....games.space import is_text
-from ....games.texts import decode_texts
 
 
 @dataclass(frozen=True, slots=True)
@@ -135,7 +135,7 @@ class PrivateTexts:
 
     Only the driver has access to the texts of all players.
 
-    >>> from nashgossip.games.texts import encode_texts
+    >>> from nashgossip.games.metadata.texts import encode_texts
     >>> PrivateTexts([encode_texts(["one two three four five six"], 40)]).copied(["zero one two three four five six"])
     0.5
     """

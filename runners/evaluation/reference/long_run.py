@@ -8,7 +8,9 @@ import numpy as np
 from ....games import Game
 from ....games.theory.equilibrium import ClosedForm, NoClosedFormError, require_fixed_weights
 from ....games.theory.long_run import MOST_PLAYERS, LongRun, long_run_in_rounds, long_run_of
-from ....games.theory.replay import MoveLog, ReplayError, expected_means, replay
+from ....games.theory.replays.move_inputs import ReplayError
+from ....games.theory.replays.move_log import MoveLog
+from ....games.theory.replays.replay import expected_means, replay
 from ....topology import listening_matrix, self_weights
 from ....topology.recurring import Cycle, Recurrence
 from ...engines.base import BaseEngine

@@ -13,7 +13,9 @@ from ....games.theory.covariance import MOST_SOLVED
 from ....games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ....games.theory.mixtures import expected_mixtures, total_variation
 from ....games.theory.prediction import Mode
-from ....games.theory.replay import Replay, ReplayError, replay
+from ....games.theory.replays.move_inputs import ReplayError
+from ....games.theory.replays.replay import replay
+from ....games.theory.replays.result import Replay
 from ....games.theory.schedule import settling_time
 from ...engines.observation import PlayerArrays
 from ..diagnosis.comparison import is_certain, measured_slope

@@ -7,11 +7,11 @@ from typing import Any
 
 from ....agents import GeneratorWithClassifier
 from ....games import PlayerSpec
+from ....games.checks.personal_scope import personal_variables
 from ....games.data.reading_rules import DataRule
 from ....games.exchange.settings import merges_parameters
 from ....games.model_traits import ModelFactory
 from ....games.personal import ENSEMBLE, SAME, Personal
-from ....games.personal_scope import personal_variables
 from ....topology.formats.assembly import plain_name
 from ..experiment import Experiment, defaulted_keys, left_out, with_all_given
 from ..sections.model.lookup import tags_in

@@ -8,9 +8,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import PlayerSpec
-from ....games.balancing import ignores_weights
+from ....games.checks.balancing import ignores_weights
+from ....games.checks.rounding_warning import is_distorted
 from ....games.messages.encoding import Encoding
-from ....games.rounding_warning import is_distorted
 from ..experiment import Experiment
 from .moves import waits_for_messages
 from .reach import Reach

@@ -9,7 +9,7 @@ from typing import NamedTuple, final
 import numpy as np
 
 from ....games import Bernoulli, Game, Gossip, PlayerSpec
-from ....games.balancing import balanced_classes
+from ....games.checks.balancing import balanced_classes
 from ....games.exchange.settings import Exchange
 from ....games.exchange.tagged_rows import most_tag_bytes
 from ....games.messages.encoding import message_bytes

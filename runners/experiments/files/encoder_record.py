@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from ....games.data.preprocessing.encoders.encoder import BUNDLED_ENCODERS, load_encoder
-from ....games.same_encoders import EncoderError
+from ....games.metadata.same_encoders import EncoderError
 from ....topology import UnknownNameError
 from ....topology._support.json_text import load_json
 from ....topology._support.plugins import Reference, split_reference

@@ -10,7 +10,7 @@ from matplotlib.ticker import MaxNLocator
 from ...evaluation.answer.comparisons import MetricComparison
 from ...evaluation.answer.content import PHRASES, Answer, constant_note, rows_phrase
 from ...evaluation.quality.player_scores import Training
-from ...runs.records import evenly_spaced
+from ...runs.record_tables.records import evenly_spaced
 
 _MOST_PLAYERS: Final = 100
 

@@ -15,7 +15,7 @@ from ...evaluation.pictures import (
     plain_texts,
     show_image,
 )
-from ...runs.records import evenly_spaced
+from ...runs.record_tables.records import evenly_spaced
 from ...runs.run import Run, as_run
 from ...runs.samples import MOST_SHOWN, plan_sheet, read_sheets
 from ...storage.stored import Stored

@@ -26,7 +26,7 @@ from ....games.data.preprocessing.imputation import (
 )
 from ....games.data.spec import Preprocessing
 from ....games.data.values import batch_with_gaps
-from ....games.same_encoders import EncoderError
+from ....games.metadata.same_encoders import EncoderError
 from ....games.space import Units
 from ....topology import require_name
 from ....topology.graph import first_names

@@ -10,12 +10,12 @@ import numpy as np
 
 from ....agents import GenerativeModel
 from ....games import Batch, Space, Variable
-from ....games.columns import Column
 from ....games.data.errors import abridged
 from ....games.data.preprocessing.columns.columns import key_of
 from ....games.data.preprocessing.columns.number_cells import number_in
-from ....games.dates import EPOCH
-from ....games.grid import EMPTY
+from ....games.metadata.columns import Column
+from ....games.metadata.dates import EPOCH
+from ....games.metadata.grid import EMPTY
 from ....topology import require_name
 from .synthetic import GenerationError
 

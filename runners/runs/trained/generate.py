@@ -9,8 +9,8 @@ from typing import Any
 import numpy as np
 
 from ....games import Batch, Space
-from ....games.columns import Column
 from ....games.data.sets.words import Alphabet
+from ....games.metadata.columns import Column
 from ....topology import require_name
 from ....topology.graph import first_names
 from ...evaluation.outcome import Outcome
@@ -18,7 +18,7 @@ from ...evaluation.quality.table_rows import table_columns
 from ...experiments.sections.data.loading import lexicon_of
 from ...storage.stored import Stored
 from ..leaks.caveats import caveats_on_rows
-from ..records import evenly_spaced
+from ..record_tables.records import evenly_spaced
 from ..run import Run
 from .conditions import condition_of, rows_given
 from .personal import has_default_predictor, load_personal, personal_owners

@@ -8,9 +8,9 @@ from typing import Any
 from ....agents.models.protocol import lift_budget
 from ....agents.personal.building import build_personal, personal_model_of
 from ....games import FleetGame, Game, Space, Variable
+from ....games.checks.personal_scope import personal_variables
 from ....games.model_traits import building_on_cpu
 from ....games.personal import ENSEMBLE
-from ....games.personal_scope import personal_variables
 from ....topology.graph import first_names
 from ...engines.observation import Observation
 from ...evaluation.outcome import Outcome

@@ -7,9 +7,9 @@ from typing import Any
 import numpy as np
 
 from ....games import FleetGame, Game
-from ....games.columns import Column
 from ....games.data.preprocessing.preprocessor import Preprocessor
 from ....games.data.preprocessing.stored import as_json, from_json
+from ....games.metadata.columns import Column
 from ....topology._support.json_text import load_json
 from ...evaluation.quality.table_rows import table_columns
 from ...experiments.building import game_and_data

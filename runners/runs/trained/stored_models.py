@@ -12,8 +12,8 @@ from ....agents import Commons, ExponentialFamilyModel, GenerativeModel
 from ....agents.garbage import allocating_in_bulk
 from ....agents.parts import model_of
 from ....games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space, Variable, family_for
-from ....games.columns import Column
 from ....games.data.preprocessing.columns.gap_variables import without_gaps
+from ....games.metadata.columns import Column
 from ..._compat.upgrade import upgraded_checkpoint
 from ...engines.observation import Observation
 from ...evaluation.columns import MOST_PLAYERS

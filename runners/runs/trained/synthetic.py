@@ -12,12 +12,12 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, Space, Variable
-from ....games.columns import Column
 from ....games.data.preprocessing.columns.frames import table_of
 from ....games.data.preprocessing.columns.stored_types import typed_frame
 from ....games.data.sets.words import Alphabet
+from ....games.metadata.columns import Column
+from ....games.metadata.texts import decode_texts
 from ....games.space import is_text
-from ....games.texts import decode_texts
 from ...storage.atomic import whole_folder
 from ...storage.export import TABLE_SUFFIXES, TableLimitError, require_fit, write_table
 from ...storage.file_names import readable

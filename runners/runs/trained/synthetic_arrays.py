@@ -15,12 +15,12 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, Variable
-from ....games.columns import Column
 from ....games.data.preprocessing.classes import is_integer_label
 from ....games.data.sets.words import Alphabet
-from ....games.grid import PRESENT
+from ....games.metadata.columns import Column
+from ....games.metadata.grid import PRESENT
+from ....games.metadata.texts import decode_texts
 from ....games.space import holds_integers, is_text, with_integers
-from ....games.texts import decode_texts
 from ...storage.atomic import whole_file
 
 _LOG = logging.getLogger(__name__)

@@ -9,7 +9,7 @@ from ....games import Batch
 from ....games.data.errors import abridged
 from ....games.data.preprocessing.schemas.allowed import mended
 from ....games.data.preprocessing.schemas.declared_rules import breaks_rules, rules_of
-from ....games.grid import Grid
+from ....games.metadata.grid import Grid
 from .synthetic import GenerationError
 
 _AT_ONCE, _RAREST = 2_000, 1e-3

@@ -15,7 +15,7 @@ from ....agents.metrics.measures import MEASURES, own_metrics
 from ...evaluation.columns import REGRESSION_COLUMNS
 from ...evaluation.quality.examiner import Measurement
 from ...evaluation.trace import RECORD_METRICS
-from ...runs.records import evenly_spaced
+from ...runs.record_tables.records import evenly_spaced
 
 CURVE_POINTS = 100
 """The largest number of records in the curve of a trial."""

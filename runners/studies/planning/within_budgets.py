@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple, final
 
-from ....agents.metrics.generator_scores import keeps_generator_scores
+from ....agents.metrics.scoring.generator_scores import keeps_generator_scores
 from ....games import Game, PlayerSpec
 from ....games.data.reading_rules import DataRule
 from ....games.exchange.settings import Exchange

@@ -13,8 +13,8 @@ from ray.exceptions import ActorDiedError, ActorUnavailableError, RayActorError,
 from nashgossip import topology
 from nashgossip.agents import ModelError, blueprints
 from nashgossip.agents.metrics.measures import figures, measure
-from nashgossip.agents.metrics.regret import estimate_regret
-from nashgossip.agents.metrics.scores import score
+from nashgossip.agents.metrics.scoring.regret import estimate_regret
+from nashgossip.agents.metrics.scoring.scores import score
 from nashgossip.games import Game, PlayerSpec, Space, Variable
 from nashgossip.runners.storage import Journal, read_journal
 from nashgossip.runners.storage.checkpoints import CheckpointStore

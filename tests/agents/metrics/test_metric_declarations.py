@@ -11,8 +11,8 @@ import pytest
 from nashgossip.agents.metrics.declaration import FRACTION, NON_NEGATIVE, Declaration
 from nashgossip.agents.metrics.recorded import COUNTERS
 from nashgossip.runners.evaluation.columns import PLAYER_COLUMNS, RUN_COLUMNS
-from nashgossip.runners.runs.record_schemas import PLAYER_SCHEMA
-from nashgossip.runners.runs.records import read_records
+from nashgossip.runners.runs.record_tables.record_schemas import PLAYER_SCHEMA
+from nashgossip.runners.runs.record_tables.records import read_records
 from nashgossip.runners.studies.columns.column_checks import measure_columns
 from nashgossip.runners.studies.columns.declarations import DECLARED
 from nashgossip.runners.studies.columns.measures.catalogue import TRIAL_MEASURES

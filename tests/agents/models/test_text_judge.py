@@ -9,7 +9,7 @@ from nashgossip.agents.models import TextJudge
 from nashgossip.agents.models.text_judge import distinct_ngrams, self_similarity
 from nashgossip.games import Dataset
 from nashgossip.games.data.readers.texts import load_python_texts
-from nashgossip.games.texts import encode_texts
+from nashgossip.games.metadata.texts import encode_texts
 
 
 @pytest.fixture(scope="module")

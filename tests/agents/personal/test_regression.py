@@ -14,7 +14,7 @@ from torch import nn
 
 from nashgossip import attach_alpha
 from nashgossip.agents import Source, TreeModel
-from nashgossip.agents.metrics.comparison import compare
+from nashgossip.agents.metrics.scoring.comparison import compare
 from nashgossip.agents.personal.building import build_personal
 from nashgossip.games import Batch, Exchange, Game, GameError, Personal, PlayerSpec, Space, Variable
 from nashgossip.games.space import Units

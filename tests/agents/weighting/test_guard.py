@@ -9,7 +9,7 @@ import pytest
 from nashgossip.agents import ExponentialFamilyModel, Message, Player
 from nashgossip.agents.edges import Neighbour
 from nashgossip.agents.mailbox import Received
-from nashgossip.agents.metrics.regret import estimate_regret
+from nashgossip.agents.metrics.scoring.regret import estimate_regret
 from nashgossip.agents.metrics.views import mean_parameters, shares
 from nashgossip.agents.weighting.guard import Guard, energy_test
 from nashgossip.agents.weighting.rules import Weights

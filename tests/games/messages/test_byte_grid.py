@@ -7,10 +7,10 @@ import numpy as np
 import pytest
 
 from nashgossip.games import BatchError, Gaussian, Gossip, PlayerSpec, Space, Variable
+from nashgossip.games.checks.rounding_warning import RoundingWarning, warn_of_rounding
 from nashgossip.games.families import GaussianDiagonal
 from nashgossip.games.messages.encoding import message_bytes, pack_rows, unpack_rows
 from nashgossip.games.messages.rounding import round_rows, rounding_variance
-from nashgossip.games.rounding_warning import RoundingWarning, warn_of_rounding
 
 
 def sent(variable, values):

@@ -8,11 +8,11 @@ import pytest
 
 from nashgossip.agents import TreeModel
 from nashgossip.games import BatchError, Bernoulli, ExponentialFamily, Gaussian, Gossip, PlayerSpec, Space, Variable
+from nashgossip.games.checks.rounding_warning import RoundingWarning, warn_of_rounding
 from nashgossip.games.families.composite import ClassConditional, Product
 from nashgossip.games.families.real import Exponential, GaussianDiagonal, GaussianFull
 from nashgossip.games.messages.encoding import Encoding
 from nashgossip.games.messages.rounding import _simulated, round_rows, rounding_variance
-from nashgossip.games.rounding_warning import RoundingWarning, warn_of_rounding
 from nashgossip.games.space import Units
 
 STANDARD_ERRORS, ROWS = 4.5, 40_000

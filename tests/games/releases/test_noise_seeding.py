@@ -9,7 +9,7 @@ import yaml
 from nashgossip.agents.models.trees.release import private_rows
 from nashgossip.games import Gaussian, Privacy, Space, Variable
 from nashgossip.games.families import GaussianDiagonal
-from nashgossip.games.grid import Grid
+from nashgossip.games.metadata.grid import Grid
 from nashgossip.games.privacy import PrivacyError, clipped_mean, noise_generator, released_mean
 from nashgossip.games.space import Units
 from nashgossip.runners import load_experiment, run_experiment

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from nashgossip.games import Game, Gaussian, PlayerSpec, StepSize, predict
-from nashgossip.games.theory.replay import MoveLog
+from nashgossip.games.theory.replays.move_log import MoveLog
 from nashgossip.games.theory.schedule import Schedule
 from nashgossip.runners import Duration, Link, Network, play
 from nashgossip.runners.evaluation.diagnosis.comparison import compare

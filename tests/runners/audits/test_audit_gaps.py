@@ -12,7 +12,7 @@ from scipy.stats import binom
 from nashgossip.agents import Source
 from nashgossip.agents.blueprint import blueprints
 from nashgossip.agents.metrics.measures import held_out
-from nashgossip.agents.metrics.regret import gain_of_clone
+from nashgossip.agents.metrics.scoring.regret import gain_of_clone
 from nashgossip.games import Batch, Game, PlayerSpec, Space, Variable
 from nashgossip.games.data.partition.private_rows import by_variables
 from nashgossip.runners import audit_run, build_game, load_experiment, rounds, run_experiment

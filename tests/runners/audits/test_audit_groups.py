@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from nashgossip.games import Game
-from nashgossip.games.privacy_caveats import privacy_caveats
+from nashgossip.games.checks.privacy_caveats import privacy_caveats
 from nashgossip.runners import audit_run, build_game, load_experiment, read_run
 from nashgossip.runners.audits.auc import RowScores, auc_test
 from nashgossip.runners.audits.audit import membership_auc

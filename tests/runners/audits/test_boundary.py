@@ -28,7 +28,7 @@ from nashgossip.agents import EmpiricalModel, EstimatorModel, ExponentialFamilyM
 from nashgossip.agents.actors.host import envelopes_of
 from nashgossip.agents.actors.transport import pack
 from nashgossip.agents.metrics.measures import held_out, measure
-from nashgossip.agents.metrics.regret import estimate_regret
+from nashgossip.agents.metrics.scoring.regret import estimate_regret
 from nashgossip.agents.metrics.views import mean_parameters
 from nashgossip.games import Batch, Game, Gaussian, PlayerSpec
 from nashgossip.runners import build_game, load_experiment

@@ -7,7 +7,7 @@ import pytest
 from scipy.stats import binom
 
 from nashgossip.games import Game, PlayerSpec, Space, Variable
-from nashgossip.games.row_groups import RowGroups
+from nashgossip.games.metadata.row_groups import RowGroups
 from nashgossip.runners import load_experiment, rounds
 from nashgossip.runners.audits import audit_batches
 from nashgossip.runners.audits.auc import auc_test

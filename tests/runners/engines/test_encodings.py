@@ -15,10 +15,10 @@ from nashgossip.agents.actors.host import envelopes_of
 from nashgossip.agents.actors.transport import pack
 from nashgossip.games import Bernoulli, ExponentialFamily, Game, Gaussian, Gossip, PlayerSpec
 from nashgossip.games.adversaries import ATTACKS, Poisoner
+from nashgossip.games.checks.rounding_warning import RoundingWarning
 from nashgossip.games.families import GaussianDiagonal, Poisson
 from nashgossip.games.fleet.game import NoShortcutError
 from nashgossip.games.messages.encoding import Encoding, message_bytes
-from nashgossip.games.rounding_warning import RoundingWarning
 from nashgossip.runners import Link, Network, build_game, load_experiment, play
 from nashgossip.runners.engines.fleet.simulation import fleet
 from nashgossip.runners.engines.local.loop import rounds, virtual

@@ -14,7 +14,7 @@ from nashgossip.games.families import synthetic_data, synthetic_family
 from nashgossip.runners import Examiner, Measurements, Outcome, play
 from nashgossip.runners.evaluation import Measurement
 from nashgossip.runners.runs import RecordWriter
-from nashgossip.runners.runs.records import read_measurements
+from nashgossip.runners.runs.record_tables.records import read_measurements
 from nashgossip.topology import attach_alpha, generate_graph, influence
 
 SPACE = Space((Variable("x", "real", (2,)),))

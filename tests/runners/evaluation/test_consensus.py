@@ -24,7 +24,7 @@ from nashgossip.runners import (
 from nashgossip.runners.evaluation.consensus_distance import consensus_distance
 from nashgossip.runners.reports.answer.building import answer_of_run
 from nashgossip.runners.reports.plots.consensus import draw_consensus
-from nashgossip.runners.runs.records import read_trace
+from nashgossip.runners.runs.record_tables.records import read_trace
 from nashgossip.topology import attach_alpha, membership, mixing_matrix
 
 from ...agents.exchange.parameters.games import classifiers, gaussians, private_means

@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 from nashgossip.games import Game, Space
-from nashgossip.games.texts import encode_texts, text_variable
+from nashgossip.games.metadata.texts import encode_texts, text_variable
 from nashgossip.runners import Outcome, Run, build_game, load_experiment, play
 from nashgossip.runners.evaluation.columns import PLAYER_COLUMNS
 from nashgossip.runners.experiments.files.loading import dump_experiment

@@ -18,7 +18,7 @@ from nashgossip.runners import RunPath, read_records
 from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import Record
 from nashgossip.runners.runs import RecordWriter
-from nashgossip.runners.runs.records import read_trace
+from nashgossip.runners.runs.record_tables.records import read_trace
 from nashgossip.runners.storage import RecordsError, StorageError
 from nashgossip.runners.storage import growing_table as module
 

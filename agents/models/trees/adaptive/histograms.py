@@ -7,7 +7,7 @@ from typing import final
 import numpy as np
 from numpy.typing import NDArray
 
-from .....games.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
+from .....games.metadata.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
 from .....games.releases.queries import Queries
 from ...estimation.frame import Frame
 from ...estimation.location import locate

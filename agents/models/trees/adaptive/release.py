@@ -13,7 +13,7 @@ from collections.abc import Sequence
 import numpy as np
 from numpy.typing import NDArray
 
-from .....games.grid import Cells, Field
+from .....games.metadata.grid import Cells, Field
 from .....games.releases.queries import Queries
 from ...estimation.frame import Frame
 from ...estimation.moments import rows_per_class, warn_of_small_classes

@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.special import softmax
 
-from .....games.grid import UNKNOWN, Cells
+from .....games.metadata.grid import UNKNOWN, Cells
 from ...protocol import Array
 from ..coding import Codes, Coding
 from ..link import Link

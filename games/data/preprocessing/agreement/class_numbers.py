@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from ....columns import Column
+from ....metadata.columns import Column
 from ....space import Space, batch_with_pixels
 from ...coding import numbered_alike, renumbered
 from ...dataset import Dataset

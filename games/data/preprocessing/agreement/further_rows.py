@@ -4,7 +4,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import Any
 
-from ....same_encoders import require_same_encoders
+from ....metadata.same_encoders import require_same_encoders
 from ...dataset import Dataset, values_of
 from ...errors import DatasetCorrupt, DataSpecError, abridged
 from ...reading_rules import DataRule

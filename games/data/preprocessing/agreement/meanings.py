@@ -3,8 +3,8 @@
 from collections.abc import Hashable, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from ....columns import Column
-from ....same_encoders import require_same_encoders
+from ....metadata.columns import Column
+from ....metadata.same_encoders import require_same_encoders
 from ....space import Variable
 from ...dataset import Dataset
 from ...errors import DataSpecError, abridged

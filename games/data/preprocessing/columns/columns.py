@@ -1,7 +1,7 @@
 """The raw cells of a user's table, and the categories of a column.
 
-A "word" is a category label. `number_reader` parses the other columns, and a `games.columns.Column` is the metadata
-that remains once the table has become a data set.
+A "word" is a category label. `number_reader` parses the other columns, and a `games.metadata.columns.Column` is the
+metadata that remains once the table has become a data set.
 """
 
 import re

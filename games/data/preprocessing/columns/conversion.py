@@ -6,7 +6,7 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ....columns import Column, with_units
+from ....metadata.columns import Column, with_units
 from ...class_count import require_few_classes
 from ...errors import DatasetCorrupt, EmptyLabel, warn_misread
 from ...readers.strings import array_of_cells

@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....topology._support.time_zones import split_zone, utc_offset
-from ....dates import CLOCKS, DAY, EPOCH
+from ....metadata.dates import CLOCKS, DAY, EPOCH
 from ...errors import DatasetCorrupt
 from ...reading_rules import ALL_DATA_RULES, DataRule, DataRules
 

@@ -9,8 +9,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ....columns import Column
-from ....dates import date_text
+from ....metadata.columns import Column
+from ....metadata.dates import date_text
 from ....space import Variable
 from ...errors import DatasetCorrupt, DatasetOptionError, abridged, counted, numbered
 from ...reading_rules import DataRules

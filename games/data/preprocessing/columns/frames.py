@@ -6,8 +6,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ....columns import Column
-from ....grid import EMPTY, UNKNOWN
+from ....metadata.columns import Column
+from ....metadata.grid import EMPTY, UNKNOWN
 from ....space import Batch, SpaceError
 
 

@@ -12,8 +12,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ....columns import Column
-from ....grid import EMPTY, PRESENT
+from ....metadata.columns import Column
+from ....metadata.grid import EMPTY, PRESENT
 from ....space import Batch, Space, Variable
 from ..schemas.declared_rules import breaks_rules
 from .columns import clean

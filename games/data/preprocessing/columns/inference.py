@@ -7,7 +7,7 @@ from typing import Any, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from ....columns import Column
+from ....metadata.columns import Column
 from ...errors import DatasetCorrupt
 from ...reading_rules import DataRule
 from ...values import Values

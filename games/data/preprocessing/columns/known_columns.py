@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ....columns import Column
+from ....metadata.columns import Column
 from ....space import Variable
 from ...dataset import Dataset
 from ...errors import DatasetCorrupt, abridged, warn_misread

@@ -13,7 +13,7 @@ from typing import Any
 
 import numpy as np
 
-from ....columns import Column
+from ....metadata.columns import Column
 from .columns import Table, word_of
 
 _INFERRED = {

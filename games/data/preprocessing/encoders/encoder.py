@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 from .....topology import UnknownNameError
 from .....topology._support.plugins import Reference, load_plugin, split_reference
 from .....topology._support.user_code.identity import CodeIdentity, accept_side_effects, identify
-from ....same_encoders import EncoderError
+from ....metadata.same_encoders import EncoderError
 from ...readers.media.values import RawValues
 from .feature_cache import FeatureCache
 from .log_mel import LogMel

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ....grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
+from ....metadata.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
 from .declared_rules import Array, DeclaredRules, Mask, Spans
 from .rule_syntax import Clause
 

@@ -12,8 +12,8 @@ from typing import Any, NamedTuple, TypeAlias, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ....columns import Column
-from ....grid import EMPTY, PRESENT, UNKNOWN, Cells, Field, Grid
+from ....metadata.columns import Column
+from ....metadata.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field, Grid
 from ....space import Batch, Space, Variable
 from .rule_syntax import Check, Clause, number_of
 

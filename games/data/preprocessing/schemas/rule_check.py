@@ -3,8 +3,8 @@
 import numpy as np
 from numpy.typing import NDArray
 
-from ....columns import resolution
-from ....grid import EMPTY, PRESENT, Cells, Field
+from ....metadata.columns import resolution
+from ....metadata.grid import EMPTY, PRESENT, Cells, Field
 from ....space import Variable
 from ...errors import DatasetOptionError
 from ...values import Values

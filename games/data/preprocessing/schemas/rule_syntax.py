@@ -15,7 +15,7 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, final
 
-from ....columns import Column
+from ....metadata.columns import Column
 from ...errors import DatasetOptionError, abridged
 from ..columns.columns import key_of
 

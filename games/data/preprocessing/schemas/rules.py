@@ -6,7 +6,7 @@ from typing import Literal, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from ....grid import PRESENT, Cells, Field
+from ....metadata.grid import PRESENT, Cells, Field
 
 EVIDENCE = float(np.log(1000))
 """The threshold on the log-evidence above which a rule between two columns is significant.

@@ -11,8 +11,8 @@ from numpy.typing import NDArray
 
 from .....topology import require_name
 from .....topology._support.time_zones import split_zone, utc_offset
-from ....columns import Column
-from ....dates import EPOCH
+from ....metadata.columns import Column
+from ....metadata.dates import EPOCH
 from ...errors import DatasetOptionError, counted, numbered, require_option
 from ...reading_rules import ALL_DATA_RULES, DataRule, DataRules
 from ..columns.columns import clean, key_of, word_of, words_of

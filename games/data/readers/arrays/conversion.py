@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....topology import require_name
-from ....columns import Column
+from ....metadata.columns import Column
 from ....space import INTEGERS, WHITE, Batch, BatchError, Variable, holds_integers
 from ...class_count import require_few_classes
 from ...coding import Coding, Scale

@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ....columns import with_units
+from ....metadata.columns import with_units
 from ....space import Variable
 from ...coding import INTENSITIES
 from ...dataset import Dataset, dataset_of, values_of

@@ -7,9 +7,9 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from ....same_encoders import EncoderError
+from ....metadata.same_encoders import EncoderError
+from ....metadata.texts import decode_texts, encode_texts, text_variable
 from ....space import Pixels, Variable, is_text
-from ....texts import decode_texts, encode_texts, text_variable
 from ...dataset import Dataset, values_of
 from ...preprocessing.encoders.encoder import Encoder, load_encoder
 from ...values import Values, batch_with_gaps

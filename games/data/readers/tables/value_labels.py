@@ -4,7 +4,7 @@ import re
 from collections.abc import Sequence
 from typing import Any
 
-from ....columns import Column
+from ....metadata.columns import Column
 from ...errors import abridged
 from ...preprocessing.columns.columns import word_of
 from ...preprocessing.columns.number_cells import is_gap, number_in

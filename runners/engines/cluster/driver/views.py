@@ -10,7 +10,7 @@ from .....agents.actors.plan import Report
 from .....agents.metrics.ragged import Ragged
 from .....agents.metrics.view_table import MISSING, CountColumns, ViewTable
 from .....agents.metrics.views import PlayerView
-from .....games.theory.move_log import stack_moves
+from .....games.theory.replays.move_log import stack_moves
 from .counts import Counts
 
 _BLANK = ViewTable.of([PlayerView(0, None, {}, {}, 0.0, heard=stack_moves([]), staleness_since_sent=0.0)])

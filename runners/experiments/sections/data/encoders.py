@@ -13,7 +13,7 @@ from typing import Any, ClassVar, final
 from .....games.data.errors import is_whole, require_option
 from .....games.data.preprocessing.encoders.feature_cache import last_version, store_version
 from .....games.data.preprocessing.encoders.network_files import folder_state, hub_commit, network_file
-from .....games.same_encoders import EncoderError
+from .....games.metadata.same_encoders import EncoderError
 from .....topology._support.extras import missing_extra
 from .....topology._support.plugins import Reference, split_reference
 from ...experiment import Experiment, ExperimentError

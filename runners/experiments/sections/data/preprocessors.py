@@ -4,9 +4,9 @@ from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import replace
 
 from .....games import Dataset, FleetGame, Game, Space, Variable
-from .....games.columns import Column
 from .....games.data.preprocessing.preprocessor import Preprocessor
 from .....games.data.spec import DataSpec, Source
+from .....games.metadata.columns import Column
 from ...experiment import Experiment
 from .spec import data_spec
 from .summaries import target_of

@@ -7,8 +7,8 @@ import numpy as np
 
 from .....agents.models.mixture.private.domain import is_interval
 from .....games import Dataset, Privacy, Space, Variable
-from .....games.columns import Column
 from .....games.data.errors import abridged
+from .....games.metadata.columns import Column
 from .....games.privacy import PrivacyError
 from .....topology._support.ignored import warn_ignored
 

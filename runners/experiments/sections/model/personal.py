@@ -7,9 +7,9 @@ from dataclasses import replace
 from pydantic import ValidationError
 
 from .....games import Dataset, PlayerSpec, Space
+from .....games.checks.personal_scope import personal_variables
 from .....games.data.streams import Purpose, spawned_rng
 from .....games.personal import ENSEMBLE, NETWORKS, SAME, Personal
-from .....games.personal_scope import personal_variables
 from .....topology import named, require_name
 from ....storage.model_cache import cached_model, is_cached_name
 from ...experiment import Experiment, ExperimentError

@@ -9,9 +9,9 @@ from numpy.typing import NDArray
 from .....agents.metrics.declaration import FRACTION, NON_NEGATIVE, Count, Declaration
 from .....games import Game
 from .....games.families.discrete import Bernoulli, Categorical
-from .....games.theory.collapse import location_statistics, predict_collapse
 from .....games.theory.equilibrium import NoClosedFormError
-from .....games.theory.volume import log_volume, predict_log_volume
+from .....games.theory.model_collapse.collapse import location_statistics, predict_collapse
+from .....games.theory.model_collapse.volume import log_volume, predict_log_volume
 from .....topology import collapsing_players, self_weights
 from ....experiments.engine_settings import collapse_clock
 from .declaration import fills, prediction_column

@@ -8,8 +8,8 @@ from numpy.typing import NDArray
 from scipy.spatial.distance import pdist
 
 from .....agents.metrics.declaration import AT_MOST_ONE, FRACTION, NON_NEGATIVE, Declaration
-from .....games.theory.collapse import location_statistics
 from .....games.theory.costs import equilibrium_with, predict_privacy, wanted_distances
+from .....games.theory.model_collapse.collapse import location_statistics
 from .....topology import GraphError, homogenisation, influence, spectral_gap
 from .declaration import fills, prediction_column
 from .played import Played

@@ -10,7 +10,7 @@ from torch import nn
 
 from nashgossip.agents import Player, Source, check_model
 from nashgossip.agents.actors.checkpointing import number_from
-from nashgossip.agents.metrics.regret import gain_of_clone
+from nashgossip.agents.metrics.scoring.regret import gain_of_clone
 from nashgossip.agents.models import PrivacyPlan
 from nashgossip.agents.models.neural import HVAE, Fast
 from nashgossip.agents.models.sampling import PrivateMinibatches

@@ -8,7 +8,7 @@ from nashgossip.agents import Source, TreeModel, check_model
 from nashgossip.agents.models.checkpoints import checkpoint_of, restore
 from nashgossip.agents.models.trees.release import private_rows
 from nashgossip.games import Dataset, Privacy, Space, Variable
-from nashgossip.games.grid import EMPTY, UNKNOWN, Cells, Grid
+from nashgossip.games.metadata.grid import EMPTY, UNKNOWN, Cells, Grid
 from nashgossip.games.privacy import noise_multiplier
 
 from ....stored_states import through_store

@@ -6,7 +6,7 @@ import pytest
 from nashgossip.agents import Source, TreeModel
 from nashgossip.games import Dataset
 from nashgossip.games.data.preprocessing.schemas.rules import breaks, find_rules
-from nashgossip.games.grid import Grid
+from nashgossip.games.metadata.grid import Grid
 
 FUNCTIONS = {
     "logarithm": lambda x: np.log(x).round(4),

@@ -8,7 +8,7 @@ from nashgossip.agents import Source, TreeModel
 from nashgossip.agents.models.trees.chain import Chain
 from nashgossip.agents.models.trees.orders import OrderRules
 from nashgossip.games import Dataset
-from nashgossip.games.grid import EMPTY, PRESENT, Cells
+from nashgossip.games.metadata.grid import EMPTY, PRESENT, Cells
 
 
 @pytest.mark.parametrize("seed", range(5))

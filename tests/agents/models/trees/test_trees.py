@@ -8,7 +8,7 @@ from nashgossip.agents import Source, TreeModel, check_model
 from nashgossip.games import Dataset, Privacy, Space
 from nashgossip.games.data.partition.private_rows import by_variables
 from nashgossip.games.data.preprocessing.schemas.rules import find_rules
-from nashgossip.games.grid import Grid
+from nashgossip.games.metadata.grid import Grid
 from nashgossip.games.privacy import noise_multiplier
 from nashgossip.runners.storage import CheckpointStore
 

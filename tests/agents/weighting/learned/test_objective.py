@@ -13,7 +13,7 @@ from nashgossip.agents.weighting.learned.objective import Objective
 from nashgossip.agents.weighting.learned.statistics import SufficientStatistics
 from nashgossip.games import Space, Variable
 from nashgossip.games.families.registry import FAMILIES, family_for, synthetic_anchor, synthetic_family
-from nashgossip.games.texts import encode_texts, text_variable
+from nashgossip.games.metadata.texts import encode_texts, text_variable
 
 
 def objective_of(rows, messages):

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from nashgossip.games.data.errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError
 from nashgossip.games.data.readers.texts import is_text, load_python_texts, load_texts
-from nashgossip.games.texts import decode_texts, encode_texts, text_variable
+from nashgossip.games.metadata.texts import decode_texts, encode_texts, text_variable
 from nashgossip.topology import UnknownNameError
 
 LETTERS = st.characters(exclude_characters="\0", exclude_categories=["Cs"])

@@ -20,7 +20,7 @@ from nashgossip.runners.cli import main as command
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.runs.checkpointing import checkpointing_of
 from nashgossip.runners.runs.interruption import interruptible
-from nashgossip.runners.runs.record_writer import RecordWriter
+from nashgossip.runners.runs.record_tables.record_writer import RecordWriter
 from nashgossip.runners.runs.run import Run
 from nashgossip.runners.storage import CheckpointStore, read_journal
 

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from nashgossip.games.columns import Column
+from nashgossip.games.metadata.columns import Column
 from nashgossip.runners import build_game, load_experiment
 from nashgossip.runners.evaluation.quality.resemblance import Resemblance, resemblance, resemblance_of
 

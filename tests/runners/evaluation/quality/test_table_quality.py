@@ -11,7 +11,7 @@ import pytest
 from nashgossip.agents import TreeModel
 from nashgossip.games import Dataset, Game, PlayerSpec, Privacy
 from nashgossip.games.data.partition.private_rows import by_variables
-from nashgossip.games.grid import EMPTY, PRESENT
+from nashgossip.games.metadata.grid import EMPTY, PRESENT
 from nashgossip.games.player_spec import without_rows
 from nashgossip.runners.evaluation.quality.examiner import Examiner
 from nashgossip.runners.evaluation.quality.resemblance import resemblance_of

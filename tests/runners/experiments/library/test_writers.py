@@ -10,7 +10,7 @@ from typer.testing import CliRunner
 
 from nashgossip.agents.models.neural import train_language_model
 from nashgossip.games import Space
-from nashgossip.games.texts import encode_texts, text_variable
+from nashgossip.games.metadata.texts import encode_texts, text_variable
 from nashgossip.runners.cli.main import app
 
 pytest.importorskip("transformers")

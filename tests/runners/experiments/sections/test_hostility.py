@@ -28,8 +28,8 @@ from nashgossip.runners.evaluation.reference.costs import has_hostile, honesty_s
 from nashgossip.runners.network.settings import Network
 from nashgossip.runners.reports import render_report
 from nashgossip.runners.reports.run_page import players_table
-from nashgossip.runners.runs.record_schemas import RUN_SCHEMA
-from nashgossip.runners.runs.record_writer import RecordWriter
+from nashgossip.runners.runs.record_tables.record_schemas import RUN_SCHEMA
+from nashgossip.runners.runs.record_tables.record_writer import RecordWriter
 from nashgossip.topology import trust
 
 from ....small_runs import run, small

@@ -11,7 +11,7 @@ import pandas as pd
 import pytest
 
 from nashgossip.games import Space, Variable
-from nashgossip.games.columns import Column
+from nashgossip.games.metadata.columns import Column
 from nashgossip.runners import generate, run_experiment
 from nashgossip.runners.runs import GenerationError, Synthetic
 from nashgossip.runners.runs.trained.synthetic import DeferredBatches

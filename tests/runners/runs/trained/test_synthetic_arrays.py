@@ -6,10 +6,10 @@ import numpy as np
 import pytest
 
 from nashgossip.games import Space, Variable
-from nashgossip.games.columns import Column
 from nashgossip.games.data.readers.arrays.npz import load_npz
 from nashgossip.games.data.readers.media.images import load_images
 from nashgossip.games.data.readers.texts import load_texts
+from nashgossip.games.metadata.columns import Column
 from nashgossip.runners import generate, run_experiment
 from nashgossip.runners.runs import GenerationError, Synthetic
 from nashgossip.runners.runs.trained.synthetic import DeferredBatches

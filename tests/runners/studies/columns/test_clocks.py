@@ -14,7 +14,7 @@ from nashgossip.runners.engines.clocks import ARBITRARY, COMPUTE_TIMES, MOVES, R
 from nashgossip.runners.exports.report import write_report
 from nashgossip.runners.reports.plots.curves import draw_convergence
 from nashgossip.runners.runs.axes import records_with_axes
-from nashgossip.runners.runs.records import read_trace
+from nashgossip.runners.runs.record_tables.records import read_trace
 from nashgossip.runners.studies.definition.study_file import StudyError
 from nashgossip.runners.studies.figures import draw_figure
 from nashgossip.runners.studies.plots.mean_curves import common_grid, mean_band, on_grid, trial_curves

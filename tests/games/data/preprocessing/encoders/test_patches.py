@@ -13,7 +13,7 @@ from PIL import Image
 from nashgossip.games.data.preprocessing.encoders.encoder import load_encoder
 from nashgossip.games.data.preprocessing.encoders.patches import FILTERS_FILE, Patches
 from nashgossip.games.data.readers.media.values import RawValues
-from nashgossip.games.same_encoders import EncoderError
+from nashgossip.games.metadata.same_encoders import EncoderError
 from nashgossip.runners import build_game, classify, load_experiment, run_experiment
 
 LABELS = np.repeat([0, 1], 6)

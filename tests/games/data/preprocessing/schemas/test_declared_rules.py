@@ -9,7 +9,7 @@ from nashgossip.games.data.preprocessing.classes import renamed, with_classes
 from nashgossip.games.data.preprocessing.columns.gap_variables import without_gaps
 from nashgossip.games.data.preprocessing.schemas.allowed import mended
 from nashgossip.games.data.preprocessing.schemas.declared_rules import breaks_rules, rules_of
-from nashgossip.games.grid import Grid
+from nashgossip.games.metadata.grid import Grid
 from nashgossip.games.privacy import noise_generator
 
 COLUMNS = {

@@ -5,10 +5,10 @@ import pandas as pd
 import pytest
 
 from nashgossip.games import Dataset
-from nashgossip.games.columns import Column
 from nashgossip.games.data.errors import DatasetOptionError
 from nashgossip.games.data.preprocessing.schemas.schema import Schema
 from nashgossip.games.data.readers.tables.table import load_table, load_tables
+from nashgossip.games.metadata.columns import Column
 from nashgossip.topology import UnknownNameError
 
 COLUMNS = {

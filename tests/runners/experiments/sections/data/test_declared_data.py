@@ -8,11 +8,11 @@ import pytest
 import yaml
 
 from nashgossip.games import load_dataset
+from nashgossip.games.checks.privacy_caveats import inferred_columns, privacy_caveats
 from nashgossip.games.data import load_census
 from nashgossip.games.data.preprocessing.schemas.declared_rules import breaks_rules
 from nashgossip.games.data.sets.census_schema import census_schema
 from nashgossip.games.privacy import PrivacyWarning
-from nashgossip.games.privacy_caveats import inferred_columns, privacy_caveats
 from nashgossip.games.releases.privacy_warning import warn_of_privacy
 from nashgossip.runners import build_game, generate, load_experiment, run_experiment
 from nashgossip.runners.experiments.files.loading import experiment_of

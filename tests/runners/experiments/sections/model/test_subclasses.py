@@ -11,8 +11,8 @@ import yaml
 
 from nashgossip import agents
 from nashgossip.games import Game, ModelTags
+from nashgossip.games.checks.privacy_caveats import privacy_caveats
 from nashgossip.games.privacy import PrivacyError
-from nashgossip.games.privacy_caveats import privacy_caveats
 from nashgossip.runners import Rounds, build_game, load_experiment, play
 from nashgossip.runners.audits.mixture_ratio import uses_mixture
 from nashgossip.runners.experiments.data_view import view_data

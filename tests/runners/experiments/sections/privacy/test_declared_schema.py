@@ -10,7 +10,7 @@ import yaml
 from typer.testing import CliRunner
 
 from nashgossip.games import Game, Privacy
-from nashgossip.games.privacy_caveats import privacy_caveats
+from nashgossip.games.checks.privacy_caveats import privacy_caveats
 from nashgossip.runners import build_game, generate, load_experiment
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.experiment import ExperimentError

@@ -27,7 +27,7 @@ from nashgossip.runners.evaluation.reference.costs import privacy_sentence
 from nashgossip.runners.experiments import build_lean_game, summaries
 from nashgossip.runners.experiments.remote_rows import answer_here
 from nashgossip.runners.experiments.sections.privacy.budgets import with_new_noise
-from nashgossip.runners.runs.record_schemas import PLAYER_SCHEMA
+from nashgossip.runners.runs.record_tables.record_schemas import PLAYER_SCHEMA
 from nashgossip.runners.studies.columns.measures.played import Played
 from nashgossip.runners.studies.columns.measures.section import measured
 

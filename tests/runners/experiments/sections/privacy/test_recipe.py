@@ -7,8 +7,8 @@ import pandas as pd
 import pytest
 import yaml
 
+from nashgossip.games.checks.privacy_caveats import privacy_caveats
 from nashgossip.games.privacy import PrivacyError
-from nashgossip.games.privacy_caveats import privacy_caveats
 from nashgossip.games.space import Units
 from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.derived import model_options

@@ -13,7 +13,7 @@ import pandas as pd
 import pytest
 from PIL import Image
 
-from nashgossip.games.privacy_caveats import privacy_caveats
+from nashgossip.games.checks.privacy_caveats import privacy_caveats
 from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.experiments.sections.data.loading import prepared_data

@@ -1,0 +1,211 @@
+"""The baseline of a player: its model, trained on its private rows alone."""
+
+from collections.abc import Sequence
+from functools import lru_cache, partial
+from typing import cast
+
+import numpy as np
+
+from ....games import Batch
+from ....games.model_traits import tags_of
+from ...exchange.rows.mixture import new_rows
+from ...exchange.rows.small_players import SKIPPED_FITS
+from ...models.exponential_family import ExponentialFamilyModel
+from ...models.protocol import (
+    GenerativeModel,
+    HasClasses,
+    HasLogDensity,
+    ModelError,
+    Request,
+    accountant_of,
+    lift_budget,
+)
+from ...models.sampling import own_sources
+from ...parts import model_of
+from ...player import Player
+from ...streams import stream
+from ..gains import Gains
+from ..results import Baseline, BaselineResult
+from .comparison import class_variable, compare
+from .scores import model_failures, most_densities, visible_rows, visible_variables
+
+NO_ROWS = "there are no held-out or test rows; set data.holdout, or give a very small player more rows"
+IS_COMMONS = "a commons does not train a model"
+BASELINE_OFF = "the baseline is off (play.baseline=false, data.pool, data.distil, or the split `whole`)"
+
+_REFITS = 10
+"""The maximum number of times that a tree or n-gram baseline is fitted if the private rows have missing values."""
+
+_SETTLED = 1e-13
+"""The tolerance at which the baseline of an exponential family counts as converged.
+
+It applies to the relative change of the mean parameters in one step.
+"""
+
+
+def compare_with_baseline(
+    player: Player,
+    baseline: Baseline = "auto",
+    test: Batch | Sequence[Batch] | None = None,
+    label: str = "",
+    *,
+    streamed: bool = True,
+    states: bool = True,
+) -> BaselineResult:
+    """Compares a player's model with its baseline, which is the same model trained on the private rows alone.
+
+    This function trains the baseline. It does not change the player or its random streams. A model failure during the
+    comparison does not end the run. It is reported in the `note` of the resulting gains.
+
+    A player that trains alone sends nothing, so the baseline has no privacy noise. For a player with a privacy budget,
+    a second baseline is trained under that budget (`Gain.alone_with_noise`).
+
+    Arguments:
+        player: the player at the end of a run.
+        baseline: whether to train the baseline. See `Baseline`.
+        test: the player's test rows, or None.
+        label: the class variable of the test rows.
+        streamed: whether the player drew new private rows for each move. It applies only to a player with a data stream
+            (`PlayerSpec.stream`).
+        states: whether to include the `state()` of both models in the result. The states are included only if the model
+            gets a baseline by default, and was not compared on test rows.
+    """
+    if (obstacle := _obstacle(player, baseline, test)) is not None:
+        return _unmeasured(obstacle)
+    model, held_out = player.model, player.spec.holdout_parts
+    try:
+        with model_failures(player, "the baseline"):
+            train = partial(train_alone, player, streamed=streamed, last_fits=baseline is not True)
+            alone, noisy = train(private=False), None if accountant_of(model) is None else train(private=True)
+            own_label = class_variable(model, player.spec)
+            gains = compare_on_own_rows(player, model, alone, held_out, own_label, test, label, noisy=noisy)
+    except ModelError as error:
+        return BaselineResult(Gains(note=error.cause))
+    tested = any(gain.rows == "test" for gain in gains.measured)
+    if not states or tested or not gets_baseline(model, "auto"):
+        return BaselineResult(gains)
+    return BaselineResult(gains, (model.state(), alone.state()), None if noisy is None else noisy.state())
+
+
+@lru_cache
+def _unmeasured(note: str) -> BaselineResult:
+    """Returns the result of a player without a baseline. Players share it, so that an actor sends it once."""
+    return BaselineResult(Gains(note=note))
+
+
+def compare_on_own_rows(
+    player: Player,
+    model: GenerativeModel,
+    alone: GenerativeModel,
+    held_out: Sequence[Batch],
+    own_label: str | None,
+    test: Batch | Sequence[Batch] | None,
+    label: str,
+    *,
+    noisy: GenerativeModel | None = None,
+) -> Gains:
+    """Compares two models on a player's held-out rows and test rows, whose classes are `own_label` and `label`."""
+    compare_on, results = partial(compare, model, alone, noisy=noisy), list[Gains]()
+    if held_out:
+        results.append(compare_on(held_out, "held_out", own_label))
+    if test is not None and (parts := visible_rows(model, test, label, visible_variables(player.data))):
+        results.append(compare_on(parts, "test", label or None, most_densities(model.space)))
+    notes = [one.note for one in results if one.note] if results else ["the test rows hold no variable of the model"]
+    return Gains(tuple(gain for one in results for gain in one.measured), notes[0] if notes else None)
+
+
+def train_alone(
+    player: Player, *, streamed: bool = True, last_fits: bool = False, private: bool = True
+) -> GenerativeModel:
+    """Trains and returns the model that a player would have now if it had used only its private rows in every move.
+
+    The new model has the same specification, initial weights and random numbers as the player's model. The
+    training of an exponential family stops early once its parameters no longer change.
+
+    Arguments:
+        player: the player, which is not changed.
+        streamed: whether to draw new private rows for each move. It applies only to a player with a data stream
+            (`PlayerSpec.stream`).
+        last_fits: whether to save time by making only the last call of `learn`, or the last few calls if values are
+            missing. This applies only to models that each call refits from scratch. The result is equally good, but
+            ties are broken with different random numbers.
+        private: whether to train under the player's privacy budget, if it has one. With False, the model is trained
+            without privacy noise, and nothing that it generates may be sent.
+
+    Raises:
+        ModelError: the model failed.
+        ValueError: the factory of the model returned the player's own model.
+    """
+    spec, model = player.spec, model_of(player.spec)
+    if model is player.model:
+        raise ValueError("`PlayerSpec.model` returned the player's own model, expected a new one at each call")
+    if not private:
+        lift_budget(model)  # only after the check above, so that the player's own model keeps its budget
+    if not player.data:
+        return model
+    drawn = spec.stream if streamed and player.sends_rows else None
+    rng = stream(*player.key, "learn")
+    moves = range(spec.start == "reference", player.moves + 1)  # move 0 is the training before the first message
+    if last_fits and _is_refitted(model):
+        complete = all(len(part.space.names) == len(model.space.names) for part in player.data)
+        moves = moves[-1 if complete else -_REFITS :]
+    elif last_fits and _needs_one_fit(model):
+        moves = moves[-1:]
+    settles, mean = drawn is None and _is_family(model), None
+    for move in moves:
+        rows = player.data if drawn is None or not move else new_rows(player.data, drawn, *player.key, move)
+        Request(player.name, move, model, "learn", own_sources(rows, 1.0), rng, player.threads).answer()
+        if settles:
+            before, mean = mean, cast("ExponentialFamilyModel", model).mean_parameters
+            if before is not None and (np.abs(mean - before) <= _SETTLED * np.abs(before)).all():
+                break
+    return model
+
+
+def _obstacle(player: Player, baseline: Baseline, test: Batch | Sequence[Batch] | None) -> str | None:
+    """Returns the reason why a player cannot be compared with its baseline, or None if it can be compared."""
+    spec, name = player.spec, type(player.model).__name__
+    if spec.commons:
+        return IS_COMMONS
+    if test is None and not spec.holdout_parts:
+        return NO_ROWS
+    if baseline is False:
+        return BASELINE_OFF
+    if not isinstance(player.model, HasLogDensity) and not isinstance(player.model, HasClasses):
+        return f"{name} has no log-density and does not classify"
+    if SKIPPED_FITS in player.mailbox.counts:
+        return "the player has too few rows to train its model alone"
+    if not player.ready or not (player.data or spec.model is None or spec.start == "reference"):
+        return "a player without private rows has no model of its own to compare with"
+    if not gets_baseline(player.model, baseline):
+        return (
+            f"the baseline trains each {name} again; request it with play.baseline=true or Measurements(baseline=True)"
+        )
+    return None
+
+
+def gets_baseline(model: GenerativeModel, baseline: Baseline) -> bool:
+    """Returns whether a model is also trained alone under the setting `baseline`."""
+    if isinstance(baseline, bool):
+        return baseline
+    return is_cheap(model) or (baseline == "auto" and _needs_one_fit(model))
+
+
+def is_cheap(model: GenerativeModel) -> bool:
+    """Returns whether a model is cheap to retrain on the private rows alone, with a few fits in closed form."""
+    return _is_family(model) or _is_refitted(model)
+
+
+def _needs_one_fit(model: GenerativeModel) -> bool:
+    """Returns whether one call of `learn` trains a model fully, so that its first fit is its baseline."""
+    return tags_of(type(model)).few_exchanges
+
+
+def _is_refitted(model: GenerativeModel) -> bool:
+    """Returns whether each call of `learn` refits a model. Its previous fit then only imputes missing values."""
+    return tags_of(type(model)).refits
+
+
+def _is_family(model: GenerativeModel) -> bool:
+    """Returns whether a model is an `ExponentialFamilyModel` whose `learn` method has not been overridden."""
+    return isinstance(model, ExponentialFamilyModel) and type(model).learn is ExponentialFamilyModel.learn

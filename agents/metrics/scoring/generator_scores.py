@@ -1,0 +1,56 @@
+"""Completes the scores of the built-in predictor with those of the player's generator.
+
+A run gets this predictor without asking for it, so it must keep what a run without a personal model measures. The
+predictor has no density, and is trained at the end. Log-probabilities and earlier scores are therefore the generator's.
+"""
+
+from dataclasses import fields, replace
+
+from ....games import PlayerSpec
+from ....games.personal import ENSEMBLE
+from ..gains import Gains
+from ..results import Scores
+
+GENERATOR_INSTEAD = "its generator is scored instead"
+"""The end of the note of a player whose predictor could not be compared with training alone."""
+
+
+def keeps_generator_scores(spec: PlayerSpec) -> bool:
+    """Returns whether a player has a personal model, and its generator is scored too.
+
+    The scores of a generator that knows only noisy releases would not help to decide anything.
+    """
+    return has_default_predictor(spec) and spec.personal is not None and not spec.personal.options.get("noisy")
+
+
+def has_default_predictor(spec: PlayerSpec) -> bool:
+    """Returns whether a player of the game has the personal model `ensemble`."""
+    if spec.personal is None or spec.exchange is not None:  # Forwarded generators learn nothing from other players.
+        return False
+    return isinstance(spec.personal.kind, str) and spec.personal.kind == ENSEMBLE
+
+
+def generator_stands_in(predictor: Gains, generator: Gains) -> bool:
+    """Returns whether only the generator has a gain in accuracy, as for a player without labelled rows."""
+    return not predictor.measured and any(gain.metric == "accuracy" for gain in generator.measured)
+
+
+def joined_scores(predictor: Scores | None, generator: Scores | None) -> Scores | None:
+    """Returns the generator's scores, with those that the predictor has in their place.
+
+    `log_class` remains the generator's, because a predictor gives the probability 0 to a class that it has not seen.
+    """
+    if predictor is None or generator is None:
+        return predictor or generator
+    if generator.log_class is not None:
+        predictor = replace(predictor, log_class=None)
+    values = {field.name: getattr(predictor, field.name) for field in fields(Scores)}
+    return replace(generator, **{name: value for name, value in values.items() if value is not None})
+
+
+def joined_gains(predictor: Gains, generator: Gains) -> Gains:
+    """Returns the predictor's gains and the generator's gains in log-likelihood, unless the generator stands in."""
+    if generator_stands_in(predictor, generator):
+        return Gains(generator.measured, f"{predictor.note}, so {GENERATOR_INSTEAD}")
+    likelihoods = tuple(gain for gain in generator.measured if gain.metric == "log_likelihood")
+    return Gains(likelihoods + predictor.measured, predictor.note or generator.note)

@@ -1,0 +1,1 @@
+"""Causal language models, with their tokenizers and estimates of their memory use."""

@@ -1,0 +1,24 @@
+"""Which games have personal models, and which variables such a model may use."""
+
+from ...topology import require_name
+from ..game import Game
+from ..personal import Personal
+from ..player_spec import PlayerSpec, personal_label, row_spaces
+from ..space import Space
+
+
+def has_personal(game: Game) -> bool:
+    """Returns whether any player of a game has a personal model."""
+    return any(spec.personal is not None for spec in game.specs.values())
+
+
+def personal_variables(spec: PlayerSpec) -> tuple[Space, str | None]:
+    """Returns the variables that a player's personal model may use, and the one that it predicts or None."""
+    personal, space = spec.personal, spec.variables
+    assert isinstance(personal, Personal)
+    for name in personal.variables or ():
+        require_name("variable of the generator,", name, space.names)
+    label = personal_label(spec)
+    held = {name for part in row_spaces(spec) for name in part.names} if spec.rows else set(space.names)
+    names = {label, *held.intersection(personal.variables or space.names)}
+    return Space(tuple(v for v in space if v.name in names)), label

@@ -1,0 +1,45 @@
+"""States what the privacy budgets of a game do not cover."""
+
+from collections.abc import Iterable
+
+from ..game import Game
+from ..metadata.columns import Column
+from ..metadata.inferences import of_columns
+from ..model_traits import unaccounted_methods
+
+
+def privacy_caveats(game: Game) -> tuple[str, ...]:
+    """Returns sentences that state what the players' ε does not cover. Each sentence includes a remedy.
+
+    The sentences come from `Privacy.exclusions`, which an experiment fills in. If a budget lists no exclusions, the
+    caveats are derived from the columns of the player's table. The result is empty if there are no caveats.
+    """
+    sentences: list[str] = []
+    for spec in game.specs.values():
+        if spec.private is not None:
+            sentences += spec.private.exclusions or inferred_columns(spec.columns)
+            if spec.traits is not None and (methods := unaccounted_methods(spec.traits.model_class)):
+                sentences.append(
+                    f"ε does not cover the code with which {spec.traits.name} replaces {', '.join(methods)} of a "
+                    "built-in model; check that only the inherited code uses the private rows and the budget."
+                )
+            if spec.personal is not None:
+                sentences.append(
+                    "ε does not cover personal models and their scores, which use the private rows without noise; "
+                    "share the generated rows, and not the run's folder."
+                )
+            if spec.metrics:
+                sentences.append(
+                    f"the player metrics {', '.join(spec.metrics)} can read private rows, and their values are stored "
+                    "without noise; share the generated rows, and not the run's folder"
+                )
+    return tuple(dict.fromkeys(sentences))
+
+
+def inferred_columns(columns: Iterable[Column]) -> tuple[str, ...]:
+    """Returns a caveat that ε does not cover the column metadata that was inferred from the private rows.
+
+    The caveat is one sentence in a tuple, and names the columns that no reviewed schema declares. The tuple is empty if
+    there is no such column.
+    """
+    return tuple(inference.caveat() for inference in of_columns(columns))

@@ -1,0 +1,1 @@
+"""Predictions of model collapse."""

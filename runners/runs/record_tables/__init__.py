@@ -1,0 +1,1 @@
+"""The record tables of a run, with their schemas, writer and readers."""

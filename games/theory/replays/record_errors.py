@@ -11,7 +11,7 @@ from ...families.base import Array, ExponentialFamily
 from ...families.composite import ClassConditional
 from ..message_noise import SIMULATED, simulated_errors
 from .result import Replay
-from .states import _States
+from .states import ReplayStates
 
 _Integers: TypeAlias = NDArray[np.int64]
 
@@ -23,7 +23,7 @@ _NEGLIGIBLE = 1e-12
 
 
 @final
-class _Errors:
+class RecordErrors:
     """Collects each player's expected error at the records, which are the times at which a run recorded metrics.
 
     Let u = E μ − μ* be a player's bias, and ν its noise, which has the variance C in each statistic. The mean square
@@ -38,7 +38,7 @@ class _Errors:
 
     def __init__(
         self,
-        states: _States,
+        states: ReplayStates,
         shape: tuple[int, ...],
         equilibrium: Callable[[int], Array] | None,
         vector: NDArray[Any] | None,

@@ -6,8 +6,8 @@ order of moves, provided that the schedule does not depend on the content of mes
 estimated by Monte Carlo simulation of the noise; each simulated realisation is called a history.
 
 Players record their moves in a `MoveLog`. `replay` applies the same moves to the means and variances of the players'
-states instead of to models. `MoveInputs` lists the inputs of each move, `_States` applies the moves, and `_Errors`
-collects the expected errors at the records. The records are the times at which the run recorded metrics.
+states instead of to models. `MoveInputs` lists the inputs of each move, `ReplayStates` applies the moves, and
+`RecordErrors` collects the expected errors at the records, which are the times at which the run recorded metrics.
 """
 
 from collections.abc import Callable, Container, Hashable, Sequence
@@ -22,9 +22,9 @@ from ...game import Game
 from ..equilibrium import ClosedForm, is_of_bits
 from .move_inputs import MoveInputs, ReplayError
 from .move_log import MoveLog
-from .record_errors import _Errors
+from .record_errors import RecordErrors
 from .result import Replay
-from .states import _States
+from .states import ReplayStates
 
 
 def replay(
@@ -69,8 +69,8 @@ def replay(
     if any(spec.commons for spec in game.specs.values()) and not is_of_bits(closed_form):
         raise ReplayError("the variance of a shared data pool (commons) does not follow from its mean")
     moves = MoveInputs(game, graphs or (game.graph,), log, absent)
-    states = _States(game, closed_form, moves, np.random.default_rng(seed))
-    errors = _Errors(states, records.shape, equilibrium, vector, since)
+    states = ReplayStates(game, closed_form, moves, np.random.default_rng(seed))
+    errors = RecordErrors(states, records.shape, equilibrium, vector, since)
     for players, at in states.follow(records):
         errors.add(players, at)
     return errors.replay()
@@ -87,7 +87,7 @@ def expected_means(
 
     This is the deterministic part of `replay`, which has the same arguments and raises the same exceptions.
     """
-    states = _States(game, closed_form, MoveInputs(game, graphs or (game.graph,), log), None)
+    states = ReplayStates(game, closed_form, MoveInputs(game, graphs or (game.graph,), log), None)
     means = np.zeros((*records.shape, closed_form.anchors.shape[1]))
     for players, at in states.follow(records):
         means[at, players] = states.matrix[players, states.mean]

@@ -35,7 +35,7 @@ _SHARED_SEED = 7
 
 
 @final
-class _States:
+class ReplayStates:
     """The mean and noise of all players, memories and unread messages, updated move by move.
 
     A state μ is E μ plus a weighted sum of the noise of all messages that contributed to it. Moves, messages and

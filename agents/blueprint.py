@@ -6,11 +6,14 @@ from functools import cache
 from typing import TypeAlias
 
 from ..games import Game, GameError, Gossip, PlayerSpec, Space
+from ..games.embedding.choice import feature_map_of
+from ..games.embedding.features import FeatureMap
 from ..games.exchange.spanning_tree import spanning_tree
 from ..games.gossip import heard_by
 from ..games.player_spec import with_release, without_rows
 from ..topology._support.machine_limits import usable_cpus
 from .edges import Neighbour
+from .exchange.embedder import Embedder
 from .exchange.plan import ExchangePlan, plan_of
 from .parts import model_of
 from .player import Player
@@ -38,6 +41,7 @@ class Blueprint:
             the rows.
         players: the number of players that share the cores of the machine; see `Player.threads`.
         plan: the exchange of parameters, or None if the players exchange rows.
+        features: the features by which the player's distance to the equilibrium is measured, or None if it needs none.
     """
 
     name: Hashable
@@ -50,6 +54,7 @@ class Blueprint:
     source: Reader | None = None
     players: int = 1
     plan: ExchangePlan | None = None
+    features: FeatureMap | None = None
 
     def build(self, graph: int = 0) -> Player:
         """Builds the player with a new model.
@@ -89,6 +94,8 @@ class Blueprint:
             )
         player = Player(self.name, model, spec, seed=self.seed, index=self.index, plan=self.plan)
         player.threads = max(1, _cores() // self.players)
+        if self.features is not None:
+            player.embedder = Embedder(self.features, spec)
         self.place(player, graph)
         return player
 
@@ -119,6 +126,7 @@ def blueprints(
     if plan is not None:
         plan = plan.with_statistics({player: game.specs[player] for player in graph})
     edges = _SharedEdges(game)
+    features = feature_map_of(game)
     result = []
     for index, player in enumerate(graph):
         spec = game.specs[player]
@@ -135,6 +143,7 @@ def blueprints(
             source=reader,
             players=sharing or len(graph),
             plan=plan,
+            features=features,
         )
         result.append(blueprint)
     if plan is not None and plan.server is not None:

@@ -23,6 +23,7 @@ from ..games.player_spec import MAX_ROWS
 from . import parts
 from .deferred_calls import run_batched
 from .edges import Edges, FormerNeighbour, Neighbour
+from .exchange.embedder import Embedder
 from .exchange.interface import Exchanger
 from .exchange.plan import ExchangePlan, exchanging_spec
 from .exchange.rows.mixture import training_mixture
@@ -107,6 +108,7 @@ class Player:
         # The engine sets these.
         self.max_rows = MAX_ROWS
         self.threads: int | None = None
+        self.embedder: Embedder | None = None  # It describes a black-box model for the records.
         self.audited = False  # Whether what the player discloses is archived; see `Move.revealed`.
         self.offline: Collection[Hashable] = ()  # The players that are known to be offline.
 
@@ -311,6 +313,8 @@ class Player:
         optional: dict[str, Any] = {key: part.state() for key, part in self._saved_parts().items()}
         if self.metrics:
             optional["metrics"] = {key: metric.state(self.name, self.moves) for key, metric in self.metrics.items()}
+        if self.embedder is not None and self.embedder.newest is not None:
+            optional["embedding"] = self.embedder.newest
         if self.awaited:
             optional["awaited"] = list(self.awaited)
         if self.previous_weights is not None:
@@ -340,6 +344,8 @@ class Player:
             part.load(state[key])
         for key, metric in self.metrics.items():
             metric.load(state["metrics"][key], self.name, self.moves)
+        if self.embedder is not None:
+            self.embedder.newest = state.get("embedding")
         self.previous_weights = None
         if "previous_weights" in state:
             self_weight, *weights = state["previous_weights"]

@@ -20,6 +20,7 @@ from ..models.protocol import GenerativeModel, Source, State
 from ..sender import Move, Speaker
 from ..streams import PlayerStreams
 from ..weighting.rules import Weighting, Weights
+from .embedder import Embedder
 
 ReceivedRows: TypeAlias = Mapping[Hashable, Sequence[Received]]
 """The messages of each sender that hold rows to train on, newest first."""
@@ -129,6 +130,7 @@ class Participant(Protocol):
     mailbox: Mailbox
     exchanger: Exchanger
     weighting: Weighting | None
+    embedder: Embedder | None
 
     moves: int
     ready: bool

@@ -13,7 +13,7 @@ from ..mailbox import Mailbox
 from ..player import Player
 from .ragged import Ragged
 from .recorded import COUNTERS
-from .views import PlayerView, current_mean, privacy_spent, shares, take_moves
+from .views import PlayerView, current_mean, embedding_of, privacy_spent, shares, take_moves
 
 MISSING = -1
 """The entry of a column of counts for a player that does not have this count."""
@@ -47,6 +47,7 @@ class ViewTable(Sequence[PlayerView]):
     name: NDArray[np.object_]
     sent: NDArray[np.int64]
     staleness_since_sent: NDArray[np.float64]
+    embedding: Ragged
 
     @staticmethod
     def of(views: Sequence[PlayerView]) -> "ViewTable":
@@ -67,6 +68,7 @@ class ViewTable(Sequence[PlayerView]):
             name=objects(view.name for view in views),
             sent=np.array([view.sent for view in views], np.int64),
             staleness_since_sent=np.array([view.staleness_since_sent for view in views], np.float64),
+            embedding=Ragged.of([view.embedding for view in views]),
         )
 
     @staticmethod
@@ -91,6 +93,7 @@ class ViewTable(Sequence[PlayerView]):
             name=np.full(n, None),
             sent=np.zeros(n, np.int64),
             staleness_since_sent=ages[:, 1],
+            embedding=Ragged.of(list(map(embedding_of, players))),
         )
 
     @staticmethod
@@ -157,6 +160,7 @@ class ViewTable(Sequence[PlayerView]):
             self.name[at],
             self.sent.item(at),
             None if math.isnan(age) else age,
+            self.embedding[at],
         )
 
 

@@ -42,6 +42,7 @@ class PlayerView:
         sent: the number of the player's delivered messages. It is set only if the player runs as an actor.
         staleness_since_sent: like `staleness`, but the age is counted from the time when the message was sent. It is
             None if the engine does not know that time.
+        embedding: the mean random features of the rows that a black-box model generated last, in an internal layout.
     """
 
     moves: int
@@ -56,6 +57,7 @@ class PlayerView:
     name: Hashable = None
     sent: int = 0
     staleness_since_sent: float | None = None
+    embedding: NDArray[np.float32] | None = None
 
 
 def mean_parameters(player: Player) -> NDArray[np.float64] | None:
@@ -109,7 +111,13 @@ def view_player(
         privacy=privacy_spent(player),
         heard=take_moves(player),
         staleness_since_sent=player.mailbox.staleness_since_sent(player.moves + moving),
+        embedding=embedding_of(player),
     )
+
+
+def embedding_of(player: Player) -> NDArray[np.float32] | None:
+    """Returns the player's newest `Embedding` in packed form, or None if it has none."""
+    return None if player.embedder is None else player.embedder.newest
 
 
 def shares(player: Player) -> Mapping[Hashable, float] | None:

@@ -566,6 +566,11 @@ RUN_COLUMNS: tuple[Column[RunResults], ...] = (
     _key("consensus.predicted_factor", "predicted consensus factor", limits=NON_NEGATIVE, predicts="consensus_factor"),
     _key("consensus.is_bound", "whether the predicted consensus factor is an upper bound", kind=bool | None),
     _key("consensus.drift", "drift of the mean parameters", limits=NON_NEGATIVE),
+    _key("mmd.first", "first distance to the equilibrium", unit="MMD", limits=NON_NEGATIVE),
+    _key("mmd.predicted", "predicted final distance", unit="MMD", limits=NON_NEGATIVE),
+    _key("mmd.model_error", "model error", unit="MMD", limits=NON_NEGATIVE),
+    _key("mmd.moves_needed", "further moves needed", kind=Count, limits=NON_NEGATIVE),
+    _key("mmd.note", "what the distance does not cover", kind=str | None),
 )
 """The metrics of a run, in the order of `summary.json`."""
 
@@ -586,5 +591,6 @@ OPTIONAL_COLUMNS = (
     "honest_error",
     "honest_error.hostile_weight",
     "consensus",
+    "mmd",
 )
 """The keys and sections that are left out of a run's summary when they do not apply to the run."""

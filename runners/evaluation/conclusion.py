@@ -22,6 +22,9 @@ from .diagnosis.small_players import small_player_signatures
 from .diagnosis.uneven_moves import uneven_move_signatures
 from .diagnosis.verdict import diagnose_run
 from .label_flow import own_variables
+from .mmd.convergence import Approach
+from .mmd.curve import distance_curve
+from .mmd.summary import mmd_figures
 from .monitor import WINDOW, Monitor
 from .outcome import Outcome, class_names_of
 from .player_outcome import PlayerOutcome
@@ -58,10 +61,12 @@ def conclude(
         raise ValueError("the monitor has received no observation, expected at least one")
     graph, monitor = _at_final_weights(game, monitor)
     assert monitor.last is not None  # The new monitor has the same records.
-    errors = monitor.errors()
+    curve = distance_curve(monitor)
+    approach = None if curve is None else Approach(curve, monitor.window_start)
+    errors = monitor.errors() if curve is None else curve.errors
     regrets = monitor.regrets()
-    prediction = replayed(monitor)
-    diagnosis = diagnose_run(monitor, prediction, _measured_rows(last))
+    prediction = replayed(monitor) if curve is None else curve.prediction(monitor.window_start)
+    diagnosis = diagnose_run(monitor, prediction, _measured_rows(last), approach)
     uneven = uneven_move_signatures(game, monitor.last, phases, last.aside)
     diagnosis = replace(diagnosis, signatures=(*uneven, *diagnosis.signatures))
     honest = _honest_figures(game, monitor, prediction)
@@ -70,7 +75,7 @@ def conclude(
     if copying is not None:
         diagnosis = replace(diagnosis, signatures=(*copying.signatures, *diagnosis.signatures))
     diagnosis = replace(diagnosis, signatures=(*diagnosis.signatures, *small_player_signatures(game, last._views)))
-    prediction, rate = _fitted_rates(prediction, diagnosis)
+    prediction, rate = _fitted_rates(prediction, diagnosis, approach)
     if isinstance(game, Game):
         examiner = examiner or Examiner(game)
         players = _players(monitor, last, regrets, errors, prediction.floors)
@@ -106,6 +111,7 @@ def conclude(
         _shares=monitor.shares,
         personal_states=last.personal_states,
         consensus=consensus_figures(monitor),
+        mmd=mmd_figures(monitor, approach),
     )
 
 
@@ -138,12 +144,14 @@ def _honest_figures(
     return figures
 
 
-def _fitted_rates(prediction: Prediction, diagnosis: Diagnosis) -> tuple[Prediction, float | None]:
+def _fitted_rates(
+    prediction: Prediction, diagnosis: Diagnosis, approach: Approach | None
+) -> tuple[Prediction, float | None]:
     """Returns the prediction and the measured rate, so that the summary has the same two slopes as the diagnosis."""
     speed = next((comparison for comparison in diagnosis.comparisons if comparison.figure == "rate"), None)
     if speed is None:
-        return prediction, None
-    if not is_certain(prediction.schedule):  # In rounds without delay the formula is exact.
+        return prediction, None if approach is None else approach.rates()[0]
+    if approach is not None or not is_certain(prediction.schedule):  # In rounds without delay the formula is exact.
         prediction = replace(prediction, rate=speed.predicted)
     return prediction, speed.measured
 

@@ -18,7 +18,7 @@ _ENDS = {
 """The phrase that the headline uses for each outcome."""
 
 _UNTESTED = "the run finished"
-"""The phrase for a run without a test of convergence, which is the usual case for the default models."""
+"""The phrase for a run without a test of convergence."""
 
 
 def ending_sentence(run: RunResults) -> str:
@@ -45,6 +45,9 @@ def _ending(run: RunResults) -> str:
         return under_attack
     if run.outcome == "budget reached" and diagnosis.objections:
         return f"convergence is not confirmed: {diagnosis.objections[0]}"
+    if run.mmd is not None and "first" in run.mmd and run.outcome in ("converged", "budget reached"):
+        learned = _learned_classes(run) if diagnosis.stationary else None
+        return "; ".join(filter(None, (learned, diagnosis.reasons[0])))
     if diagnosis.changing_weights:
         return _with_changing_weights(run)
     return _final_state(run) + _agreement_clause(run)

@@ -16,6 +16,7 @@ from ...games.theory.replays.move_log import MoveLog
 from ..engines.observation import LazySequence, Observation, PlayerArrays
 from .consensus_distance import ConsensusMeter
 from .diagnosis.comparison import RunningMean
+from .mmd.meter import DistanceMeter
 from .quality.examiner import Examiner, Measurement
 from .reference.base import Reference, examine_present
 from .shares import SharesTrace
@@ -54,6 +55,9 @@ class Monitor:
         examiner: the `Examiner` that evaluates measurements. If it is None, no measurements are kept.
         mean_outage: the mean duration of a player's outage; see `Traits`. It is used to distinguish slow players from
             players that have stopped.
+
+    Attributes:
+        meter: it supplies the errors instead of the reference if the players share no exponential family, or is None.
     """
 
     def __init__(self, reference: Reference, *, examiner: Examiner | None = None, mean_outage: float = np.inf) -> None:
@@ -71,6 +75,7 @@ class Monitor:
         self.shares = SharesTrace(self.players)
         self.log = MoveLog(0 if self._arrays else len(self.players))
         self.late_means = RunningMean()
+        self.meter: DistanceMeter | None = None
 
     def read(self, observed: Observation) -> Record:
         """Converts an observation into a record, adds it to the trace, and returns it."""
@@ -146,6 +151,8 @@ class Monitor:
     def _keep(self, record: Record) -> Record:
         """Marks the present and the honest players in a record, and adds it to the trace and the log of moves."""
         reference = self.reference
+        if self.meter is not None:
+            record = self.meter.read(record)
         if reference.phases is not None:
             record = replace(record, present=self._present_at(record.time))
         if self.honest is not None:

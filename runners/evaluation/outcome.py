@@ -76,6 +76,8 @@ class Outcome:
         cares_about: whose distribution the headline reports the gain on; see `play`.
         consensus: the consensus distance at the end and the speed at which it shrank, as in the section `consensus` of
             the summary. It is None unless the players exchange parameters.
+        mmd: the section `mmd` of the summary. If it is not None, the players share no exponential family, and all
+            distances to the equilibrium estimate a maximum mean discrepancy (MMD).
     """
 
     runner: str
@@ -106,6 +108,7 @@ class Outcome:
     personal_states: Mapping[Hashable, State] = field(default_factory=dict, repr=False)
     cares_about: CaresAbout | None = None
     consensus: Mapping[str, Any] | None = None
+    mmd: Mapping[str, Any] | None = None
 
     def __repr__(self) -> str:
         return f"<Outcome of {len(self.players):,} players on {self.runner}, seed {self.seed}: {ending_sentence(self)}>"
@@ -155,7 +158,7 @@ class Outcome:
 
         A metric in `OPTIONAL_COLUMNS` is left out if it does not apply.
         """
-        absent = tuple(f"{section}." for section in ("honest_error", "consensus") if getattr(self, section) is None)
+        absent = tuple(f"{name}." for name in ("honest_error", "consensus", "mmd") if getattr(self, name) is None)
         columns = [column for column in RUN_COLUMNS if not column.name.startswith(absent)]
         figures = {column.name: column.read(self) for column in columns}
         return {name: value for name, value in figures.items() if value is not None or name not in OPTIONAL_COLUMNS}
@@ -195,7 +198,9 @@ class Outcome:
         return Timeline.of({name: [getattr(r, name) for r in records] for name in get_args(Axis)}, self.clock, axis)
 
     def draw_convergence(self, axis: Axis | None = None, *, ax: "Panels | None" = None) -> "Picture | None":
-        """Plots error and regret with their predictions, or returns None if the equilibrium has no closed form.
+        """Plots the distance to the equilibrium with its prediction, and the regret if that is known.
+
+        The result is None if no distance was measured. `mmd["note"]` then says why.
 
         Arguments:
             axis: the quantity on the horizontal axis: `simulated_time`, `moves`, `bytes`, wall-clock `seconds`, or
@@ -216,7 +221,7 @@ class Outcome:
         return "\n".join([text, *(f"Warning: {copy}." for copy in copies)])
 
     def _repr_html_(self) -> str:
-        """Returns the headline, the results and, if there is a closed form, the convergence plot."""
+        """Returns the headline, the results and, if a distance was measured, the convergence plot."""
         picture = self.draw_convergence()
         png = None if picture is None else picture._repr_png_()
         return as_html(self.headline, titled_texts(self._answer(), self._model_names()), png)

@@ -294,7 +294,7 @@ class Curves:
     @staticmethod
     def of(trace: Sequence[Record], prediction: Prediction, changes: Sequence[Change] = ()) -> "Curves":
         """Returns the curves of a run from its records in memory."""
-        records = [r for r in aggregates_of(trace) if r.error_rms is not None and r.nash_gap is not None]
+        records = [r for r in aggregates_of(trace) if r.error_rms is not None]
 
         def column(name: str) -> NDArray[np.float64]:
             return np.array([getattr(r, name) for r in records], np.float64)
@@ -320,7 +320,9 @@ def draw_curves(curves: Curves, timeline: Timeline, *, ax: Panels | None = None)
     times, errors, changes = timeline.at(curves.times), curves.errors, timeline.at(curves.changes).tolist()
     if not len(times):
         return None
-    figure, panels = new_picture(4.5, 3.6, 1 if len(panels_in(ax)) == 1 else 2, ax=ax)
+    is_mmd = np.isnan(curves.largest).all()  # Black-box models have no regret in closed form.
+    count = min(len(panels_in(ax)), 2) or (1 if is_mmd else 2)
+    figure, panels = new_picture(4.5, 3.6, count, ax=ax)
     left, right = panels[0], panels[-1]
     left.plot(times, np.where(errors > 0, errors, np.nan), label="all players")
     if (errors > 0).any():
@@ -347,7 +349,8 @@ def draw_curves(curves: Curves, timeline: Timeline, *, ax: Panels | None = None)
             f"predicted slope {curves.rate:.3g}" if np.allclose(times, curves.times) else "predicted decay of the mode"
         )
         left.plot(mode_times[shown], line[shown], color=COLOURS[2], linestyle=":", label=label)
-    left.set(xlabel=timeline.label, ylabel=f"distance to the {curves.reference} (RMS)", title="error")
+    unit = "MMD" if is_mmd else "RMS"
+    left.set(xlabel=timeline.label, ylabel=f"distance to the {curves.reference} ({unit})", title="error")
     left.legend(fontsize=8)
     if right is left:
         return figure

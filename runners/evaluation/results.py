@@ -50,6 +50,9 @@ class RunResults(Protocol):
     def honest_error(self) -> Mapping[str, float | int | None] | None: ...
 
     @property
+    def mmd(self) -> Mapping[str, object] | None: ...
+
+    @property
     def privacy(self) -> Mapping[str, float | int | None]: ...
 
     @property

@@ -3,7 +3,7 @@
 import tempfile
 import weakref
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, final, overload
 
 import numpy as np
@@ -23,7 +23,8 @@ from ..engines.observation import LazySequence, Observation, PlayerArrays, total
 class Record:
     """The metrics of a run at one observation, including the players' distance from the equilibrium.
 
-    If the game has no closed form, `regrets`, `errors` and `amplitude` are None.
+    If the game has no closed form, `regrets` and `amplitude` are None. The mean parameters behind `errors` are then the
+    mean random features of generated rows, so that an error estimates a maximum mean discrepancy (MMD).
 
     Arguments:
         time: the progress of the run; see `Observation.time`.
@@ -61,6 +62,7 @@ class Record:
     simulated_time: float | None = None
     moves: float | None = None
     consensus_distance: float | None = None
+    _estimates: NDArray[np.float64] | None = field(default=None, repr=False)  # See `mmd.meter.Estimates`.
 
     @staticmethod
     def of(
@@ -115,7 +117,7 @@ class Record:
 
     def without_players(self) -> "Record":
         """Returns a copy that has only the aggregate metrics."""
-        return replace(self, players=(), regrets=None, errors=None, totals=self.all_players)
+        return replace(self, players=(), regrets=None, errors=None, _estimates=None, totals=self.all_players)
 
 
 @dataclass(frozen=True)
@@ -251,12 +253,13 @@ class Trace(Sequence[Record]):
         self._file.seek(number * self._stride % self._slots * self._slot_size)
         arrays = load(self._file.read(size))
         regrets, errors = arrays.pop("regrets", None), arrays.pop("errors", None)
+        estimates = arrays.pop("_estimates", None)
         players: Sequence[PlayerView] = ()
         if arrays:
             moves, rejected, mean = arrays.pop("moves"), arrays.pop("rejected"), arrays.pop("mean", None)
             ages: dict[str, Any] = {age.name: arrays.pop(age.name) for age in STALENESS}
             players = PlayerArrays(moves, mean, received=arrays, rejected=rejected, **ages)
-        return replace(record, players=players, regrets=regrets, errors=errors, totals=None)
+        return replace(record, players=players, regrets=regrets, errors=errors, _estimates=estimates, totals=None)
 
     def _write(self, start: int, data: bytes) -> None:
         try:
@@ -279,6 +282,7 @@ def aggregates_of(trace: Sequence[Record]) -> Sequence[Record]:
 def _encode(record: Record, *, means: bool) -> bytes:
     """Serialises the per-player metrics of a record as safetensors, with one `[N, …]` array for each known metric."""
     arrays: dict[str, NDArray[Any] | None] = {"regrets": record.regrets, "errors": record.errors}
+    arrays["_estimates"] = record._estimates
     if record.players:
         players = PlayerArrays.of(record.players, record.present)
         arrays |= {"moves": players.moves, "rejected": players.rejected}

@@ -50,6 +50,7 @@ ORDER = {
         "checks/spreading",
         "game_features",
         "theory",
+        "embedding",
         "phases",
         "fleet",
     ],

@@ -1,13 +1,15 @@
 """The move of the game: fit the model to the private and the received rows, then send rows that it generates."""
 
-from collections.abc import Hashable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import final
 
+import numpy as np
+
 from ....games import Batch, Space
-from ....games.messages.balanced import ClassWeights
 from ....games.messages.encoding import Encoding, message_bytes
+from ....games.messages.stratified import Stratified
 from ...balancing import generate_balanced, weight_bytes
 from ...deferred_calls import call_model, flush
 from ...edges import Edges
@@ -16,6 +18,8 @@ from ...mailbox import Mailbox
 from ...messages import Message
 from ...models.protocol import ModelError, Request, Source, State
 from ...sender import Generate, Move, Speaker
+from ...streams import PURPOSES, keyed_stream
+from ..embedder import Generated
 from ..interface import Exchanger, Participant, ReceivedRows
 from .mixture import training_mixture
 from .small_players import train_if_enough_rows
@@ -56,7 +60,17 @@ class BestResponse(Exchanger):
 
     def publish(self, player: Participant, number: int) -> Move:
         """Generates rows for the receivers that the gossip policy chooses."""
-        return self.speaker.publish(number, player.neighbours, self._generator(player))
+        if player.embedder is None or not player.ready:
+            return self.speaker.publish(number, player.neighbours, self._generator(player))
+        sent: list[Generated] = []
+        move = self.speaker.publish(number, player.neighbours, self._generator(player, sent))
+        # Rows that are not sent have a stream of their own, so that they change no later message.
+        rng = keyed_stream(*player.key, PURPOSES.index("measure"), number)
+        unsent = partial(
+            self._generate, player, player.spec.samples, Stratified(rng) if player.spec.stratified else rng
+        )
+        player.embedder.update(player.model, number, sent if player.spec.conduct is None else (), unsent)
+        return move
 
     def answer(self, player: Participant, asker: Hashable) -> Message | None:
         """Generates rows for a player that has asked for them."""
@@ -107,17 +121,26 @@ class BestResponse(Exchanger):
         """Restores the sender."""
         self.speaker.load(state)
 
-    def _generator(self, player: Participant) -> Generate | None:
-        """Returns the function that generates the rows of a message, or None while the player may send nothing."""
+    def _generator(self, player: Participant, sent: list[Generated] | None = None) -> Generate | None:
+        """Returns the function that generates the rows of a message, or None while the player may send nothing.
+
+        The function also appends its results to `sent`.
+        """
         if not player.ready or player.awaited:
             return None
-        return partial(self._generate, player)
+        return partial(self._generate_message, player, sent)
 
-    def _generate(self, player: Participant, n: int) -> tuple[Batch, ClassWeights | None]:
-        rng = player.streams["generate"]
+    def _generate_message(self, player: Participant, sent: list[Generated] | None, n: int) -> Generated:
         is_honest = player.spec.conduct is None
         rounding = self.speaker.rounding if is_honest else None  # The output of an attack is rounded instead.
-        balanced = player.spec.balanced
+        generated = self._generate(player, n, player.streams["generate"], rounding)
+        if sent is not None:
+            sent.append(generated)
+        return generated
+
+    def _generate(
+        self, player: Participant, n: int, rng: np.random.Generator, rounding: Callable[[Batch], Batch] | None = None
+    ) -> Generated:
         request = Request(
             player.name,
             player.moves,
@@ -129,7 +152,7 @@ class BestResponse(Exchanger):
             rounding,
             for_message=True,
         )
-        if balanced:
+        if player.spec.balanced and not player.awaited:
             return generate_balanced(request)
         return call_model(request), None
 

@@ -211,6 +211,10 @@ class LowRankMixtureModel:
         """Draws the rows of a class-balanced message likewise."""
         return self.complete(labels, rng) if self._pool is None else self._pool.draw(labels, rng)
 
+    def _message_variance(self, n: int) -> float:
+        """Returns the variance of a mean over a message, relative to that over n independent rows."""
+        return 1.0 if self._pool is None else self._pool.variance(n)
+
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
         """Draws the variables that the rows lack. Given only the label, it draws rows of these classes.
 

@@ -196,6 +196,10 @@ class TreeModel:
         cells = self._with_critic(self._resampler).sample(self._grid, self._rules, n, rng)
         return self._batch(self._resampler.private, cells, np.zeros(len(self._grid.fields), bool), rng)
 
+    def _message_variance(self, n: int) -> float:
+        """Returns the variance of a mean over a message, relative to that over n independent rows."""
+        return 1.0 if self._resampler is None else self._resampler.variance(n)
+
     def generate_given(self, condition: Batch, n: int, rng: np.random.Generator) -> Batch:
         """Draws n rows that agree with a condition, which is one row over some of the variables.
 

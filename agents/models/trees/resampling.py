@@ -47,6 +47,15 @@ class Resampler:
         passed_on = self.received.cells(np.repeat(order, counts[1:]))
         return joined(new, passed_on).select(rng.permutation(n))
 
+    def variance(self, n: int) -> float:
+        """Returns the variance of a mean over a `sample`, relative to that over n independent rows.
+
+        A received row with the weight w is drawn n·w times, and only the rounding of that number is random.
+        """
+        total = self.private_weight + self.received.weights.sum()
+        fractions = n * self.received.weights / total % 1
+        return float(self.private_weight / total + (fractions * (1 - fractions)).sum() / n)
+
     def state(self) -> dict[str, Any]:
         """Returns a copy of the fields as dictionaries, lists and arrays."""
         return {

@@ -136,8 +136,11 @@ def _take_theory(details: dict[str, str], figures: Figures, agreement: str | Non
             details["distance"] += "; the predicted floor and speed assume that all players are honest"
         return "no prediction for this attack" if figures.get("honest_error.predicted_rms") is None else ""
     if figures["equilibrium_error.rms"] is not None and "distance" in details:
+        if "mmd.first" in figures:  # The status has the verdict.
+            agreement = None
         return "; ".join(filter(None, (agreement, f"distance {details.pop('distance')}")))
-    return details.pop("class shares", "no prediction was tested")
+    clauses = details.pop("class shares", None), figures.get("mmd.note")
+    return "; ".join(filter(None, clauses)) or "no prediction was tested"
 
 
 def _warnings(summary: Mapping[str, Any], players: Players) -> Iterator[str]:

@@ -11,6 +11,7 @@ from rich.filesize import decimal
 
 from ...engines.clocks import Clock
 from ..amounts import shrinkage
+from ..mmd.convergence import AT_FLOOR
 from ..reference.long_run import reference_name
 
 Figures = Mapping[str, Any]
@@ -51,12 +52,24 @@ def _distance(figures: Figures) -> str:
     if measured is None and floor is None:
         return ""
     method = figures.get("predicted.long_run")
+    if measured is not None and figures.get("mmd.first") is not None:
+        return _mmd(figures, measured, floor)
     text = "not measured" if measured is None else f"{measured:.3g} from the {reference_name(method)}"
     if floor is None:
         return f"{text}, not predicted"
     if floor == 0:
         return f"{text}, predicted 0 in the long run"
     return f"{text}, predicted noise floor {floor:.3g}" + (f" by {method}" if method else "")
+
+
+def _mmd(figures: Figures, measured: float, floor: float | None) -> str:
+    goal = reference_name(figures.get("predicted.long_run"))
+    text = f"{measured:.2g} from the {goal} (MMD; {figures['mmd.first']:.2g} at first)"
+    if floor is not None:
+        text += f", predicted {figures['mmd.predicted']:.2g} with a noise floor of {floor:.2g}"
+    if figures["mmd.model_error"] and measured > AT_FLOOR * (floor or 0.0):
+        text += f"; the model error is {figures['mmd.model_error']:.2g}"
+    return "; ".join(filter(None, (text, figures["mmd.note"])))
 
 
 def _speed(figures: Figures, clock: Clock) -> str:

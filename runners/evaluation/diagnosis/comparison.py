@@ -102,7 +102,7 @@ def _limit(replay: Replay) -> float:
 def _replayed_floor(squares: Array, late: NDArray[np.bool_], replay: Replay) -> Comparison | None:
     expected, error = replay.mean(late)
     measured, root = float(np.sqrt(squares[late].mean())), float(np.sqrt(expected))
-    return None if root == 0 else _judged("floor", root, measured, error / (2 * root), _limit(replay))
+    return None if root == 0 else judged("floor", root, measured, error / (2 * root), _limit(replay))
 
 
 def _replayed_rate(times: Array, amplitudes: Sequence[float | None], mode: Mode, replay: Replay) -> Comparison | None:
@@ -115,7 +115,7 @@ def _replayed_rate(times: Array, amplitudes: Sequence[float | None], mode: Mode,
     _, slope = _line(times[kept], measured)
     # The slope is linear in log a, which noise n changes by n/a. Each sample path of the replay gives one deviation.
     error = float((slope @ (replay.along[kept] / expected[:, None])).std())
-    return _judged("rate", float(slope @ np.log(expected)), float(slope @ np.log(measured)), error, _limit(replay))
+    return judged("rate", float(slope @ np.log(expected)), float(slope @ np.log(measured)), error, _limit(replay))
 
 
 def _rate(
@@ -132,7 +132,7 @@ def _rate(
         )
         return Comparison("rate", "not compared", mode.rate, slope.value, None, sentence)
     limit = critical(significance / 2, slope.points - 2)
-    return _judged("rate", mode.rate, slope.value, slope.error, limit)
+    return judged("rate", mode.rate, slope.value, slope.error, limit)
 
 
 def _floor(times: Array, squares: Array, prediction: Prediction, significance: float) -> Comparison | None:
@@ -153,7 +153,7 @@ def _floor(times: Array, squares: Array, prediction: Prediction, significance: f
     # A measured level that is low by chance also has a low standard error, so the relative error is applied to the
     # larger of the measured and the predicted floor.
     relative = line.level_error / (2 * line.level)
-    return _judged("floor", floor, root, float(np.hypot(relative * max(root, floor), prediction.floor_error)), limit)
+    return judged("floor", floor, root, float(np.hypot(relative * max(root, floor), prediction.floor_error)), limit)
 
 
 _CLOSE = 0.05
@@ -163,11 +163,18 @@ This tolerance is needed because predicted noise floors are accurate only to fir
 """
 
 
-def _judged(
-    figure: Literal["rate", "floor"], predicted: float, measured: float, error: float, limit: float
+def judged(
+    figure: Literal["rate", "floor"],
+    predicted: float,
+    measured: float,
+    error: float,
+    limit: float,
+    *,
+    close: float = _CLOSE,
 ) -> Comparison:
+    """Compares two values. They disagree if they differ by over `limit` standard errors and the fraction `close`."""
     apart = abs(measured - predicted)
-    differs = apart > limit * error and apart > _CLOSE * abs(predicted)
+    differs = apart > limit * error and apart > close * abs(predicted)
     name = "floor over the last half" if figure == "floor" else figure
     if differs and error == 0:
         sentence = f"{name}: measured {measured:.4g}, predicted {predicted:.4g}; not compared: no noise is predicted"
@@ -175,7 +182,7 @@ def _judged(
     sentence = (
         f"{name}: measured {measured:.4g} ± {error:.2g}, predicted {predicted:.4g}: they "
         + (f"disagree by {apart / error:.1f} standard errors" if differs else "agree")
-        + f" (limit {limit:.1f} standard errors and {100 * _CLOSE:.0f} %)"
+        + f" (limit {limit:.1f} standard errors and {100 * close:.0f} %)"
     )
     return Comparison(figure, "disagrees" if differs else "agrees", predicted, measured, error, sentence)
 

@@ -19,7 +19,7 @@ from ..trace import Record
 from .comparison import Array, Comparison, SenderScores, compare, critical, fit
 from .confirmation import distances, noise_level, refusals
 from .evidence import Evidence, gather, unreached_by_real_data
-from .settling import judge_settling
+from .settling import Settling, judge_settling
 from .signatures import Signature as Signature
 from .signatures import find_signatures, misleading_senders
 from .stratified_collapse import hidden_collapse
@@ -45,7 +45,7 @@ class Diagnosis:
         stationary: whether the players had stopped changing, at the equilibrium or elsewhere.
         objections: sentences that give evidence against convergence, other than a trend in the error. They also appear
             in `reasons`.
-        by_class_shares: whether only the class shares of generated rows were tested, as for black-box models.
+        by_class_shares: whether only the class shares of generated rows were tested, as for texts.
         changing_weights: whether the aggregation weights changed during play, so that the run was not compared with an
             equilibrium.
         final_weights: whether the aggregation weights were learned, and the run was compared with the equilibrium of
@@ -115,15 +115,17 @@ def classify(
     senders: SenderScores | None = None,
     measured: bool = False,
     confirm: Callable[[Evidence], tuple[str, ...]] = distances,
+    settling: Settling | None = None,
 ) -> Diagnosis:
     """Tests the time series of a run for each outcome and failure mode.
 
     Arguments:
         comparisons: the comparisons with theory, which the diagnosis reports.
         confirm: a function that returns the objections to a run that seems to have converged.
+        settling: whether the run has converged, if the caller has decided that.
         significance, tolerance, senders, measured: see `diagnose`.
     """
-    settling = judge_settling(run, significance, tolerance, measured=measured)
+    settling = settling or judge_settling(run, significance, tolerance, measured=measured)
     settled = settling.converged
     swinging = None if settled or run.long_run else _oscillating(run, significance, tolerance)
     growing = _diverging(run, significance)

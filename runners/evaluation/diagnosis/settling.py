@@ -14,7 +14,7 @@ from .stratified_collapse import frozen
 NOT_TESTED = "only samples of the models are known, so they are judged by their quality"
 """The reason that is reported if the models expose nothing on which convergence can be tested."""
 
-_ONE_EXCHANGE = "the players exchange rows only once, so they are not expected to reach an equilibrium"
+ONE_EXCHANGE = "the players exchange rows only once, so they are not expected to reach an equilibrium"
 
 _FAR_BELOW = 10.0
 """The factor by which the squared error must fall for a run to count as converged, if no noise floor is known."""
@@ -48,7 +48,7 @@ def judge_settling(run: Evidence, significance: float, tolerance: float, *, meas
     if distance is not None and distance.line.enough:
         return _by_trend(run, distance, significance, tolerance)
     if exchanges_once(run.game):
-        return Settling(_ONE_EXCHANGE, tested=False)
+        return Settling(ONE_EXCHANGE, tested=False)
     if distance is None:
         return Settling(NOT_TESTED, tested=False)
     remedy = "measure more often (play.measurements)" if measured else "play longer (play.moves)"

@@ -2,7 +2,8 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cached_property, partial
+from typing import cast
 
 import numpy as np
 from numpy.typing import NDArray
@@ -15,6 +16,7 @@ from ....games.theory.replays.result import Replay
 from ....games.theory.schedule import Schedule
 from ....games.training_weights import learned_weights
 from ...engines.observation import LazySequence, PlayerArrays
+from ..mmd.convergence import Approach
 from ..monitor import Monitor, average
 from ..quality.examiner import Examiner
 from ..reference.base import Kind, Reference
@@ -24,12 +26,12 @@ from .comparison import SenderScores, score_senders
 from .confirmation import APPROXIMATE, beyond_noise, mean_distances
 from .evidence import Evidence, gather, player_titles, unreached_by_real_data
 from .outcomes import SIGNIFICANCE, Diagnosis, classify, compare_with_theory, diagnose, judge_variety, with_objections
-from .settling import exchanges_once
+from .settling import Settling, exchanges_once
 from .signatures import BOTTLENECK, POOR_DATA
 from .unused_edges import unused_edges
 
 
-def diagnose_run(monitor: Monitor, prediction: Prediction, rows: int) -> Diagnosis:
+def diagnose_run(monitor: Monitor, prediction: Prediction, rows: int, approach: Approach | None = None) -> Diagnosis:
     """Classifies how a run ended. If the graph changed, the diagnosis applies to the last phase.
 
     The kind of the run's reference selects a test from `_TESTS`, and each of `_CHECKS` may then amend its result.
@@ -38,6 +40,7 @@ def diagnose_run(monitor: Monitor, prediction: Prediction, rows: int) -> Diagnos
         monitor: the monitor of the finished run.
         prediction: the result of `replayed(monitor)`.
         rows: the number of rows that each player generated for a measurement.
+        approach: the run's distances if they are an MMD. Their test then applies to every kind of reference.
     """
     reference = monitor.reference
     if isinstance(reference.game, FleetGame):
@@ -45,7 +48,7 @@ def diagnose_run(monitor: Monitor, prediction: Prediction, rows: int) -> Diagnos
     if reference.kind == "quality":
         return Diagnosis("budget reached", (str(reference.reason),), by_quality=True, tested=False)
     run = _Run(reference.game, reference, monitor, prediction, rows)
-    diagnosis = _TESTS[reference.kind](run)
+    diagnosis = _TESTS[reference.kind](run) if approach is None else _of_embeddings(run, approach)
     for check in _CHECKS:
         diagnosis = check(run, diagnosis)
     return diagnosis
@@ -155,8 +158,22 @@ def _without_reference(run: _Run) -> Diagnosis:
     return replace(diagnosis, reasons=(*diagnosis.reasons, reason), changing_weights=True)
 
 
+def _of_embeddings(run: _Run, approach: Approach) -> Diagnosis:
+    """Diagnoses black-box models by their distance to the equilibrium of fully expressive ones."""
+    trace, phases = run.monitor.trace, run.reference.phases
+    records = trace if phases is None else final_phase(trace, phases)[0]
+    evidence = gather(run.final, records, run.reference.prediction)  # Without floors, no model error counts as a lag.
+    if not run.reference.changing and run.prediction.replay is not None:
+        lossless = Schedule(run.prediction.schedule.clock)
+        evidence = replace(evidence, ideal=partial(predict, cast("Game", approach.curve.reference.game), lossless))
+    verdict = approach.verdict
+    _, rate = approach.rates()
+    settling = Settling(verdict.phrase, verdict.converged, verdict.stationary, verdict.tested)
+    return classify(evidence, () if rate is None else (rate,), settling=settling, confirm=lambda _: ())
+
+
 def _of_class_shares(run: _Run) -> Diagnosis:
-    """Diagnoses black-box models by the class shares of their rows, if these were measured."""
+    """Diagnoses black-box models that have no embedding by the class shares of their rows, if these were measured."""
     diagnosis, records, examiner = _of_equilibrium(run), class_share_records(run.monitor), run.monitor.examiner
     if not records or examiner is None or diagnosis.outcome == "stalled":  # measurements are too few to show a stall
         return diagnosis

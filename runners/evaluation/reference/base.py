@@ -12,7 +12,7 @@ from ....games import FleetGame, Game, Prediction
 from ....games.families.base import Array
 from ....games.fleet.closed_form import FleetClosedForm
 from ....games.phases import Phases
-from ....games.theory.equilibrium import ClosedForm
+from ....games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ....games.theory.joint_tables import TableClosedForm
 from ....games.theory.long_run import LongRun
 from ....topology import GraphSequence
@@ -27,7 +27,8 @@ Kind: TypeAlias = Literal["equilibrium", "graphs", "phases", "long-run mean", "c
 - `graphs`: the equilibrium of the graph that applies at each time.
 - `phases`: the equilibrium of the players that are present at each time.
 - `long-run mean`: the time average of the models on graphs that keep changing.
-- `class shares`: the class shares at equilibrium, for black-box models on a fixed graph.
+- `class shares`: the class shares at equilibrium, for black-box models on a fixed graph. They decide the
+  diagnosis only if no `DistanceMeter` applies, as for texts.
 - `quality`: nothing, because the players follow a baseline. Their scores and gains are the result.
 - `none`: nothing. The diagnosis only tests whether the models stop changing.
 """
@@ -90,6 +91,18 @@ class Reference:
     def closed_form_at(self, time: float) -> AnyClosedForm | None:
         """Returns the closed form that applies at `time`, or None if there is none."""
         return self.closed_forms[self.period_at(time)]
+
+    def equilibrium_at(self, time: float) -> Array:
+        """Returns the mean parameters from which errors are measured at `time`, `[N, d]`, with NaN for absent players.
+
+        Raises:
+            NoClosedFormError: the players do not share an exponential family, or have no equilibrium at that time.
+        """
+        closed_form = self.closed_form_at(time)
+        if not isinstance(closed_form, ClosedForm):
+            raise NoClosedFormError("there is a time without an equilibrium in closed form")
+        at = closed_form.equilibrium
+        return at if self.phases is None else self.phases.spread(at, self.period_at(time))
 
     def compare(self, observed: Observation) -> tuple[Record, Array | None]:
         """Returns the record of an observation, and the mean parameters that were compared, `[N, d]`, if any."""

@@ -8,9 +8,11 @@ from typing import Any
 import numpy as np
 
 from ....games import FleetGame, Game, Prediction, predict
+from ....games.embedding.choice import needs_embedding
 from ....games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ...engines.base import BaseEngine
 from ...engines.registry import engine_of
+from ..mmd.meter import DistanceMeter
 from ..monitor import Monitor
 from ..quality.examiner import Examiner
 from .base import Reference
@@ -56,7 +58,22 @@ def monitor_of(
     """
     engine = engine_of(runner, options)
     reference = reference_of(engine, game, examiner, known=known)
-    return Monitor(reference, examiner=examiner, mean_outage=engine.traits.mean_outage)
+    monitor = Monitor(reference, examiner=examiner, mean_outage=engine.traits.mean_outage)
+    if isinstance(game, Game) and needs_embedding(game):
+        monitor.meter = DistanceMeter(game, partial(_linear_reference, engine, reference.prediction))
+    return monitor
+
+
+def _linear_reference(engine: BaseEngine, played: Prediction, linear: Game) -> Reference:
+    """Returns the reference of a `linear_game`. Its rate and its noise floor are left to the replay of the run."""
+    return choose_reference(
+        linear,
+        played.schedule,
+        graphs=engine.traits.graphs,
+        unit=engine.traits.time_unit,
+        known=played,
+        long_run=partial(predict_long_run, engine, linear),
+    )
 
 
 def predict_as_played(engine: BaseEngine, game: Game, *, moves: int) -> Prediction:

@@ -37,7 +37,7 @@ def replayed(monitor: Monitor) -> Prediction:
     reference = monitor.reference
     prediction, mode = reference.prediction, reference.prediction.mode
     try:
-        expected = _replay(monitor)
+        expected = replay_run(monitor, reference)
     except (NoClosedFormError, ReplayError) as error:
         logging.getLogger(__name__).info("the run is not replayed: %s", error)
         return replace(prediction, mode=_delayed_mode(reference))
@@ -109,9 +109,11 @@ def _delayed_mode(reference: Reference) -> Mode | None:
     return replace(mode, rate=rate, after=mode.after + settling_time((kept - 1 + eta) / eta, eta, schedule))
 
 
-def _replay(monitor: Monitor) -> Replay:
-    """Replays the moves of the run, and compares each record with the equilibrium that applied at its time."""
-    reference = monitor.reference
+def replay_run(monitor: Monitor, reference: Reference, moves: NDArray[np.int64] | None = None) -> Replay:
+    """Replays the moves of a run, and compares each record with the equilibrium of `reference` at its time.
+
+    `moves` holds the number of moves that each record reflects, `[T, N]`. By default, these are the moves made.
+    """
     game, graphs, phases, mode = reference.game, reference.graphs, reference.phases, reference.prediction.mode
     if not isinstance(game, Game):
         raise ReplayError("the players are arrays")
@@ -128,21 +130,13 @@ def _replay(monitor: Monitor) -> Replay:
     vector = None if mode is None or game.tables else mode.vector
     if vector is not None and phases is not None:
         vector = np.nan_to_num(phases.spread(vector, len(phases) - 1))
-
-    def equilibrium(record: int) -> NDArray[np.float64]:
-        period = reference.period_at(times[record])
-        closed_form = reference.closed_forms[period]
-        if not isinstance(closed_form, ClosedForm):
-            raise NoClosedFormError("there is a time without an equilibrium in closed form")
-        return closed_form.equilibrium if phases is None else phases.spread(closed_form.equilibrium, period)
-
     return replay(
         game,
         monitor.log,
-        _moves(monitor.trace),
+        _moves(monitor.trace) if moves is None else moves,
         graphs=() if graphs is None else graphs.graphs,
         absent=() if graphs is None else graphs.absent,
-        equilibrium=None if fixed else equilibrium,
+        equilibrium=None if fixed else lambda record: reference.equilibrium_at(times[record]),
         closed_form=first if isinstance(first, ClosedForm) else None,
         vector=vector,
         since=min(int(np.searchsorted(times, monitor.late_means.since)), len(times) - 1),

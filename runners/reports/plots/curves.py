@@ -43,12 +43,12 @@ def draw_convergence(run: Outcome | Stored, axis: Axis | None = None, *, ax: Pan
     """Draws the distance to the equilibrium with its prediction, and the regret.
 
     `run` is an `Outcome`, a `Run` or its directory. For `axis` and `ax` see `Outcome.draw_convergence`. The result is
-    None if the game has no closed-form solution, or if the run has no record yet.
+    None if no distance was measured, or if the run has no record yet.
     """
     if isinstance(run, Outcome):
         return run.draw_convergence(axis, ax=ax)
     run = as_run(run)
-    finite = np.isfinite(run.column("error_rms")) & np.isfinite(run.column("nash_gap"))
+    finite = np.isfinite(run.column("error_rms")) & ~np.isinf(run.column("nash_gap"))
     times, errors, largest = (run.column(name)[finite] for name in ("time", "error_rms", "nash_gap"))
     band = None
     # Rows with an empty player name hold the aggregate over all players.

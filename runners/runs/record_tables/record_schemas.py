@@ -102,6 +102,14 @@ Only runs with changing weights or without a closed form have this table. The ou
 mean parameters, so they are needed when the run is resumed.
 """
 
+EMBEDDING_SCHEMA = pa.schema(
+    {"time": pa.float64(), "estimates": pa.list_(pa.float64()), "first": pa.list_(pa.list_(pa.float32()))}
+)
+"""The schema of the table `embeddings`, from which a resumed run restores its distances if they are an MMD.
+
+Each record has a row with its flattened `Estimates`. At time 0, `first` holds each player's packed `Embedding`.
+"""
+
 EXPECTED_SCHEMA = pa.schema({"time": pa.float64(), "player": pa.string(), **dict.fromkeys(BAND, pa.float64())})
 """The schema of the table `expected`, which is written at the end of a run.
 
@@ -124,6 +132,7 @@ SCHEMAS = {
     "shares": SHARE_SCHEMA,
     "moves": MOVE_SCHEMA,
     "means": MEAN_SCHEMA,
+    "embeddings": EMBEDDING_SCHEMA,
 }
 """The schema of each table in the folder `records`, without its optional columns."""
 
@@ -132,7 +141,7 @@ def schemas_of(metrics: Sequence[str], *, hostile: bool, private: bool, means: b
     """Returns the schema of each table that a run writes. The arguments are those of `RecordWriter`."""
     schemas = dict(SCHEMAS)
     if not means:
-        del schemas["means"]
+        del schemas["means"], schemas["embeddings"]
     if hostile:
         schemas["run"] = RUN_SCHEMA.append(pa.field("honest_error_rms", pa.float64()))
     if private:

@@ -45,7 +45,7 @@ class RecordWriter:
         hostile: whether some players are Byzantine, which adds the column `honest_error_rms` to `run`.
         private: whether some players have a privacy budget, which adds the columns `epsilon` and `delta` to `players`.
         metrics: the names of the user's player metrics, which become columns of `measurements`.
-        means: whether to write the table `means`.
+        means: whether to write the tables `means` and `embeddings`.
 
     Attributes:
         dropped: the number of player rows that `resume` removed because their record was incomplete.
@@ -103,6 +103,7 @@ class RecordWriter:
         elif len(record.players) <= MOST_PLAYERS:
             self._write_players(record, ViewTable.of(record.players))
         self._write_shares(record)
+        self._write_embeddings(record)
         mean = PlayerArrays.of(record.players, record.present).mean if means and "means" in self._tables else None
         if mean is not None:
             self._tables["means"].add({"time": [record.time], "mean": [mean.reshape(-1)]})
@@ -144,6 +145,14 @@ class RecordWriter:
                 **{age.name: _to_column(getattr(table, age.name), count) for age in STALENESS},
                 **{one.name: [getattr(spent, one.name, None) for spent in table.privacy] for one in self._spent},
             }
+        )
+
+    def _write_embeddings(self, record: Record) -> None:
+        if record._estimates is None or "embeddings" not in self._tables:
+            return
+        first = list(ViewTable.of(record.players).embedding) if record.time == 0 else None
+        self._tables["embeddings"].add(
+            {"time": [record.time], "estimates": [record._estimates.reshape(-1)], "first": [first]}
         )
 
     def _write_shares(self, record: Record) -> None:
@@ -216,7 +225,7 @@ def _rows_to_keep(directory: RunPath, players: int) -> tuple[dict[str, int], int
     whole = min(len(times), player_rows // players)
     last = times[whole - 1] if whole else -np.inf
     rows = {"run": whole, "players": whole * players, "measurements": sum(map(len, parts("measurements")))}
-    for name in ("shares", "moves", "means"):
+    for name in ("shares", "moves", "means", "embeddings"):
         rows[name] = sum(int((part["time"].to_numpy() <= last).sum()) for part in parts(name))
     return rows, player_rows - rows["players"]
 

@@ -159,7 +159,9 @@ def read_trace(directory: RunPath, names: Sequence[str] | None = None) -> Iterat
     records = _by_record(table_parts(directory, "players", PLAYER_SCHEMA), names)
     moves = (row for part in table_parts(directory, "moves", MOVE_SCHEMA) for row in part["heard"])
     times = [row["time"] for row in run]
-    means, shares = (_by_time(table_parts(directory, name, SCHEMAS[name]), times) for name in ("means", "shares"))
+    means, shares, embeddings = (
+        _by_time(table_parts(directory, name, SCHEMAS[name]), times) for name in ("means", "shares", "embeddings")
+    )
     for row, views in itertools.zip_longest(run, records):
         if row is None or views is None:
             raise RecordsError(
@@ -187,6 +189,8 @@ def read_trace(directory: RunPath, names: Sequence[str] | None = None) -> Iterat
             moves=float(views["moves"].to_numpy().mean()),
             consensus_distance=row["consensus_distance"],
         )
+        if (embedded := next(embeddings)) is not None:
+            record = _with_embeddings(record, embedded)
         weights = next(shares)
         yield record if weights is None else _with_shares(record, weights, views["player"].to_pylist())
 
@@ -201,6 +205,15 @@ def _by_time(parts: Iterable[pa.Table], times: Iterable[float]) -> Iterator[pa.T
             held.popleft()
         rows = [table[at.searchsorted(time) : at.searchsorted(time, "right")] for table, at in held]
         yield pa.concat_tables(rows) if any(map(len, rows)) else None
+
+
+def _with_embeddings(record: Record, rows: pa.Table) -> Record:
+    """Returns the record with the content of its row in the table `embeddings`."""
+    record = replace(record, _estimates=np.array(rows["estimates"][-1].values).reshape(-1, len(record.players)))
+    if not (first := rows["first"][-1]).is_valid:
+        return record
+    views = zip(record.players, first.values.to_numpy(zero_copy_only=False), strict=True)
+    return replace(record, players=[replace(view, embedding=packed) for view, packed in views])
 
 
 def _with_shares(record: Record, rows: pa.Table, names: Sequence[str]) -> Record:

@@ -55,7 +55,7 @@ def _of_table(experiment: Experiment) -> dict[str, str]:
         ("gain_r2 gain_rmse", _no_gain(experiment)),
         ("held_out mean_held_out", _no_holdout(experiment)),
         ("bits_per_byte bits_together mean_bits_per_byte mean_log_density", _no_test_rows(experiment)),
-        ("equilibrium_error_rms equilibrium_error_max nash_gap_max nash_gap_mean", _no_theory(experiment)),
+        ("nash_gap_max nash_gap_mean", _no_regret(experiment)),
         ("total_variation_mean total_variation_max", _no_generated_rows(experiment)),
     )
 
@@ -66,7 +66,7 @@ def _of_curves(experiment: Experiment) -> dict[str, str]:
         (_regression_curves(experiment), _no_test_rows(experiment)),
         ("bits_per_byte bits_together", _no_test_rows(experiment)),
         ("held_out", _no_holdout(experiment)),
-        ("error_rms nash_gap", _no_theory(experiment)),
+        ("nash_gap", _no_regret(experiment)),
         ("total_variation", _no_generated_rows(experiment)),
     )
 
@@ -157,10 +157,10 @@ def _no_baseline(experiment: Experiment) -> str:
     return ""
 
 
-def _no_theory(experiment: Experiment) -> str:
+def _no_regret(experiment: Experiment) -> str:
     generators = _generator_kinds(experiment)
     if _all_lack(_is_family, generators):
-        return f"the equilibrium of the model {min(generators)} is unknown; use the accuracy or held_out instead"
+        return f"the regret of the model {min(generators)} is unknown; use the distance to the equilibrium instead"
     return ""
 
 

@@ -31,6 +31,7 @@ class Pool:
     rows: Batch
     label: str | None
     shares: Array
+    released: float  # The share of the rows that were newly drawn from the release.
 
     @staticmethod
     def of(
@@ -60,7 +61,7 @@ class Pool:
                 weights = np.repeat([s.weight / len(y) for s, y in having], list(map(len, rows)))
                 parts.append(_resampled(space, rows, weights, size - new, rng))
         arrays = {name: np.concatenate([part[name] for part in parts]) for name in space.names}
-        return Pool(space.batch(arrays), label, masses / masses.sum())
+        return Pool(space.batch(arrays), label, masses / masses.sum(), float(weight / masses.sum()))
 
     def draw(self, wanted: int | Batch, rng: np.random.Generator) -> Batch:
         """Returns a number of rows, or one row for each given label. No row is repeated before all others are used."""
@@ -75,6 +76,11 @@ class Pool:
             chosen[labels == c] = np.resize(rng.permutation(np.flatnonzero(own == c)), np.count_nonzero(labels == c))
         return self.rows.select(chosen)
 
+    def variance(self, n: int) -> float:
+        """Returns the approximate variance of a mean over n drawn rows, relative to that over independent ones."""
+        drawn = n / len(self.rows)
+        return self.released * drawn + max(1 - drawn, 0.0)
+
     def sources(self) -> list[Source]:
         """Returns the rows of each class, with its probability as their weight."""
         own = _classes_of(self.rows, self.label)
@@ -82,12 +88,14 @@ class Pool:
 
     def state(self) -> State:
         """Returns the rows and the shares as arrays."""
-        return {"rows": {name: np.array(x) for name, x in self.rows.arrays.items()}, "shares": self.shares.copy()}
+        rows = {name: np.array(x) for name, x in self.rows.arrays.items()}
+        return {"rows": rows, "shares": self.shares.copy(), "released": self.released}
 
     @staticmethod
     def load(space: Space, state: Mapping[str, Any]) -> "Pool":
         """Restores a result of `state()`."""
-        return Pool(space.batch(state["rows"]), space.labels[0] if space.labels else None, np.array(state["shares"]))
+        label = space.labels[0] if space.labels else None
+        return Pool(space.batch(state["rows"]), label, np.array(state["shares"]), state.get("released", 0.0))
 
 
 def _classes_of(batch: Batch, label: str | None) -> Indices:

@@ -1,0 +1,68 @@
+"""Describes a player's model after each move by the mean features of the rows that it generates."""
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import Any, TypeAlias, final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ...games import Batch, PlayerSpec
+from ...games.embedding.features import Embedding, FeatureMap
+from ...games.messages.balanced import ClassWeights
+from ...games.model_traits import tags_of
+from ...topology._support.extras import is_instance
+from ..deferred_calls import when_done
+from ..models.protocol import GenerativeModel, limited_threads
+
+Generated: TypeAlias = tuple[Batch, ClassWeights | None]
+"""The rows of a message, and their weights if they are balanced."""
+
+
+@final
+class Embedder:
+    """Keeps the `Embedding` of a player's model. It reads generated rows alone, and changes no message.
+
+    Attributes:
+        newest: the packed embedding, or None until the model has generated rows. Another thread may read it.
+    """
+
+    def __init__(self, features: FeatureMap, spec: PlayerSpec) -> None:
+        self._features = features
+        self._draws = 2 if spec.stratified else 1  # Only a repetition shows the variance of stratified rows.
+        self.newest: NDArray[np.float32] | None = None
+
+    def update(
+        self, model: GenerativeModel, move: int, sent: Sequence[Generated], generate: Callable[[], Generated]
+    ) -> None:
+        """Embeds the rows that a move has `sent`, once they exist. If it sent none, `generate` supplies some."""
+        messages = list(sent[: self._draws])
+        while len(messages) < self._draws:
+            messages.append(generate())
+        when_done(model, partial(self._embed, model, move, messages))
+
+    @limited_threads(1)  # The rounding must not depend on the engine.
+    def _embed(self, model: Any, move: int, messages: Sequence[Generated]) -> None:
+        if any(rows.promise is not None for rows, _ in messages):  # The model failed, which the engine reports.
+            return
+        rows, weights = messages[0]
+        mean, variance = self._features.of_message(rows, weights)
+        if len(messages) > 1:
+            repeated, _ = self._features.of_message(*messages[1])
+            variance = ((mean - repeated) ** 2).mean() / 2
+        elif hasattr(type(model), "_message_variance"):  # It passes rows on, and draws them without replacement.
+            variance *= model._message_variance(len(rows))
+        self.newest = Embedding(mean, variance, self._features.freedom(rows), move, _is_gradual(model)).packed()
+
+
+def _is_gradual(model: Any) -> bool:
+    """Returns whether a model is or holds a torch network, and does not declare that one move completes its fit."""
+    tags = tags_of(type(model))
+    if tags.refits or tags.few_exchanges:
+        return False
+    parts = [model, *getattr(model, "__dict__", {}).values()]
+    return any(_is_trainable(part) or tags_of(type(part)).privacy == "steps" for part in parts)
+
+
+def _is_trainable(part: object) -> bool:
+    return is_instance(part, "torch.nn", "Module") or is_instance(part, "torch.optim", "Optimizer")

@@ -1,0 +1,1 @@
+"""Kernel mean embeddings, through which the theory of exponential families applies to any generative model."""

@@ -1,0 +1,124 @@
+"""Chooses the features on which the players of a game are compared with its equilibrium."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from ... import topology
+from ..families.base import Array
+from ..game import Game
+from ..player_spec import PlayerSpec, numeric_target
+from ..space import Batch, Space, Variable, is_text
+from ..theory.coverage import not_covered
+from ..training_weights import lacks_fixed_equilibrium, unreached_players
+from .features import FeatureMap, numbers_of
+
+_SCALED_PLAYERS, _SCALED_ROWS = 32, 64
+"""The number of players, and of rows of each, from which the scales of the variables are estimated."""
+
+_SMALLEST_SCALE = 0.5
+"""The smallest scale of an array's element relative to the median, so that nearly constant pixels count little."""
+
+
+def needs_embedding(game: Game) -> bool:
+    """Returns whether the players seek an equilibrium that their own parameters cannot be compared with."""
+    if game.exchange is not None:
+        return False
+    first, *others = (spec.family for spec in game.specs.values())
+    if first is not None and all(one is first or (one is not None and first.same_as(one)) for one in others):
+        return False
+    return len(game.tables) < len(game.specs)
+
+
+def why_not_embedded(game: Game) -> str | None:
+    """Returns a clause that says why a game that `needs_embedding` has no distance to an equilibrium, or None."""
+    if reason := not_covered(game):
+        return reason
+    if lacks_fixed_equilibrium(game):
+        return "a weighting rule changes the weights during play"
+    if any(spec.verifier is not None for spec in game.specs.values()):
+        return "a verifier moves the equilibrium by an unknown amount"
+    if not _is_anchored(game):
+        return "real data does not reach all players"
+    if not _common_variables(game):
+        return "no variable other than a text is both observed and published by all players"
+    return None
+
+
+def feature_map_of(game: Game) -> FeatureMap | None:
+    """Returns the features of a game, or None if it has none. They never depend on rows under a privacy budget."""
+    if not needs_embedding(game) or why_not_embedded(game):
+        return None
+    variables = _common_variables(game)
+    readable = [spec for spec in game.specs.values() if has_readable_rows(spec)]
+    sample = [rows for k in _spaced(len(readable), _SCALED_PLAYERS) for rows in _some_rows(readable[k])]
+    scales = {v.name: _scale(v, sample) for v in variables if v.kind != "categorical"}
+    first = next(iter(game.specs.values()))
+    known = {name: scale for name, scale in scales.items() if scale is not None}
+    return FeatureMap(Space(tuple(variables)), known, first.label or numeric_target(first))
+
+
+def has_readable_rows(spec: PlayerSpec) -> bool:
+    """Returns whether this process holds a player's private rows, and no privacy budget protects them."""
+    return spec.private is None and bool(spec.parts)
+
+
+def _is_anchored(game: Game) -> bool:
+    if game.anchored:
+        return True
+    try:
+        topology.validate(game.graph)
+    except topology.UnanchoredError:
+        return False
+    return not unreached_players(game)
+
+
+def _common_variables(game: Game) -> list[Variable]:
+    """Returns the variables that all messages and all private rows have. A best response is linear only on these."""
+    spaces = list({id(spec.variables): spec.variables for spec in game.specs.values()}.values())
+    sent = [replace(variable, publish=True) for variable in spaces[0] if not is_text(variable)]
+    for space in spaces:
+        sent = [variable for variable in sent if variable.name in space and space[variable.name] == variable]
+    indicated = {variable.name: variable.gap_of for variable in sent if variable.gap_of is not None}
+    observed = {variable.name for variable in sent}.difference(indicated)
+    for spec in game.specs.values():
+        observed.difference_update(spec.awaits)
+        parts = [part.names for part in _training_spaces(spec)]
+        if parts:  # A model imputes a column that its player lacks altogether.
+            observed &= set().union(*parts)
+        for names in parts:
+            observed &= {indicated.get(name, name) for name in names}
+    return [variable for variable in sent if (variable.gap_of or variable.name) in observed]
+
+
+def _training_spaces(spec: PlayerSpec) -> Sequence[Space]:
+    if spec.private is not None:  # The pattern of missing values is private too.
+        return ()
+    return [rows.space for rows in spec.parts] if spec.summary is None else spec.summary.variables
+
+
+def _some_rows(spec: PlayerSpec) -> list[Batch]:
+    count = spec.rows
+    return [rows.select(_spaced(len(rows), -(-_SCALED_ROWS * len(rows) // count))) for rows in spec.parts]
+
+
+def _spaced(count: int, most: int) -> list[int]:
+    return [k * count // min(count, most) for k in range(min(count, most))]
+
+
+def _scale(variable: Variable, sample: Sequence[Batch]) -> Array | None:
+    """Returns the scale of each element, from the rows or else from the declaration, or None if it is unknown."""
+    values = [numbers_of(variable, rows) for rows in sample if variable.name in rows.space]
+    if values and variable.kind != "binary":
+        pooled = np.concatenate(values)
+        if (varies := np.ptp(pooled, axis=0) > 0).any():
+            deviations: Array = pooled.std(axis=0)
+            return deviations.clip(min=_SMALLEST_SCALE * np.median(deviations[varies]))
+    is_standardised = variable.units is not None and variable.units.deviation != 1
+    if is_standardised or variable.kind == "count":
+        return np.ones(variable.size)
+    if variable.kind == "binary":
+        return np.full(variable.size, 0.5)
+    low, high = variable.bounds
+    return np.full(variable.size, (high - low) / 4) if 0 < high - low < np.inf else None

@@ -1,0 +1,166 @@
+"""Random Fourier features of rows, and their mean over a message."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Any, NamedTuple, final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ..families.base import Array
+from ..messages.balanced import ClassWeights
+from ..metadata.grid import PRESENT
+from ..space import Batch, Space, Variable
+
+FEATURES = 256
+"""The number of features: a cosine and a sine for each random frequency."""
+
+_FREQUENCIES = FEATURES // 2
+
+_LABEL_SHARE = 0.25
+"""The smallest share of the label in the squared distance between two rows. The other variables have equal shares."""
+
+_UNKNOWN_SCALES = np.geomspace(0.03, 300.0, _FREQUENCIES)
+"""If the scale of a variable is unknown, each frequency assumes another one, so that some of them fit."""
+
+_LARGEST = 1e6
+"""The size at which standardised values are clipped, so that they are finite in single precision."""
+
+_BLOCK = 1024
+"""The number of rows whose features are held in memory at once."""
+
+_CORRELATED_ROWS = 64
+"""The number of rows from which the correlation of the features is estimated."""
+
+
+class Embedding(NamedTuple):
+    """What a player reports about the rows that its model generated. For N players, each field has a leading axis.
+
+    Arguments:
+        mean: the mean features of the rows, `[FEATURES]`.
+        variance: the sampling variance of that mean, averaged over the features.
+        freedom: the number of features that are as good as independent, (tr V)² / tr V².
+        move: the move after which the rows were generated.
+        gradual: whether the model is a network, whose moves only approach a best response.
+    """
+
+    mean: Array
+    variance: Any
+    freedom: Any
+    move: Any
+    gradual: Any
+
+    def packed(self) -> NDArray[np.float32]:
+        """Returns the fields of one player as one array, `[FEATURES + 4]`."""
+        return np.concatenate([self.mean, self[1:]], dtype=np.float32)
+
+    @staticmethod
+    def unpacked(arrays: NDArray[Any]) -> "Embedding":
+        """Restores the results of `packed` for N players, `[N, FEATURES + 4]`."""
+        values = arrays.astype(np.float64)
+        return Embedding(values[:, :FEATURES], *values[:, FEATURES:].T)
+
+
+@final
+@dataclass(frozen=True, eq=False)
+class FeatureMap:
+    """The features φ(x) = √2 (cos ωᵀx, sin ωᵀx) of a row x, for fixed random frequencies ω.
+
+    The mean of φ(x) φ(y) over the features approximates a Gaussian kernel k(x, y). The root mean square difference
+    between the mean features of two distributions therefore estimates their maximum mean discrepancy (MMD). Categories
+    count as one-hot vectors, and the bandwidth is the typical distance between two rows.
+
+    Arguments:
+        space: the variables that the features depend on.
+        scales: the standard deviation of `numbers_of` each numeric variable, `[size]`, as far as it is known.
+        label: the class variable or the numeric target, or None.
+
+    Source: Rahimi & Recht, *Random features for large-scale kernel machines*, 2007; Gretton et al., *A kernel
+    two-sample test*, 2012.
+    """
+
+    space: Space
+    scales: Mapping[str, Array]
+    label: str | None
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return FeatureMap, (self.space, self.scales, self.label)  # Each process draws the frequencies again.
+
+    def __call__(self, rows: Batch) -> NDArray[np.float32]:
+        """Returns the features of each row, `[n, FEATURES]`. Of a missing value, only its indicator counts."""
+        angles = np.zeros((len(rows), _FREQUENCIES), np.float32)
+        indicators = {v.gap_of: v.name for v in self.space if v.gap_of and v.name in rows.space}
+        numbers = []
+        frequencies = []
+        for variable in self.space:
+            name = variable.name
+            if name not in rows.space:
+                continue
+            present = rows[indicators[name]][:, None] == PRESENT if name in indicators else True
+            if variable.kind == "categorical":
+                codes = rows[name].reshape(len(rows), -1) * present
+                for of_categories, column in zip(self._frequencies[name], codes.T, strict=True):
+                    angles += of_categories[column]
+            else:
+                standardised = numbers_of(variable, rows) * (present / self.scales.get(name, 1.0))
+                numbers.append(standardised.clip(-_LARGEST, _LARGEST, out=standardised))
+                frequencies.append(self._frequencies[name])
+        if numbers:
+            angles += np.hstack(numbers, dtype=np.float32) @ np.vstack(frequencies)
+        return np.hstack([np.cos(angles), np.sin(angles)]) * np.float32(np.sqrt(2))
+
+    def mean(self, parts: Sequence[Batch]) -> Array:
+        """Returns the mean features of the rows of several batches, `[FEATURES]`."""
+        total = np.zeros(FEATURES)
+        for rows in parts:
+            for start in range(0, len(rows), _BLOCK):
+                total += self(rows.select(slice(start, start + _BLOCK))).sum(axis=0, dtype=np.float64)
+        return total / sum(map(len, parts))
+
+    def of_message(self, rows: Batch, weights: ClassWeights | None) -> tuple[Array, float]:
+        """Returns the weighted mean features of a message, and their sampling variance if its rows are independent."""
+        total = np.zeros(FEATURES)
+        variance = 0.0
+        for part, share in [(rows, 1.0)] if weights is None else weights.split(rows):
+            mean = self.mean([part])
+            total += share * mean
+            # The features of each row have the mean square 1.
+            variance += share**2 * max(1 - (mean**2).mean(), 0.0) / max(len(part) - 1, 1)
+        return total, variance
+
+    def freedom(self, rows: Batch) -> float:
+        """Estimates `Embedding.freedom` from a few of the rows. The estimate errs on the low side."""
+        features = self(rows.select(slice(None, None, max(1, len(rows) // _CORRELATED_ROWS)))).astype(np.float64)
+        features -= features.mean(axis=0)
+        gram = features @ features.T
+        return float(np.trace(gram) ** 2 / (gram**2).sum()) if gram.any() else 1.0
+
+    @cached_property
+    def _frequencies(self) -> dict[str, NDArray[np.float32]]:
+        """The frequencies of each variable: `[size, F]` for numbers, and `[size, categories, F]` for categories."""
+        rng = np.random.default_rng(0)  # All players need the same features, and so do runs that are compared.
+        frequencies = {}
+        for variable in self.space:
+            if variable.kind == "categorical":
+                drawn = rng.standard_normal((variable.size, variable.categories or 1, _FREQUENCIES))
+                drawn -= drawn[:, :1].copy()  # A shift leaves the kernel alone, and a batch may then omit the code 0.
+            else:
+                drawn = rng.standard_normal((variable.size, _FREQUENCIES))
+                drawn /= 1.0 if variable.name in self.scales else _UNKNOWN_SCALES
+            # Two standardised values have the mean squared distance 2, like two different one-hot vectors.
+            frequencies[variable.name] = (drawn * np.sqrt(self._share(variable) / variable.size / 2)).astype(np.float32)
+        return frequencies
+
+    def _share(self, variable: Variable) -> float:
+        """Returns the share of a variable in the squared distance. Indicators of missing values come on top."""
+        count = sum(one.gap_of is None for one in self.space)
+        if self.label not in self.space or count * _LABEL_SHARE <= 1:
+            return 1 / count
+        return _LABEL_SHARE if variable.name == self.label else (1 - _LABEL_SHARE) / (count - 1)
+
+
+def numbers_of(variable: Variable, rows: Batch) -> Array:
+    """Returns the values of a numeric variable, `[n, size]`. Counts, which often have a long tail, give log(1 + x)."""
+    values = np.asarray(rows[variable.name], np.float64).reshape(len(rows), variable.size)
+    return np.log1p(values) if variable.kind == "count" else values

@@ -1,0 +1,47 @@
+"""The game that the mean features of fully expressive models play."""
+
+from dataclasses import replace
+
+import numpy as np
+
+from ..families.base import Array
+from ..families.real import Gaussian
+from ..game import Game, specs_of
+from ..player_spec import DataSummary, PlayerSpec
+from ..training_weights import clipped_graph
+from .features import FEATURES
+
+_LEAST_VARIANCE = 1e-12
+"""The variance that stands for rows that are all equal, since a Gaussian needs a positive one."""
+
+
+def linear_game(game: Game, anchors: Array, first: Array, variances: Array) -> Game:
+    """Returns a game of honest Gaussian players whose means move like the mean features of a game's models.
+
+    The best response of a fully expressive model is its training mixture. Its mean features are thus the same weighted
+    sum that a Gaussian mean is, so the equilibrium, the replay and the noise floor of that family apply. Each player
+    sends as many rows as give its message the right variance; see docs/explanation/theory.md.
+
+    Arguments:
+        anchors: the mean features of each player's private data, `[N, FEATURES]`.
+        first: the sampling variance of the mean features of each player's first message, `[N]`. It fixes the family.
+        variances: the same variance for later messages, `[N]`, or 0 where it is unknown.
+    """
+    specs = specs_of(game)
+    samples = np.array([spec.samples for spec in specs], np.float64)
+    of_one_row = max(float((first * samples).max()), _LEAST_VARIANCE)
+    counts_rows = any(spec.gossip.weights == "rows" or spec.gossip.keeps.budget for spec in specs)
+    if not counts_rows:  # Otherwise the sizes of messages also set their weights.
+        samples = np.ceil(np.divide(of_one_row, variances, out=samples, where=variances > 0))
+    family = Gaussian((FEATURES,), variance=of_one_row)
+    linear = {}
+    for player, spec, anchor, rows in zip(game.players, specs, anchors, samples, strict=True):
+        linear[player] = PlayerSpec(
+            family,
+            summary=DataSummary(spec.rows, anchor, None, None, (family.space,)) if spec.rows else None,
+            step=spec.step,
+            samples=int(rows),
+            gossip=replace(spec.gossip, sampling="independent", encoding="plain", balanced=False),
+            stream=spec.stream,
+        )
+    return Game(clipped_graph(game), linear, anchored=game.anchored)

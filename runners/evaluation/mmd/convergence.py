@@ -1,0 +1,280 @@
+"""Decides from a `DistanceCurve` whether the players approach the equilibrium, have reached it, or stay away from it.
+
+The replay says when fully expressive models would have arrived. The measured distance is compared with the noise
+floor only from then on, so that the verdict depends little on chance.
+"""
+
+import math
+from dataclasses import dataclass
+from functools import cached_property
+from typing import cast
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ....games import Game, predict
+from ....games.families.base import Array
+from ....games.theory.equilibrium import ClosedForm
+from ....games.theory.schedule import Schedule
+from ..diagnosis.comparison import Comparison, judged
+from ..diagnosis.evidence import player_titles
+from ..diagnosis.settling import ONE_EXCHANGE, exchanges_once
+from .curve import DistanceCurve
+
+AT_FLOOR = 1.5
+"""The factor by which the distance of a converged run may exceed its noise floor."""
+
+_ONE_AT_FLOOR = 3.0
+"""The same factor for a single player. It applies to the floor and the noise of the measurement together."""
+
+_CLOSE = 0.15
+"""The relative difference up to which two distances, or two rates, count as equal."""
+
+_LIMIT = 3.0
+"""The number of standard errors by which they may differ besides."""
+
+_FITTED = 0.25
+"""The rate is fitted until the distance has fallen to this fraction of its first value."""
+
+_FEWEST = 3
+"""The fewest records that can show that a distance has stopped changing."""
+
+_MOST_ROUNDS = 2000
+
+
+@dataclass(frozen=True)
+class Convergence:
+    """The verdict on a run.
+
+    Arguments:
+        phrase: the verdict, for the headline.
+        converged, stationary, tested: as in `Settling`.
+        model_error: the part of a settled distance that neither noise nor the start explains, or None.
+        moves_needed: the further time, in the unit of `play.moves`, after which a verdict is expected, or None.
+    """
+
+    phrase: str
+    converged: bool = False
+    stationary: bool = False
+    tested: bool = True
+    model_error: float | None = None
+    moves_needed: int | None = None
+
+
+@dataclass(frozen=True, eq=False)
+class Approach:
+    """The approach to the last equilibrium of a run.
+
+    Arguments:
+        window: the time at which the last quarter of the run begins.
+    """
+
+    curve: DistanceCurve
+    window: float
+
+    @cached_property
+    def verdict(self) -> Convergence:
+        """How far the players have come."""
+        curve = self.curve
+        if exchanges_once(self._game):
+            return Convergence(ONE_EXCHANGE, tested=False)
+        late = self._arrived & (curve.times >= self._midway)
+        if not late.any():
+            return self._under_way()
+        last = late & self._last_quarter
+        level = float(curve.squares[last].mean())
+        expected = float(self._expected[last].mean())
+        excess = _root(level - expected)
+        noise = float(curve.deviation(expected)[last].mean() / np.sqrt(last.sum()))
+        allowed = AT_FLOOR**2 * expected + 2 * noise + curve.uncertainty / 2
+        if level <= allowed and not self._far_players(expected).any():
+            if self._first_expected < 4 * allowed:  # A model that ignores its messages would pass too.
+                phrase = "the players settled at the noise floor, but started too close to it to confirm convergence"
+                return Convergence(phrase, stationary=True, model_error=excess)
+            phrase = f"the players converged to the {self._goal}, up to the noise of their messages"
+            return Convergence(phrase, converged=True, stationary=True, model_error=excess)
+        if late.sum() < _FEWEST:
+            return self._too_short(level, missing=_FEWEST - int(late.sum()))
+        if trend := self._trend(late):
+            return Convergence(f"the distance to the {self._goal} is still {trend}")
+        return Convergence(self._settled(level, expected), stationary=True, model_error=excess)
+
+    def rates(self) -> tuple[float | None, Comparison | None]:
+        """Returns the measured slope of the log-distance, and its comparison with the same fit to the prediction."""
+        curve = self.curve
+        path = curve.squares if curve.replay is None else self._expected
+        records = np.flatnonzero(curve.times >= self._since)
+        if len(records) < 2 or path[records[0]] < _LIMIT**2 * self._resolution[records[0]]:
+            return None, None
+        is_far = path[records] >= np.maximum(_FITTED**2 * path[records[0]], _LIMIT**2 * self._resolution[records])
+        records = records[: max(int(np.cumprod(is_far).sum()), 2)]
+        if not (np.minimum(curve.squares, path)[records] > 0).all():
+            return None, None
+        centred = curve.times[records] - curve.times[records].mean()
+        slope = centred / (2 * centred @ centred)  # The logarithm of a distance is half that of its square.
+        measured = float(slope @ np.log(curve.squares[records]))
+        if curve.replay is None:
+            return measured, None
+        error = float((slope @ (curve.replay.histories[records] / path[records, None])).std())
+        return measured, judged("rate", float(slope @ np.log(path[records])), measured, error, _LIMIT, close=_CLOSE)
+
+    def predicted_distance(self) -> float | None:
+        """Returns the predicted distance over the last quarter of the run, or None."""
+        return None if self.curve.replay is None else _root(self._expected[self._last_quarter].mean())
+
+    # --- the verdicts ---------------------------------------------------------------------------------------------
+
+    def _under_way(self) -> Convergence:
+        curve = self.curve
+        measured = _root(curve.squares[-1])
+        expected = _root(self._expected[-1])
+        spread = 0.0 if curve.replay is None else float(curve.replay.histories[-1].std())
+        # Even a good model leaves a part of the first distance.
+        margin = max(_CLOSE * expected, _root(expected**2 + _CLOSE**2 * self._first_expected) - expected)
+        needed = self._moves_needed()
+        more = "" if needed is None else f"; about {needed} more moves are needed"
+        if abs(measured - expected) <= margin or abs(measured**2 - expected**2) <= _LIMIT * spread:
+            phrase = f"the players are still approaching the {self._goal}, as predicted{more}"
+        else:
+            phrase = (
+                f"the players are at a distance of {measured:.2g} from the {self._goal}, where fully expressive "
+                f"models would be at {expected:.2g}{more}{' for a verdict' * bool(more)}"
+            )
+        return Convergence(phrase, moves_needed=needed)
+
+    def _too_short(self, level: float, missing: int) -> Convergence:
+        needed = math.ceil(2 * missing * self._spacing)  # Half of the further records fall into the last half.
+        phrase = (
+            f"the players are at a distance of {_root(level):.2g} from the {self._goal}; about {needed} more moves "
+            "are needed to tell whether they have settled"
+        )
+        return Convergence(phrase, moves_needed=needed)
+
+    def _settled(self, level: float, expected: float) -> str:
+        cause = "their models cannot represent their mixtures, or do not fit them"
+        if self.curve.defended:
+            cause = "of their models or their defences"
+        phrase = f"the players settled at a distance of {_root(level):.2g} from the {self._goal}, because {cause}"
+        if self._far_players(level).any() or level <= AT_FLOOR**2 * expected:
+            worst = int(np.nanargmax(self.curve.final.squares))
+            phrase += f"; player {player_titles(self._game)[worst]} is the farthest"
+        return phrase
+
+    def _far_players(self, usual: float) -> NDArray[np.bool_]:
+        """Returns a mask of the players whose squared distance is far above both the `usual` one and their own."""
+        curve = self.curve
+        own = usual if curve.replay is None else curve.replay.squares[self._last_quarter].mean(axis=0)
+        noise = np.maximum(own, usual) + curve.final.variance + curve.uncertainty
+        return np.asarray(curve.final.squares > _ONE_AT_FLOOR**2 * noise)
+
+    def _trend(self, late: NDArray[np.bool_]) -> str | None:
+        """Compares two halves of the `late` records, and returns `falling`, `rising`, or None if they agree."""
+        curve = self.curve
+        before, after = (float(half.mean()) for half in np.array_split(curve.squares[late], 2))
+        level = max(before, after)
+        # The noise of earlier messages adds to that of the measurement.
+        error = curve.deviation(level, self._expected)[late].mean()
+        if abs(after - before) <= max(_CLOSE * level, _LIMIT * error):
+            return None
+        return "falling" if after < before else "rising"
+
+    def _moves_needed(self) -> int | None:
+        """Follows the noise-free rounds of the game to the floor, at the pace that the run had in its last half."""
+        specs = self._game.specs.values()
+        if any(spec.step.horizon is not None or spec.gossip.keeps.window is None for spec in specs):
+            return None  # The players keep slowing down.
+        times = self.curve.times
+        earlier = min(int(np.searchsorted(times, self._midway)), len(times) - 2)
+        levels = np.array([self._bias[earlier], self._bias[-1], self._negligible[-1]])
+        if not levels[0] > levels[1] > levels[2] > 0:
+            return None
+        error = self._closed_form.start - self._closed_form.equilibrium
+        path = [float((error**2).mean())]
+        while path[-1] > levels[2] and len(path) < _MOST_ROUNDS:
+            error = self._closed_form.listening @ error
+            path.append(min(path[-1], max(float((error**2).mean()), np.finfo(float).tiny)))
+        then, now, end = np.interp(-np.log(levels), -np.log(path), np.arange(len(path)))
+        if path[-1] > levels[2] or now <= then:
+            return None
+        remaining: float = (end - now) * (times[-1] - times[earlier]) / (now - then)
+        return math.ceil(remaining + (_FEWEST - 1) * self._spacing)
+
+    # --- what fully expressive models would do --------------------------------------------------------------------
+
+    @cached_property
+    def _floor(self) -> Array:
+        """The squared noise floor at each record, `[T]`. Without a replay, it is that of prompt delivery."""
+        curve = self.curve
+        if curve.reference.recurring:
+            prediction = curve.reference.prediction
+        elif curve.replay is not None:
+            return np.asarray(np.nanmean(curve.replay.variances, axis=1))
+        else:
+            prediction = predict(self._game, Schedule(curve.reference.prediction.schedule.clock))
+        return np.full(len(curve.times), (prediction.noise_floor_rms or 0.0) ** 2)
+
+    @cached_property
+    def _expected(self) -> Array:
+        """The expected squared distance at each record, `[T]`. Without a replay, only its limit is known."""
+        return self._floor if self.curve.replay is None else self.curve.replay.together
+
+    @property
+    def _bias(self) -> Array:
+        """The part of `_expected` that remains of the start."""
+        return np.asarray(np.maximum(self._expected - self._floor, 0.0))
+
+    @property
+    def _resolution(self) -> Array:
+        """The squared distance below which noise prevails, be it that of the messages or of the measurement."""
+        return np.asarray(np.maximum(self._floor, self.curve.deviation(0.0)))
+
+    @property
+    def _negligible(self) -> Array:
+        """The bias that no longer matters. The second term applies if messages have almost no noise."""
+        return np.asarray(np.maximum(self._resolution / 2, 1e-4 * self._first_expected))
+
+    @property
+    def _arrived(self) -> NDArray[np.bool_]:
+        """A mask of the records from which on the start adds little to the noise, or to the measured distance."""
+        curve = self.curve
+        is_small = self._bias <= np.maximum(self._negligible, _CLOSE**2 * curve.squares)
+        return np.asarray(np.logical_or.accumulate(is_small & (curve.times >= self._since)))
+
+    @cached_property
+    def _first_expected(self) -> float:
+        """The squared distance between the private data and the last equilibrium."""
+        return float((self._closed_form.errors(self._closed_form.start) ** 2).mean())
+
+    @property
+    def _closed_form(self) -> ClosedForm:
+        return cast("ClosedForm", self.curve.reference.closed_form_at(self.curve.times[-1]))
+
+    @property
+    def _game(self) -> Game:
+        return cast("Game", self.curve.reference.game)
+
+    @property
+    def _goal(self) -> str:
+        return "long-run mean" if self.curve.reference.recurring else "equilibrium"
+
+    @property
+    def _since(self) -> float:
+        """The time at which the equilibrium changed last."""
+        reference = self.curve.reference
+        return reference.starts[reference.period_at(self.curve.times[-1])]
+
+    @property
+    def _midway(self) -> float:
+        return float(self._since + self.curve.times[-1]) / 2
+
+    @property
+    def _last_quarter(self) -> NDArray[np.bool_]:
+        return np.asarray(self.curve.times >= min(self.window, self.curve.times[-1]))
+
+    @property
+    def _spacing(self) -> float:
+        return max(float(self.curve.times[-1]) / max(len(self.curve.times) - 1, 1), 1.0)
+
+
+def _root(square: float) -> float:
+    return math.sqrt(max(square, 0.0))

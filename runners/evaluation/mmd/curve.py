@@ -1,0 +1,117 @@
+"""The measured distance of a finished run, beside the distance that a replay of its moves predicts."""
+
+from dataclasses import dataclass, replace
+
+import numpy as np
+
+from ....games import Prediction
+from ....games.embedding.features import FEATURES
+from ....games.families.base import Array
+from ....games.theory.equilibrium import NoClosedFormError
+from ....games.theory.replays.move_inputs import ReplayError
+from ....games.theory.replays.result import Replay
+from ....games.training_weights import clip_bounds, weights_change
+from ..monitor import Monitor, average
+from ..reference.base import Reference
+from ..reference.replayed import replay_run
+from .meter import Estimates, distances_of
+
+
+@dataclass(frozen=True, eq=False)
+class DistanceCurve:
+    """The squared distance to the equilibrium at the T records of a run, averaged over the present players.
+
+    Arguments:
+        reference: the reference of the linear game, with the noise that messages had at the end of the run.
+        times: the time of each record, `[T]`.
+        squares: the unbiased estimates, `[T]`.
+        variance: the sampling variance of a player's embedding, `[T]`.
+        freedom: the degrees of freedom of an estimate, `[T]`.
+        uncertainty: the variance that first messages leave in the equilibrium.
+        final: the estimates of each player, averaged over the last quarter of the run.
+        defended: whether a defence changes the weights, and so may move the players away from the equilibrium.
+        replay: the prediction, or None. Its deviations include the noise of the measurement.
+        unpredicted: a clause that says why there is no prediction, or None.
+    """
+
+    reference: Reference
+    times: Array
+    squares: Array
+    variance: Array
+    freedom: Array
+    uncertainty: float
+    final: Estimates
+    defended: bool
+    replay: Replay | None = None
+    unpredicted: str | None = None
+
+    @property
+    def errors(self) -> Array:
+        """Each player's distance over the last quarter of the run, `[N]`."""
+        return distances_of(self.final.squares)
+
+    def deviation(self, squares: Array | float, further: Array | float = 0.0) -> Array:
+        """Returns the standard error of each estimate, `[T]`, given true `squares` and any `further` noise variance."""
+        return _deviation(squares, self.variance + further, self.freedom)
+
+    def prediction(self, since: float) -> Prediction:
+        """Returns the prediction of the run, with the noise floors of the records from the time `since` on."""
+        formulas = self.reference.prediction
+        prediction = Prediction(formulas.schedule, formulas.spectral_radius, long_run=formulas.long_run)
+        if self.replay is None:
+            return prediction
+        # On graphs that keep changing, the players never stop following them.
+        lasting = self.replay.squares if self.reference.recurring else self.replay.variances
+        squares = lasting[self.times >= min(since, self.times[-1])].mean(axis=0)
+        return replace(
+            prediction,
+            floors=np.sqrt(squares),
+            noise_floor_rms=float(np.sqrt(np.nanmean(squares))),
+            replay=self.replay,
+        )
+
+
+def distance_curve(monitor: Monitor) -> DistanceCurve | None:
+    """Returns the curve of a finished run, or None if its distance was not measured by an embedding."""
+    meter = monitor.meter
+    if meter is None or meter.reference is None:
+        return None
+    final = Estimates(*average(np.array(Estimates.of(record)) for record in monitor.window or monitor.trace[-1:]))
+    reference = replace(meter.reference, game=meter.linear_game(final.variance))
+    totals = []
+    moves = []
+    for record in monitor.trace:
+        one = Estimates.of(record)
+        present = slice(None) if record.present is None else record.present
+        totals.append((one.squares[present].mean(), one.variance[present].mean(), one.freedom[present].sum()))
+        moves.append(one.move.astype(np.int64))  # In real time, a move is counted before its rows are embedded.
+    squares, variance, freedom = np.array(totals).T
+    defended = weights_change(meter.game) or bool(reference.changing and clip_bounds(meter.game))
+    uncertainty = float(meter.uncertainty.mean())
+    curve = DistanceCurve(reference, monitor.times, squares, variance, freedom, uncertainty, final, defended)
+    if meter.gradual:
+        return replace(curve, unpredicted="the gradient steps of a network are no full best response")
+    if defended:
+        return replace(curve, unpredicted="a defence changes the weights during play")
+    try:
+        replay = replay_run(monitor, reference, np.maximum.accumulate(moves))
+    except (NoClosedFormError, ReplayError) as error:
+        return replace(curve, unpredicted=str(error))
+    return replace(curve, replay=_as_measured(replay, curve))
+
+
+def _as_measured(replay: Replay, curve: DistanceCurve) -> Replay:
+    """Widens the deviations of a replay, whose Gaussian statistics are independent and are observed without noise."""
+    final = curve.final
+    correlated = np.sqrt(FEATURES / final.freedom.mean())
+    normal = np.random.default_rng(0).standard_normal(replay.histories.shape)
+    return replace(
+        replay,
+        histories=correlated * replay.histories + curve.deviation(replay.together)[:, None] * normal,
+        deviations=np.hypot(correlated * replay.deviations, _deviation(replay.squares, final.variance, final.freedom)),
+    )
+
+
+def _deviation(squares: Array | float, variance: Array, freedom: Array) -> Array:
+    """Returns the standard deviation of ‖u + ε‖² for ‖u‖² = `squares` and normal noise with E ‖ε‖² = `variance`."""
+    return np.asarray(np.sqrt((2 * variance**2 + 4 * variance * np.maximum(squares, 0.0)) / freedom))

@@ -1,0 +1,142 @@
+"""Estimates each player's distance to the equilibrium from the embedding that it reports."""
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import NamedTuple, final
+
+import numpy as np
+
+from ....agents.metrics.view_table import ViewTable
+from ....games import Game
+from ....games.embedding.choice import feature_map_of, has_readable_rows, why_not_embedded
+from ....games.embedding.features import FEATURES, Embedding
+from ....games.embedding.linear_game import linear_game
+from ....games.families.base import Array
+from ....games.game import specs_of
+from ....games.theory.equilibrium import ClosedForm
+from ....topology import blend
+from ..reference.base import Reference
+from ..trace import Record
+
+_PROBES = 256
+"""The number of random vectors with which the noise of first messages is propagated to the equilibrium."""
+
+
+class Estimates(NamedTuple):
+    """The measurement of N players at one record, `[N]` each. `Record._estimates` holds the fields as one array.
+
+    Arguments:
+        squares: the unbiased estimate of the squared distance. It can be negative, and is NaN for an absent player.
+        variance, freedom, move: as in `Embedding`.
+    """
+
+    squares: Array
+    variance: Array
+    freedom: Array
+    move: Array
+
+    @staticmethod
+    def of(record: Record) -> "Estimates":
+        """Returns the estimates of a record that a `DistanceMeter` has measured."""
+        assert record._estimates is not None
+        return Estimates(*record._estimates)
+
+
+@final
+class DistanceMeter:
+    """Measures the distance to the equilibrium of fully expressive models, in a game that `needs_embedding`.
+
+    That equilibrium mixes the players' private rows. If these have a privacy budget or stay on another machine, the
+    player's first message stands for them. The first record therefore fixes the reference.
+
+    Arguments:
+        reference_of: a function that returns the reference of a `linear_game` on the engine of the run.
+
+    Attributes:
+        reference: the reference of the linear game, or None if no distance is measured.
+        reason: a clause that says why no distance is measured, or None.
+        from_messages: a mask of the players whose first message stands for their private rows, `[N]`.
+        gradual: whether a model is a network, whose moves only approach a best response.
+        uncertainty: the variance that first messages leave in each player's equilibrium, `[N]`.
+    """
+
+    def __init__(self, game: Game, reference_of: Callable[[Game], Reference]) -> None:
+        self.game = game
+        self.features = feature_map_of(game)
+        self.reference: Reference | None = None
+        self.reason = why_not_embedded(game)
+        self.gradual = False
+        self._reference_of = reference_of
+        n = len(game.specs)
+        self.from_messages = np.array([spec.rows > 0 and not has_readable_rows(spec) for spec in specs_of(game)])
+        self.uncertainty = np.zeros(n)
+        self._anchors = np.zeros((n, FEATURES))
+        self._first_variance = np.zeros(n)
+        self._first_bias = np.zeros(n)
+        # A model that cannot generate yet counts as the zero measure.
+        self._newest = np.tile(Embedding(np.zeros(FEATURES), 0.0, 1.0, 0, False).packed(), (n, 1))
+
+    def read(self, record: Record) -> Record:
+        """Returns the record with the players' distances. A stored record has them already."""
+        if self.reason is not None or (self.reference is not None and record._estimates is not None):
+            return record
+        table = ViewTable.of(record.players)
+        for players, packed in table.embedding.groups():
+            self._newest[players] = packed
+        embedding = Embedding.unpacked(self._newest)
+        self.gradual |= bool(embedding.gradual.any())
+        if self.reference is None:
+            self.reason = self._obstacle(table, embedding) or self._begin(embedding)
+        if self.reference is None:
+            return record
+        is_own_anchor = self.from_messages & (embedding.move == 0)
+        bias = np.where(is_own_anchor, self._first_bias, embedding.variance + self.uncertainty)
+        squares = ((embedding.mean - self.reference.equilibrium_at(record.time)) ** 2).mean(axis=1) - bias
+        estimates = Estimates(squares, embedding.variance, embedding.freedom, np.minimum(embedding.move, table.moves))
+        return replace(record, errors=distances_of(squares), _estimates=np.array(estimates))
+
+    def linear_game(self, variances: Array) -> Game:
+        """Returns the linear game in which the players' messages have the given variances, `[N]`."""
+        return linear_game(self.game, self._anchors, self._first_variance, variances)
+
+    def _obstacle(self, table: ViewTable, first: Embedding) -> str | None:
+        if table.mean.stacked() is not None:
+            return "the models expose mean parameters, on which convergence is tested instead"
+        if not table.embedding.known.any():
+            return "the run did not record the features of the first messages"
+        if (self.from_messages & ~(table.embedding.known & (first.move == 0))).any():
+            return "a player whose private rows the driver may not read generated no rows at the start"
+        if first.gradual[self.from_messages].any():
+            return "the driver may not read the private rows of a network, and its first message cannot stand for them"
+        return None
+
+    def _begin(self, first: Embedding) -> str | None:
+        """Fixes the reference, or returns why there is none."""
+        assert self.features is not None  # There would be a reason otherwise.
+        for k, spec in enumerate(specs_of(self.game)):
+            self._anchors[k] = self.features.mean(spec.parts) if has_readable_rows(spec) else first.mean[k]
+        self._first_variance = first.variance
+        reference = self._reference_of(self.linear_game(first.variance))
+        if not isinstance(reference.closed_forms[0], ClosedForm):
+            return "the limit of the game on these graphs and weights is not known"
+        self.reference = reference
+        if self.from_messages.any():
+            signs = np.random.default_rng(0).choice([-1.0, 1.0], (len(first.mean), _PROBES))
+            noise = signs * np.sqrt(first.variance * self.from_messages)[:, None]
+            shift = blend(self.game.graph, noise)
+            self.uncertainty = (shift**2).mean(axis=1)
+            self._first_bias = ((noise - shift) ** 2).mean(axis=1)
+        return None
+
+
+def distances_of(squares: Array) -> Array:
+    """Converts unbiased estimates of the players' squared distances, `[N]`, to distances with the same mean square.
+
+    A negative estimate becomes 0. That alone would bias the mean, so the other estimates shrink to make up for it.
+
+    >>> distances_of(np.array([5.0, -1.0, np.nan]))
+    array([ 2.,  0., nan])
+    """
+    clipped = np.maximum(squares, 0.0)
+    total = np.nansum(squares)
+    return np.asarray(np.sqrt(clipped * (total / np.nansum(clipped) if total > 0 else 0.0)))

@@ -1,0 +1,43 @@
+"""The section `mmd` of a run's summary."""
+
+from typing import Any
+
+from ....topology.graph import first_names
+from ..monitor import Monitor
+from .convergence import Approach
+from .meter import DistanceMeter
+
+_NAMED = 6
+
+
+def mmd_figures(monitor: Monitor, approach: Approach | None) -> dict[str, Any] | None:
+    """Returns the values of the section by key, or None if the game needs no embedding."""
+    meter = monitor.meter
+    if meter is None:
+        return None
+    if approach is None:
+        return {"note": f"no distance to the equilibrium is measured, because {meter.reason}"}
+    verdict = approach.verdict
+    is_model_to_blame = monitor.honest is None and not approach.curve.defended
+    return {
+        "first": monitor.trace.together[0].error_rms,
+        "predicted": approach.predicted_distance(),
+        "model_error": verdict.model_error if is_model_to_blame else None,
+        "moves_needed": verdict.moves_needed,
+        "note": "; ".join(_limits(meter, approach.curve.unpredicted)) or None,
+    }
+
+
+def _limits(meter: DistanceMeter, unpredicted: str | None) -> list[str]:
+    """Returns a clause on each respect in which the comparison is narrower than usual."""
+    assert meter.features is not None  # A distance was measured.
+    clauses = []
+    if unpredicted:
+        clauses.append(f"no rate is predicted, because {unpredicted}")
+    if meter.from_messages.any():
+        clauses.append("first messages stand for the private rows")
+    spaces = {id(spec.variables): spec.variables for spec in meter.game.specs.values()}.values()
+    names = dict.fromkeys(v.name for space in spaces for v in space if v.publish and v.gap_of is None)
+    if left_out := [name for name in names if name not in meter.features.space]:
+        clauses.append(f"the distance leaves out {first_names(left_out, _NAMED)}")
+    return clauses

@@ -7,6 +7,7 @@ import sys
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
+from functools import partial
 from typing import Any, Self, final
 
 import numpy as np
@@ -16,6 +17,7 @@ from ...games import Batch, ExponentialFamily, Space, SpaceError
 from ...games.model_traits import ModelTags
 from ...games.space import from_matrix, require_real, to_matrix
 from ...topology import named
+from ...topology._support.plugins import Reference, split_reference
 from .protocol import Array, GenerativeModel, HasClasses, Source, State, not_learned, require_at_least, require_whole
 from .sampling import allocate
 
@@ -202,9 +204,11 @@ class SynthesizerModel(_Refitted):
         self._make = make
 
     @classmethod
-    def from_options(cls, space: Space, *, make: str, **options: Any) -> Self:
-        """Builds the model from the options of an experiment, in which `make` is a name such as `my_module:Name`."""
-        return cls(space, make=named("synthesizer", make, {}), **options)
+    def from_options(cls, space: Space, *, make: Reference, **options: Any) -> Self:
+        """Builds the model from the options of an experiment, in which `make` is a name or `{kind, options}`."""
+        name, arguments = split_reference("synthesizer", make)
+        factory: Callable[..., Any] = named("synthesizer", name, {})
+        return cls(space, make=partial(factory, **arguments) if arguments else factory, **options)
 
     def _draw(self, sources: Sequence[Source], rng: np.random.Generator) -> Batch:
         return _subsampled(sources, self.space, self._rows, rng)
@@ -251,7 +255,7 @@ def _takes_rows(make: Callable[..., Any]) -> bool:
     The result is False only if `make` is a class that takes no positional argument, or a class whose first positional
     argument has a default other than None.
     """
-    if not inspect.isclass(make):
+    if not inspect.isclass(make.func if isinstance(make, partial) else make):
         return True
     wanted = [p for p in inspect.signature(make).parameters.values() if p.kind not in (p.KEYWORD_ONLY, p.VAR_KEYWORD)]
     return bool(wanted) and (wanted[0].default is None or wanted[0].default is inspect.Parameter.empty)

@@ -20,6 +20,7 @@ from ....games.model_traits import ModelTags
 from ....games.privacy import PrivacyError
 from ....topology import named, require_name
 from ....topology._support.machine_limits import usable_cpus
+from ....topology._support.plugins import Reference, split_reference
 from ..accounting import PrivacyPlan
 from ..protocol import ModelError, Source, State, require_at_least, require_whole
 from ..sampling import PrivateMinibatches, minibatches
@@ -513,10 +514,11 @@ def require_label(label: str, minibatch: Sequence[SourceRows]) -> None:
         raise SpaceError(f"only the classifier learns, but no source holds the label {label!r}")
 
 
-def named_architecture(architectures: Mapping[str, Any], name: str, networks: Mapping[str, Any] | None) -> Any:
+def named_architecture(architectures: Mapping[str, Any], given: Reference, networks: Mapping[str, Any] | None) -> Any:
     """Builds the named network architecture with the arguments in `networks`."""
+    name, arguments = split_reference("architecture", given)
     make = named("architecture", name, architectures)
-    arguments = dict(networks or {})
+    arguments.update(networks or {})
     for option in arguments:
         require_name(f"option of architecture {name!r},", option, inspect.signature(make).parameters)
     return make(**arguments)

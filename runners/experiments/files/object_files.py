@@ -9,6 +9,7 @@ import io
 import re
 from collections.abc import Mapping
 from dataclasses import is_dataclass
+from inspect import isclass, isfunction
 from typing import Any
 
 import networkx as nx
@@ -17,6 +18,7 @@ from ....games.data.readers.tables.hugging_face import frame_of, is_hugging_face
 from ....topology import write_graph
 from ....topology._support.cache import cache_folder
 from ....topology._support.extras import is_instance
+from ....topology._support.plugins import reference_to
 from ...storage.atomic import private_file
 from ...storage.model_cache import cache_model
 from ..experiment import ExperimentError
@@ -24,6 +26,8 @@ from ..experiment import ExperimentError
 _GRAPH_SECTION = re.compile(r"(.*\.)?(topology|changes\.graphs)")
 _FILE_KEY = re.compile(r"(.*\.)?files?")
 _MODEL_KEY = re.compile(r"(.*\.)?((?<!options\.)model|model\.players\.[^.]+|personal|options\.generator)(\.kind)?")
+_NAME_KEY = re.compile(r"(.*\.)?((topology|changes\.graphs)\.generator|alpha\.scheme|model\.family|play\.runner)")
+"""The keys that take only the name of a function or a class."""
 
 _SHORT_TITLE = re.compile(r"[^:@<\n]{1,70}")
 """A `repr` that suits a table. One with `<` may hold a memory address, which differs between processes."""
@@ -40,6 +44,8 @@ def with_object_files(value: Any, key: str) -> Any:
     if _MODEL_KEY.fullmatch(key) and (_is_network(value) or _is_estimator(value)):
         name = _model_name(value)
         return name if key.endswith(".kind") else {"kind": name}
+    if _NAME_KEY.fullmatch(key) and (isfunction(value) or isclass(value)):
+        return reference_to(value)["kind"]
     if _FILE_KEY.fullmatch(key) and has_columns(value):
         return table_file(value)
     if isinstance(value, Mapping):

@@ -5,6 +5,8 @@ from dataclasses import dataclass, field
 from operator import attrgetter
 from typing import Any
 
+from ...games.data.reading_rules import DataRule
+
 DEFAULT_MIXTURE = "low-rank-mixture"
 """The default model for arrays."""
 
@@ -25,6 +27,8 @@ _KEYS = (
     "model.personal.kind",
 )
 
+_CURVE_KEYS = ("play.measurements", "model.personal.curve")
+
 
 @dataclass(frozen=True)
 class LeftOut:
@@ -41,7 +45,10 @@ class LeftOut:
     @staticmethod
     def of(content: Mapping[str, Any], experiment: object) -> "LeftOut":
         """Returns the record for an experiment that was validated from `content`."""
-        defaults = {key: _value(experiment, key) for key in _KEYS if _lacks(content, key)}
+        keys = list(_KEYS)
+        if DataRule.DERIVED_CURVES in _value(experiment, "data.rules"):  # Earlier studies have written these keys out.
+            keys += _CURVE_KEYS
+        defaults = {key: _value(experiment, key) for key in keys if _lacks(content, key)}
         model = defaults.get("model.kind") if _value(experiment, "model.family") is None else None
         if defaults.get("model.kind") not in (
             DEFAULT_MIXTURE,

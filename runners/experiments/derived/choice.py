@@ -18,9 +18,10 @@ from ..sections.model.lookup import tags_in
 from ..sections.model.personal import personal_of
 from .evaluation import evaluation_rows
 from .messages import LONG_RUN_ROWS, can_balance, message_encoding, message_rows
+from .mixed_kinds import default_players, without_own_kinds
 from .model_options import model_options, personal_options
 from .moves import moves_needed, paying_reach
-from .notice import disclosure_notes
+from .notice import disclosure_notes, suggestion_notes
 from .predictor import Predictor, derived_predictor, ensemble_options
 from .reach import Reach
 
@@ -39,6 +40,7 @@ class DerivedSettings:
         personal_options: options of all personal models.
         predictor: the personal model, or None.
         left_out: the `defaulted_keys`, including those that keep their general default.
+        suggested: the settings, as `key=value`, that are not applied because some players name their generator.
     """
 
     play: Mapping[str, Any] = field(default_factory=dict)
@@ -48,18 +50,19 @@ class DerivedSettings:
     personal_options: Mapping[str, Any] = field(default_factory=dict)
     predictor: Predictor | None = None
     left_out: frozenset[str] = field(default=frozenset(), compare=False)
+    suggested: tuple[str, ...] = ()
 
     def notes(self) -> list[str]:
         """Returns the lines that report the settings in the syntax of `--set`, and their cost in privacy."""
         settings = self.assignments()
-        if not settings:
-            return []
-        return [f"derived settings: {', '.join(settings)}", *disclosure_notes(settings)]
+        notes = [f"derived settings: {', '.join(settings)}"] if settings else []
+        return [*notes, *disclosure_notes(settings), *suggestion_notes(self.suggested)]
 
     def assignments(self) -> list[str]:
         """Returns each setting as `key=value`."""
         sections = {"play": self.play, "gossip": self.gossip, "model.options": self.options}
         sections |= {f"model.players.{name}.options": own for name, own in self.player_options.items()}
+        sections |= {f"model.players.{name}": {"personal": None} for name in self._without_predictor()}
         sections["model.personal"] = self._personal_keys()
         sections["model.personal.options"] = self.personal_options
         return [
@@ -75,6 +78,9 @@ class DerivedSettings:
             name = spellings.get(plain_name(player), player)
             entry = players.get(name, {})
             players[name] = {**entry, "options": {**entry.get("options", {}), **options}}
+        for player in self._without_predictor():
+            name = spellings.get(plain_name(player), player)
+            players[name] = {**players.get(name, {}), "personal": None}
         options = {**model.personal.options, **self.personal_options}
         personal = model.personal.model_copy(update={**self._personal_keys(), "options": options})
         sections = {
@@ -94,18 +100,27 @@ class DerivedSettings:
         if options and isinstance(old := spec.model, ModelFactory):
             factory = ModelFactory(partial(old.make, **options), old.traits, device=old.device, source=old.source)
             spec = replace(spec, model=factory)
+        section = experiment.model.personal.model_copy(update=self._personal_keys())
         if self.predictor is not None and player in self.predictor.players:
-            section = experiment.model.personal.model_copy(update=self._personal_keys())
             space, label = personal_variables(
                 replace(spec, personal=Personal(self.predictor.kind, label=self.predictor.label))
             )
             spec = replace(spec, personal=personal_of(experiment, section, 0, space, label))
-        if self.personal_options and isinstance(personal := spec.personal, Personal):
+        personal = spec.personal
+        if self.personal_options and isinstance(personal, Personal) and personal.kind == section.kind:
             spec = replace(spec, personal=replace(personal, options={**personal.options, **self.personal_options}))
         return spec
 
     def _personal_keys(self) -> dict[str, Any]:
-        return {} if self.predictor is None else {"kind": self.predictor.kind}
+        if self.predictor is None:
+            return {}
+        keys: dict[str, Any] = {"kind": self.predictor.kind}
+        if self.predictor.curve:
+            keys["curve"] = True
+        return keys
+
+    def _without_predictor(self) -> list[str]:
+        return [] if self.predictor is None else [str(player) for player in self.predictor.unlabelled]
 
 
 def derive_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable, PlayerSpec]) -> DerivedSettings:
@@ -138,24 +153,51 @@ def _chosen_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable
         if options.get("covariance") == "shared":
             reach = paying_reach(experiment, reach, graph, specs)
         players = list(specs.values())
-        if "play.moves" in open_keys and (moves := moves_needed(experiment, reach, players)):
-            play["moves"] = moves
-        if "play.samples" in open_keys and (rows := message_rows(experiment, reach, players)):
-            if "play.moves" in open_keys and "moves" not in play:
-                rows = min(rows, LONG_RUN_ROWS)
-            play["samples"] = rows
-            gossip = _message_format(experiment, players, rows)
+        play = _length_and_size(experiment, reach, players)
+        if "samples" in play:
+            gossip = _message_format(experiment, players, play["samples"])
             if "play.measure" in open_keys and (measured := evaluation_rows(experiment, players)):
                 play["measure"] = measured
     predictor = derived_predictor(experiment, specs) if has_known_engine else None
     of_personal = personal_options(experiment, options)
     personal_kind = experiment.model.personal.kind if predictor is None else predictor.kind
     if personal_kind == ENSEMBLE or (predictor is not None and personal_kind != SAME):
-        of_personal = ensemble_options(experiment, specs.values(), options)
-    return DerivedSettings(play, gossip, options, player_options, of_personal, predictor)
+        of_personal = ensemble_options(experiment, specs, options)
+    suggested = _suggested_settings(experiment, graph, specs).assignments()
+    return DerivedSettings(play, gossip, options, player_options, of_personal, predictor, suggested=tuple(suggested))
+
+
+def _suggested_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable, PlayerSpec]) -> DerivedSettings:
+    """Returns the further settings that the players with the default generator would get if no player named one."""
+    defaults = default_players(experiment, specs)
+    if not defaults or len(defaults) == len(specs):
+        return DerivedSettings()
+    uniform = without_own_kinds(experiment)
+    options, _ = model_options(uniform, defaults)
+    options.pop("prior", None)  # The predictor has it, from the classes of all players.
+    play: dict[str, Any] = {}
+    open_keys = left_out(experiment)
+    if "play.samples" in open_keys and _needs_few_exchanges(uniform) and not _needs_few_exchanges(experiment):
+        play = _length_and_size(uniform, Reach.of(graph), list(specs.values()))
+    return DerivedSettings(play, options=options)
+
+
+def _length_and_size(experiment: Experiment, reach: Reach, players: list[PlayerSpec]) -> dict[str, Any]:
+    """Returns `moves` and `samples`, as far as they are left out and can be derived."""
+    open_keys = left_out(experiment)
+    play: dict[str, Any] = {}
+    if "play.moves" in open_keys and (moves := moves_needed(experiment, reach, players)):
+        play["moves"] = moves
+    if "play.samples" in open_keys and (rows := message_rows(experiment, reach, players)):
+        if "play.moves" in open_keys and "moves" not in play:
+            rows = min(rows, LONG_RUN_ROWS)
+        play["samples"] = rows
+    return play
 
 
 def _written(value: Any) -> str:
+    if value is None:
+        return "null"
     return value if isinstance(value, str) else str(value).lower()
 
 

@@ -1,7 +1,7 @@
 """Tells a Python caller which settings were derived."""
 
 import logging
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import cache
@@ -16,6 +16,16 @@ def disclosure_notes(assignments: Iterable[str]) -> list[str]:
     return [
         "messages of the default table model can reveal more about private rows than those of plain trees; "
         "set model.kind=trees to reveal less, or privacy.epsilon to bound the leak"
+    ]
+
+
+def suggestion_notes(assignments: Sequence[str]) -> list[str]:
+    """Returns a list with one note if a game of several kinds does without these settings of the default model."""
+    if not assignments:
+        return []
+    return [
+        "some players name their own model, so these defaults, which usually raise the scores but reveal more about "
+        f"private rows, apply only if you set them: {', '.join(assignments)}"
     ]
 
 

@@ -33,7 +33,7 @@ def table_options(experiment: Experiment, players: Collection[PlayerSpec]) -> di
         return {}
     open_options = _open_options(experiment)
     wanted: dict[str, Any] = {}
-    if (prior := _prior_under_skew(players)) is not None:
+    if (prior := prior_under_skew(players)) is not None:
         wanted |= {"prior": prior, "effect_scale": _EFFECT_SCALE}
     if has_default_trees(experiment):
         if "effect_scale" in open_options:  # It asks for the logistic regression, which clusters replace.
@@ -64,7 +64,7 @@ def may_pass_rows_on(experiment: Experiment) -> bool:
     return is_game and not experiment.commons and experiment.gossip.sampling == "independent"
 
 
-def _prior_under_skew(players: Collection[PlayerSpec]) -> Prior | None:
+def prior_under_skew(players: Collection[PlayerSpec]) -> Prior | None:
     """Returns the prior that is likely to be closest to the pooled class shares, or None if there is no label skew.
 
     The pooled shares themselves would be the best prior, but no player knows them.

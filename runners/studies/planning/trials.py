@@ -47,6 +47,7 @@ class Trial:
         values: the value of each varied key.
         settings: the strings `key=value` that are applied to the experiment, including the seed.
         budgets: the budgets that its derived settings must respect.
+        curves: whether its derived settings include measurements during the run.
     """
 
     number: int
@@ -56,6 +57,7 @@ class Trial:
     values: Mapping[str, Any]
     settings: tuple[str, ...]
     budgets: tuple[Budget, ...] = ()
+    curves: bool = False
 
     def __str__(self) -> str:
         settings = "".join(f"{key}={value}, " for key, value in self.values.items())
@@ -119,6 +121,7 @@ def plan_trials(
             f"study {study.name} has {study.points} points with {study.replicates} seeds each, expected at most "
             f"{MOST_TRIALS} trials; use fewer values, or mode: sample"
         )
+    curves = study.curves and points is None  # The candidates of `tune` are not drawn.
     if points is None:
         _require_seed_streams(study)
         points = [Point(values, tuned(values)) for values in varied_values(study)]
@@ -137,7 +140,7 @@ def plan_trials(
                 f"{remedy}, and play.mode=synchronous for rounds"
             )
         for r, seed in enumerate(_seeds_at(study, p)):
-            trials.append(Trial(len(trials), p, r, seed, point.values, (*settings, f"seed={seed}"), budgets))
+            trials.append(Trial(len(trials), p, r, seed, point.values, (*settings, f"seed={seed}"), budgets, curves))
     return _with_common_time_unit(study, trials, in_seconds)
 
 

@@ -12,9 +12,11 @@ from ....games.data.reading_rules import DataRule
 from ....games.exchange.settings import Exchange
 from ....games.personal import Personal, is_continual
 from ....games.player_spec import has_timed_training, numeric_target
+from ...experiments.derived.choice import DerivedSettings
+from ...experiments.derived.curves import with_curve
 from ...experiments.derived.messages import FEWEST_BALANCED_ROWS, class_count
 from ...experiments.derived.moves import SPARE_MOVES, crossing_moves, moves_for_records
-from ...experiments.derived.notice import tell_caller
+from ...experiments.derived.notice import suggestion_notes, tell_caller
 from ...experiments.derived.reach import Reach
 from ...experiments.derived.rehearsal import Rehearsal, Use
 from ...experiments.experiment import Experiment
@@ -37,26 +39,26 @@ def prepare_trial(base: Mapping[str, Any], trial: Trial) -> tuple[Prepared, Use 
         The prepared experiment, and the least that any derived settings would use for one move. The latter is None if
             there is no budget, or nothing to fit to it.
     """
-    ready = prepare(experiment_of(dict(base), settings=trial.settings))
+    given = experiment_of(dict(base), settings=trial.settings)
+    ready = prepare(given)
     tell_caller(target_notice(ready.preprocessors))
-    if not trial.budgets or not _can_be_fitted(ready):
-        return ready, None
-    search = _Search(ready)
-    moves, rows = search.settings_for(trial.budgets)
-    least = search.least_use()
-    fitted = {"moves": moves, "samples": rows}
-    derived = replace(ready.derived, play={key: fitted.get(key, value) for key, value in ready.derived.play.items()})
+    tell_caller(suggestion_notes(ready.derived.suggested))
+    derived, least = _within(trial.budgets, ready)
+    if trial.curves:
+        derived = with_curve(given, derived)
     if derived == ready.derived:
         return ready, least
     experiment = derived.applied_to(ready.experiment)
-    del ready, search  # The rows are loaded again.
+    del ready  # The rows are loaded again.
     return replace(prepare(experiment), derived=derived), least
 
 
 def keeps_settings(base: Mapping[str, Any], trial: Trial, row: Mapping[str, Any]) -> bool:
     """Returns whether a trial derives the settings in a row that was played for other budgets."""
     played = row.get(DERIVED_SETTINGS) or ""
-    if not played.startswith("play.") or not _respects_budgets(experiment_of(dict(base), settings=trial.settings)):
+    if not played.startswith(("play.moves", "play.samples")) or not _respects_budgets(
+        experiment_of(dict(base), settings=trial.settings)
+    ):
         return True
     try:
         with warnings.catch_warnings(action="ignore"):  # The study has warned about the settings.
@@ -64,6 +66,17 @@ def keeps_settings(base: Mapping[str, Any], trial: Trial, row: Mapping[str, Any]
     except (ValueError, OSError):  # The data may be only where the trial is played, which also reports any error.
         return False
     return derived_text(ready.derived) == played
+
+
+def _within(budgets: Sequence[Budget], ready: Prepared) -> tuple[DerivedSettings, Use | None]:
+    """Returns the derived settings that fit the budgets, and the least use as `prepare_trial` does."""
+    if not budgets or not _can_be_fitted(ready):
+        return ready.derived, None
+    search = _Search(ready)
+    moves, rows = search.settings_for(budgets)
+    fitted = {"moves": moves, "samples": rows}
+    play = {key: fitted.get(key, value) for key, value in ready.derived.play.items()}
+    return replace(ready.derived, play=play), search.least_use()
 
 
 def _respects_budgets(experiment: Experiment) -> bool:

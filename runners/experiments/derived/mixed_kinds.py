@@ -1,0 +1,26 @@
+"""The defaults of a game in which some players name their own generator.
+
+Larger messages and the derived options of generators reveal more about private rows. Released versions did not derive
+them for such a game, and a file does not show its age, so they are only suggested.
+"""
+
+from collections.abc import Hashable, Mapping
+
+from ....games import PlayerSpec
+from ....games.data.reading_rules import DataRule
+from ..experiment import Experiment, left_out
+from ..sections.player_names import by_player
+
+
+def default_players(experiment: Experiment, specs: Mapping[Hashable, PlayerSpec]) -> dict[Hashable, PlayerSpec]:
+    """Returns the players for which the experiment names no generator, if they keep their defaults beside others."""
+    if DataRule.DERIVED_PER_PLAYER not in experiment.data.rules or "model.kind" not in left_out(experiment):
+        return {}
+    entries = by_player(experiment.model.players, list(specs), "model.players")
+    return {player: spec for player, spec in specs.items() if "kind" not in entries.get(player, {})}
+
+
+def without_own_kinds(experiment: Experiment) -> Experiment:
+    """Returns the experiment without the entries of `model.players` that name a generator."""
+    entries = {name: entry for name, entry in experiment.model.players.items() if "kind" not in entry}
+    return experiment.model_copy(update={"model": experiment.model.model_copy(update={"players": entries})})

@@ -64,7 +64,9 @@ class PlayerMeasurement:
 
     def _of_generator(self, player: Player, test: Batch | Sequence[Batch] | None) -> dict[str, Any]:
         results: dict[str, Any] = {}
-        is_scored = not self.personal or keeps_generator_scores(player.spec)
+        spec = player.spec
+        cannot_predict = spec.personal is None and spec.label is not None and spec.label not in spec.variables
+        is_scored = not self.personal or keeps_generator_scores(spec) or cannot_predict
         if is_scored and test is not None:
             results["scores"] = score(player, test, self.label)
         if self.figures:

@@ -91,6 +91,10 @@ class DataRule(StrEnum):
     """In a study, the derived moves and message sizes respect the budgets of bytes and seconds."""
     DERIVED_TABLE_MODELS = auto()
     """A table that names no model gets clusters, passes received rows on, and has the predictor `ensemble`."""
+    DERIVED_PER_PLAYER = auto()
+    """The default predictor is also derived if some players name their own generator or personal model."""
+    DERIVED_CURVES = auto()
+    """In a study, the default models are also scored between the start and the end of a trial."""
 
 
 DataRules: TypeAlias = frozenset[DataRule]

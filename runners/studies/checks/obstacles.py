@@ -11,7 +11,8 @@ from ....agents import ExponentialFamilyModel, HasClasses
 from ....games.exchange.settings import merges_parameters
 from ....games.families.registry import FAMILIES
 from ....games.personal import ENSEMBLE, NETWORKS, SAME
-from ...experiments.experiment import Experiment, ExperimentError
+from ...experiments.derived.curves import leaves_curve_open
+from ...experiments.experiment import Experiment, ExperimentError, left_out
 from ...experiments.sections.model.entries import generators_of, personal_models_of
 from ...experiments.sections.model.kinds import BLACK_BOXES, ModelKind, find_kind
 
@@ -165,7 +166,7 @@ def _no_regret(experiment: Experiment) -> str:
 
 
 def _no_midway_measurement(experiment: Experiment) -> str:
-    if experiment.play.measurements > 2:
+    if experiment.play.measurements > 2 or leaves_curve_open(experiment):
         return ""
     return "play.measurements is 2; raise it"
 
@@ -180,6 +181,8 @@ def _no_midway_accuracy(experiment: Experiment) -> str:
 def _no_midway_personal_score(experiment: Experiment) -> str:
     personal = personal_models_of(experiment) or [dict(experiment.model.personal)]  # The kind may be derived later.
     has_curve = any(one["curve"] or one["training"] == "continual" for one in personal)
+    if leaves_curve_open(experiment) and "model.personal.curve" in left_out(experiment):
+        has_curve = True
     trained_last = not merges_parameters(experiment.play.exchange) and not has_curve
     if not trained_last:
         return _no_midway_measurement(experiment)

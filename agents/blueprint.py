@@ -95,7 +95,7 @@ class Blueprint:
         player = Player(self.name, model, spec, seed=self.seed, index=self.index, plan=self.plan)
         player.threads = max(1, _cores() // self.players)
         if self.features is not None:
-            player.embedder = Embedder(self.features, spec)
+            player.embedder = Embedder(self.features, model, spec)
         self.place(player, graph)
         return player
 

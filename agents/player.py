@@ -313,8 +313,8 @@ class Player:
         optional: dict[str, Any] = {key: part.state() for key, part in self._saved_parts().items()}
         if self.metrics:
             optional["metrics"] = {key: metric.state(self.name, self.moves) for key, metric in self.metrics.items()}
-        if self.embedder is not None and self.embedder.newest is not None:
-            optional["embedding"] = self.embedder.newest
+        if self.embedder is not None:
+            optional["embedding"] = self.embedder.state()
         if self.awaited:
             optional["awaited"] = list(self.awaited)
         if self.previous_weights is not None:
@@ -345,7 +345,7 @@ class Player:
         for key, metric in self.metrics.items():
             metric.load(state["metrics"][key], self.name, self.moves)
         if self.embedder is not None:
-            self.embedder.newest = state.get("embedding")
+            self.embedder.load(state.get("embedding", {}))  # Released checkpoints lack it.
         self.previous_weights = None
         if "previous_weights" in state:
             self_weight, *weights = state["previous_weights"]

@@ -13,7 +13,7 @@ from ...games.messages.balanced import ClassWeights
 from ...games.model_traits import tags_of
 from ...topology._support.extras import is_instance
 from ..deferred_calls import when_done
-from ..models.protocol import GenerativeModel, limited_threads
+from ..models.protocol import GenerativeModel, State, limited_threads
 
 Generated: TypeAlias = tuple[Batch, ClassWeights | None]
 """The rows of a message, and their weights if they are balanced."""
@@ -27,22 +27,32 @@ class Embedder:
         newest: the packed embedding, or None until the model has generated rows. Another thread may read it.
     """
 
-    def __init__(self, features: FeatureMap, spec: PlayerSpec) -> None:
+    def __init__(self, features: FeatureMap, model: GenerativeModel, spec: PlayerSpec) -> None:
         self._features = features
-        self._draws = 2 if spec.stratified else 1  # Only a repetition shows the variance of stratified rows.
+        self._model: Any = model
+        has_unknown_noise = spec.stratified or (not spec.balanced and getattr(model, "_has_dependent_rows", False))
+        self._draws = 2 if has_unknown_noise else 1  # A repetition shows the variance of any sampling scheme.
+        self._first: NDArray[np.float32] | None = None
         self.newest: NDArray[np.float32] | None = None
 
-    def update(
-        self, model: GenerativeModel, move: int, sent: Sequence[Generated], generate: Callable[[], Generated]
-    ) -> None:
-        """Embeds the rows that a move has `sent`, once they exist. If it sent none, `generate` supplies some."""
+    def update(self, move: int, sent: Sequence[Generated], generate: Callable[[], Generated]) -> None:
+        """Embeds the rows that a move has `sent`, once they exist. If these are too few, `generate` supplies more."""
         messages = list(sent[: self._draws])
         while len(messages) < self._draws:
             messages.append(generate())
-        when_done(model, partial(self._embed, model, move, messages))
+        when_done(self._model, partial(self._embed, move, messages))
+
+    def state(self) -> State:
+        """Returns the embeddings, for a checkpoint."""
+        return {"first": self._first, "newest": self.newest}
+
+    def load(self, state: State) -> None:
+        """Restores a result of `state()`, or an empty dictionary."""
+        self._first = state.get("first")
+        self.newest = state.get("newest")
 
     @limited_threads(1)  # The rounding must not depend on the engine.
-    def _embed(self, model: Any, move: int, messages: Sequence[Generated]) -> None:
+    def _embed(self, move: int, messages: Sequence[Generated]) -> None:
         if any(rows.promise is not None for rows, _ in messages):  # The model failed, which the engine reports.
             return
         rows, weights = messages[0]
@@ -50,9 +60,14 @@ class Embedder:
         if len(messages) > 1:
             repeated, _ = self._features.of_message(*messages[1])
             variance = ((mean - repeated) ** 2).mean() / 2
-        elif hasattr(type(model), "_message_variance"):  # It passes rows on, and draws them without replacement.
-            variance *= model._message_variance(len(rows))
-        self.newest = Embedding(mean, variance, self._features.freedom(rows), move, _is_gradual(model)).packed()
+        elif hasattr(type(self._model), "_message_noise"):
+            factor, own = self._model._message_noise(len(rows))
+            if self._first is not None and own < 1:  # A fixed share removes the variance between own and other rows.
+                variance -= own / (1 - own) * ((mean - self._first) ** 2).mean() / len(rows)
+            variance = factor * max(variance, 0.0)
+        if move == 0:
+            self._first = mean.astype(np.float32)
+        self.newest = Embedding(mean, variance, self._features.freedom(rows), move, _is_gradual(self._model)).packed()
 
 
 def _is_gradual(model: Any) -> bool:

@@ -1,7 +1,7 @@
 """Weighted sources of rows, and minibatches from them."""
 
 from collections.abc import Iterator, Sequence
-from typing import final
+from typing import NamedTuple, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -9,6 +9,18 @@ from numpy.typing import NDArray
 from ...games import Batch, Space
 from .accounting import sampling_rate
 from .protocol import Source
+
+
+class MessageNoise(NamedTuple):
+    """How the rows of a built-in model's message differ from independent ones; see `Embedder`.
+
+    Arguments:
+        factor: the variance of a mean over the message, relative to that over independent rows.
+        own_share: the share of rows that come from the model of the private rows, if that share is fixed, and else 0.
+    """
+
+    factor: float = 1.0
+    own_share: float = 0.0
 
 
 def allocate(weights: Sequence[float], n: int, rng: np.random.Generator) -> NDArray[np.int64]:

@@ -15,7 +15,7 @@ _LEAST_VARIANCE = 1e-12
 """The variance that stands for rows that are all equal, since a Gaussian needs a positive one."""
 
 
-def linear_game(game: Game, anchors: Array, first: Array, variances: Array) -> Game:
+def linear_game(game: Game, anchors: Array, variances: Array) -> Game:
     """Returns a game of honest Gaussian players whose means move like the mean features of a game's models.
 
     The best response of a fully expressive model is its training mixture. Its mean features are thus the same weighted
@@ -24,12 +24,12 @@ def linear_game(game: Game, anchors: Array, first: Array, variances: Array) -> G
 
     Arguments:
         anchors: the mean features of each player's private data, `[N, FEATURES]`.
-        first: the sampling variance of the mean features of each player's first message, `[N]`. It fixes the family.
-        variances: the same variance for later messages, `[N]`, or 0 where it is unknown.
+        variances: the sampling variance of the mean features of each player's message, `[N]`, or 0 if it is unknown.
     """
     specs = specs_of(game)
     samples = np.array([spec.samples for spec in specs], np.float64)
-    of_one_row = max(float((first * samples).max()), _LEAST_VARIANCE)
+    pooled = anchors[[spec.rows > 0 for spec in specs]].mean(axis=0)
+    of_one_row = max(1 - float((pooled**2).mean()), _LEAST_VARIANCE)  # The features have the mean square 1.
     counts_rows = any(spec.gossip.weights == "rows" or spec.gossip.keeps.budget for spec in specs)
     if not counts_rows:  # Otherwise the sizes of messages also set their weights.
         samples = np.ceil(np.divide(of_one_row, variances, out=samples, where=variances > 0))

@@ -324,7 +324,8 @@ def draw_curves(curves: Curves, timeline: Timeline, *, ax: Panels | None = None)
     count = min(len(panels_in(ax)), 2) or (1 if is_mmd else 2)
     figure, panels = new_picture(4.5, 3.6, count, ax=ax)
     left, right = panels[0], panels[-1]
-    left.plot(times, np.where(errors > 0, errors, np.nan), label="all players")
+    marker = "." if is_mmd else None  # An estimate of 0 leaves a gap in the line.
+    left.plot(times, np.where(errors > 0, errors, np.nan), marker=marker, label="all players")
     if (errors > 0).any():
         left.set_yscale("log")
         round_ticks(left.yaxis)

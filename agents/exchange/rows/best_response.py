@@ -66,10 +66,10 @@ class BestResponse(Exchanger):
         move = self.speaker.publish(number, player.neighbours, self._generator(player, sent))
         # Rows that are not sent have a stream of their own, so that they change no later message.
         rng = keyed_stream(*player.key, PURPOSES.index("measure"), number)
-        unsent = partial(
-            self._generate, player, player.spec.samples, Stratified(rng) if player.spec.stratified else rng
-        )
-        player.embedder.update(player.model, number, sent if player.spec.conduct is None else (), unsent)
+        if player.spec.stratified:
+            rng = Stratified(rng)
+        unsent = partial(self._generate, player, player.spec.samples, rng)
+        player.embedder.update(number, sent if player.spec.conduct is None else (), unsent)
         return move
 
     def answer(self, player: Participant, asker: Hashable) -> Message | None:

@@ -36,6 +36,9 @@ _TOO_FEW_ROWS = (
 _FEWEST_MATCHED = 8
 """The fewest rows of a component that are drawn so that their mean is the component's."""
 
+_MATCHED_VARIANCE = 0.06
+"""The part of the variance of mean random features that is left if the mean of the rows is exact, as measured."""
+
 _REDRAWS = 100
 _BLOCK = 256
 """The number of rows that are scored or drawn together, so that they stay in the processor's cache."""
@@ -183,6 +186,15 @@ class Mixture:
             f"the model drew copies of its training rows {_REDRAWS} times in succession, expected new rows; give the "
             "player more rows that differ from each other"
         )
+
+    def variance(self, n: int) -> float:
+        """Returns the approximate variance of mean features over n balanced rows, relative to independent rows."""
+        if self.shared is None:
+            return 1.0
+        _, classes = np.unique(self.labels, return_inverse=True)
+        of_class = np.bincount(classes, self.shares)
+        rows = n / len(of_class) * self.shares / of_class[classes]
+        return float(np.average(np.where(rows < _FEWEST_MATCHED, 1.0, _MATCHED_VARIANCE), weights=self.shares))
 
     def standardised_draws(self, k: int, n: int, rng: np.random.Generator) -> Matrix:
         """Draws n standardised rows of component k, without rounding them or checking for copies."""

@@ -23,6 +23,7 @@ from ..protocol import (
     require_at_least,
     require_choice,
 )
+from ..sampling import MessageNoise
 from .class_rows import MAX_CLUSTERS
 from .columns import Columns, Indices, Scale
 from .discriminant import Discriminant
@@ -211,9 +212,14 @@ class LowRankMixtureModel:
         """Draws the rows of a class-balanced message likewise."""
         return self.complete(labels, rng) if self._pool is None else self._pool.draw(labels, rng)
 
-    def _message_variance(self, n: int) -> float:
-        """Returns the variance of a mean over a message, relative to that over n independent rows."""
-        return 1.0 if self._pool is None else self._pool.variance(n)
+    def _message_noise(self, n: int) -> MessageNoise:
+        """Returns the noise of a class-balanced message of n rows."""
+        return MessageNoise(self._fitted.variance(n) if self._pool is None else self._pool.variance(n))
+
+    @property
+    def _has_dependent_rows(self) -> bool:
+        """Whether a message that is not balanced may have less noise than independent rows, by an unknown factor."""
+        return self._covariance == "shared" or self._resamples
 
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
         """Draws the variables that the rows lack. Given only the label, it draws rows of these classes.

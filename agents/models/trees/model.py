@@ -15,6 +15,7 @@ from ....games.metadata.grid import PRESENT, UNKNOWN, Cells, Grid
 from ....games.model_traits import ModelTags
 from ..accounting import PrivacyPlan, ReleaseAccountant
 from ..protocol import Array, Source, State, has_numeric_target, limited_threads, not_learned, require_at_least
+from ..sampling import MessageNoise
 from . import inference
 from .chain import Chain
 from .class_prior import Prior, prior_ratios
@@ -196,9 +197,9 @@ class TreeModel:
         cells = self._with_critic(self._resampler).sample(self._grid, self._rules, n, rng)
         return self._batch(self._resampler.private, cells, np.zeros(len(self._grid.fields), bool), rng)
 
-    def _message_variance(self, n: int) -> float:
-        """Returns the variance of a mean over a message, relative to that over n independent rows."""
-        return 1.0 if self._resampler is None else self._resampler.variance(n)
+    def _message_noise(self, n: int) -> MessageNoise:
+        """Returns the noise of a message of n rows."""
+        return MessageNoise() if self._resampler is None else self._resampler.noise(n)
 
     def generate_given(self, condition: Batch, n: int, rng: np.random.Generator) -> Batch:
         """Draws n rows that agree with a condition, which is one row over some of the variables.

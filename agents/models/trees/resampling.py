@@ -10,7 +10,7 @@ import numpy as np
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
 from ....games.metadata.grid import PRESENT, UNKNOWN, Cells, Grid
 from ..protocol import limited_threads
-from ..sampling import allocate
+from ..sampling import MessageNoise, allocate
 from . import inference
 from .chain import Chain
 from .critic import CANDIDATES, FEWEST_ROWS, Critic
@@ -47,14 +47,15 @@ class Resampler:
         passed_on = self.received.cells(np.repeat(order, counts[1:]))
         return joined(new, passed_on).select(rng.permutation(n))
 
-    def variance(self, n: int) -> float:
-        """Returns the variance of a mean over a `sample`, relative to that over n independent rows.
+    def noise(self, n: int) -> MessageNoise:
+        """Returns the noise of a `sample` of n rows.
 
         A received row with the weight w is drawn n·w times, and only the rounding of that number is random.
         """
         total = self.private_weight + self.received.weights.sum()
         fractions = n * self.received.weights / total % 1
-        return float(self.private_weight / total + (fractions * (1 - fractions)).sum() / n)
+        own = self.private_weight / total
+        return MessageNoise(own + (fractions * (1 - fractions)).sum() / n, own)
 
     def state(self) -> dict[str, Any]:
         """Returns a copy of the fields as dictionaries, lists and arrays."""

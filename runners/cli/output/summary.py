@@ -128,7 +128,8 @@ def _warnings(outcome: Outcome, answer: Answer) -> Iterator[str]:
 
 
 def _prediction_warnings(outcome: Outcome) -> Iterator[str]:
-    if outcome.honest_error is not None:  # Predictions assume honest players.
+    # Predictions assume honest players and fully expressive models. The headline reports the effect of others.
+    if outcome.honest_error is not None or outcome.mmd is not None:
         return
     for comparison in outcome.diagnosis.comparisons:
         if comparison.verdict == "disagrees":

@@ -5,7 +5,7 @@ floor only from then on, so that the verdict depends little on chance.
 """
 
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import cast
 
@@ -116,7 +116,8 @@ class Approach:
         if curve.replay is None:
             return measured, None
         error = float((slope @ (curve.replay.histories[records] / path[records, None])).std())
-        return measured, judged("rate", float(slope @ np.log(path[records])), measured, error, _LIMIT, close=_CLOSE)
+        rate = judged("rate", float(slope @ np.log(path[records])), measured, error, _LIMIT, close=_CLOSE)
+        return measured, replace(rate, sentence=f"{rate.sentence}; the prediction is for fully expressive models")
 
     def predicted_distance(self) -> float | None:
         """Returns the predicted distance over the last quarter of the run, or None."""
@@ -231,7 +232,7 @@ class Approach:
     @property
     def _negligible(self) -> Array:
         """The bias that no longer matters. The second term applies if messages have almost no noise."""
-        return np.asarray(np.maximum(self._resolution / 2, 1e-4 * self._first_expected))
+        return np.asarray(np.maximum(self._resolution / 2, 1e-5 * self._first_expected))
 
     @property
     def _arrived(self) -> NDArray[np.bool_]:

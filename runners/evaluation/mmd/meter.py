@@ -71,7 +71,6 @@ class DistanceMeter:
         self.from_messages = np.array([spec.rows > 0 and not has_readable_rows(spec) for spec in specs_of(game)])
         self.uncertainty = np.zeros(n)
         self._anchors = np.zeros((n, FEATURES))
-        self._first_variance = np.zeros(n)
         self._first_bias = np.zeros(n)
         # A model that cannot generate yet counts as the zero measure.
         self._newest = np.tile(Embedding(np.zeros(FEATURES), 0.0, 1.0, 0, False).packed(), (n, 1))
@@ -97,7 +96,7 @@ class DistanceMeter:
 
     def linear_game(self, variances: Array) -> Game:
         """Returns the linear game in which the players' messages have the given variances, `[N]`."""
-        return linear_game(self.game, self._anchors, self._first_variance, variances)
+        return linear_game(self.game, self._anchors, variances)
 
     def _obstacle(self, table: ViewTable, first: Embedding) -> str | None:
         if table.mean.stacked() is not None:
@@ -115,7 +114,6 @@ class DistanceMeter:
         assert self.features is not None  # There would be a reason otherwise.
         for k, spec in enumerate(specs_of(self.game)):
             self._anchors[k] = self.features.mean(spec.parts) if has_readable_rows(spec) else first.mean[k]
-        self._first_variance = first.variance
         reference = self._reference_of(self.linear_game(first.variance))
         if not isinstance(reference.closed_forms[0], ClosedForm):
             return "the limit of the game on these graphs and weights is not known"

@@ -459,7 +459,7 @@ RUN_COLUMNS: tuple[Column[RunResults], ...] = (
     Column("predicted.rate", "predicted slope", lambda o: o.prediction.rate, clock="rate", predicts="measured_rate"),
     Column(
         "predicted.noise_floor_rms",
-        "predicted distance",
+        "predicted noise floor",
         lambda o: o.prediction.noise_floor_rms,
         limits=NON_NEGATIVE,
         predicts="equilibrium_error_rms",
@@ -567,7 +567,7 @@ RUN_COLUMNS: tuple[Column[RunResults], ...] = (
     _key("consensus.is_bound", "whether the predicted consensus factor is an upper bound", kind=bool | None),
     _key("consensus.drift", "drift of the mean parameters", limits=NON_NEGATIVE),
     _key("mmd.first", "first distance to the equilibrium", unit="MMD", limits=NON_NEGATIVE),
-    _key("mmd.predicted", "predicted final distance", unit="MMD", limits=NON_NEGATIVE),
+    _key("mmd.predicted", "predicted distance", unit="MMD", limits=NON_NEGATIVE),
     _key("mmd.model_error", "model error", unit="MMD", limits=NON_NEGATIVE),
     _key("mmd.moves_needed", "further moves needed", kind=Count, limits=NON_NEGATIVE),
     _key("mmd.note", "what the distance does not cover", kind=str | None),

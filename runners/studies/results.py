@@ -46,6 +46,7 @@ MAIN_COLUMNS = (
     *with_alone_columns(["accuracy_mean", "auc_mean", "r2_mean", "rmse_mean"]),
     "personal_models",
     "equilibrium_error_rms",
+    "mmd_predicted",
     "predicted_noise_floor_rms",
     "total_variation_mean",
     "consensus_factor",
@@ -225,11 +226,17 @@ class Study:
         wanted = {} if self.file.budget else dict(_MAIN_FIGURES)  # Final values may exceed the budget.
         if (objective := objective_of(self)) and all(objective.column != first for first, *_ in wanted.values()):
             wanted = {"objective": (objective.column,), **wanted}
-        return {
+        figures = {
             name: FigureSection(x=x, y=[column for column in columns if column in filled], **shape)
             for name, columns in wanted.items()
             if columns[0] in filled
         }
+        if "mmd_first" in filled and "error" in figures and self.curves is not None and self.file.mode == "grid":
+            del figures["error"]  # Most runs of black-box models end long before they reach their noise floor.
+            curves = ["error_rms", "predicted_error_rms"] if "mmd_predicted" in filled else ["error_rms"]
+            where = {key: rows[0][key] for key in others}
+            figures["convergence"] = FigureSection(kind="curves", y=curves, y_scale="log", by=x, where=where)
+        return figures
 
     def frame(self, name: str = "table") -> Any:
         """Returns `table`, `points` (the means over seeds) or `curves` as a pandas frame.

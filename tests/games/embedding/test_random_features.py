@@ -1,0 +1,67 @@
+"""Mean random features estimate the MMD, with a known sampling variance."""
+
+import pickle
+
+import numpy as np
+import pytest
+from scipy.spatial.distance import cdist
+
+from nashgossip.games import Space, Variable
+from nashgossip.games.embedding.features import FEATURES, FeatureMap
+from nashgossip.games.messages.balanced import ClassWeights
+from nashgossip.games.metadata.grid import EMPTY, PRESENT
+
+X, CLASS = Variable("x", "real", (3,)), Variable("c", "categorical", categories=3)
+SPACE = Space((X, CLASS))
+MAP = FeatureMap(SPACE, {"x": np.full(3, 2.0)}, "c")
+
+
+def rows(labels, rng):
+    return SPACE.batch({"x": rng.normal(labels[:, None], 2, (len(labels), 3)), "c": labels})
+
+
+def test_features_approximate_the_gaussian_kernel():
+    rng = np.random.default_rng(0)
+    batch = rows(rng.integers(3, size=50), rng)
+    coordinates = np.hstack([batch["x"] / 2 / np.sqrt(3), np.eye(3)[batch["c"]]])
+    kernel = np.exp(-cdist(coordinates, coordinates, "sqeuclidean") / 8)
+    error = (1 - kernel**2) / np.sqrt(FEATURES)
+    assert (np.abs(MAP(batch) @ MAP(batch).T / FEATURES - kernel) <= 4 * error + 1e-5).all()
+
+
+@pytest.mark.parametrize("balanced", [False, True])
+def test_a_message_is_unbiased_and_knows_its_variance(balanced):
+    rng = np.random.default_rng(1)
+    shares = np.array([0.8, 0.15, 0.05])
+    weights = ClassWeights("c", shares) if balanced else None
+    labels = [np.arange(3).repeat(10) if balanced else rng.choice(3, 30, p=shares) for _ in range(400)]
+    means, variances = map(np.array, zip(*(MAP.of_message(rows(one, rng), weights) for one in labels), strict=True))
+    excess = ((means - MAP.mean([rows(rng.choice(3, 50_000, p=shares), rng)])) ** 2).mean(axis=1) - variances
+    assert abs(excess.mean()) < 4 * excess.std() / np.sqrt(len(excess)) < variances.mean() / 4
+
+
+def test_a_missing_value_counts_by_its_indicator_alone():
+    value, gap = Variable("v", "real"), Variable("g", "categorical", categories=3, gap_of="v")
+    space = Space((value, gap))
+    features = FeatureMap(space, {"v": np.ones(1)}, None)
+    imputed, present = features(space.batch({"v": [5.0, 0.0], "g": [EMPTY, PRESENT]}))
+    np.testing.assert_array_equal(imputed, features(Space((gap,)).batch({"g": [EMPTY]}))[0])
+    assert ((imputed - present) ** 2).mean() > 0.3
+
+
+@pytest.mark.parametrize("scale", [0.02, 1.0, 200.0])
+def test_a_shift_is_seen_if_the_scale_is_unknown(scale):
+    features = FeatureMap(Space((X,)), {}, None)
+    values = np.random.default_rng(2).normal(size=(2000, 3))
+    (one, variance), (other, _) = (
+        features.of_message(features.space.batch({"x": scale * (values + shift)}), None) for shift in (0, 1)
+    )
+    assert ((one - other) ** 2).mean() > 10 * variance
+
+
+def test_another_process_draws_the_same_frequencies():
+    batch = rows(np.arange(3), np.random.default_rng(3))
+    expected = MAP(batch)
+    sent = pickle.dumps(MAP)
+    assert len(sent) < 2000
+    np.testing.assert_array_equal(pickle.loads(sent)(batch), expected)

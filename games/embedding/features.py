@@ -67,9 +67,10 @@ class Embedding(NamedTuple):
 class FeatureMap:
     """The features φ(x) = √2 (cos ωᵀx, sin ωᵀx) of a row x, for fixed random frequencies ω.
 
-    The mean of φ(x) φ(y) over the features approximates a Gaussian kernel k(x, y). The root mean square difference
-    between the mean features of two distributions therefore estimates their maximum mean discrepancy (MMD). Categories
-    count as one-hot vectors, and the bandwidth is the typical distance between two rows.
+    The mean of φ(x) φ(y) over the features approximates the Gaussian kernel exp(−‖x − y‖²). The root mean square
+    difference between the mean features of two distributions therefore estimates their maximum mean discrepancy (MMD).
+    The squared distance is a weighted mean over standardised numbers and one-hot categories, so it is typically 2.
+    A wider kernel would see little but the means, and would leave few independent features on a narrow table.
 
     Arguments:
         space: the variables that the features depend on.
@@ -148,8 +149,7 @@ class FeatureMap:
             else:
                 drawn = rng.standard_normal((variable.size, _FREQUENCIES))
                 drawn /= 1.0 if variable.name in self.scales else _UNKNOWN_SCALES
-            # Two standardised values have the mean squared distance 2, like two different one-hot vectors.
-            frequencies[variable.name] = (drawn * np.sqrt(self._share(variable) / variable.size / 2)).astype(np.float32)
+            frequencies[variable.name] = (drawn * np.sqrt(2 * self._share(variable) / variable.size)).astype(np.float32)
         return frequencies
 
     def _share(self, variable: Variable) -> float:

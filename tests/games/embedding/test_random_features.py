@@ -24,7 +24,7 @@ def test_features_approximate_the_gaussian_kernel():
     rng = np.random.default_rng(0)
     batch = rows(rng.integers(3, size=50), rng)
     coordinates = np.hstack([batch["x"] / 2 / np.sqrt(3), np.eye(3)[batch["c"]]])
-    kernel = np.exp(-cdist(coordinates, coordinates, "sqeuclidean") / 8)
+    kernel = np.exp(-cdist(coordinates, coordinates, "sqeuclidean") / 2)
     error = (1 - kernel**2) / np.sqrt(FEATURES)
     assert (np.abs(MAP(batch) @ MAP(batch).T / FEATURES - kernel) <= 4 * error + 1e-5).all()
 

@@ -7,7 +7,7 @@ from ..capabilities import simulates_time
 from ..experiment import Experiment, left_out
 from .choice import DerivedSettings
 
-_MEASUREMENTS = 4
+_MEASUREMENTS = 3
 """The points of a curve, including both ends. They are few, because each one fits the predictors again."""
 
 

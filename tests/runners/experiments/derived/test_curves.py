@@ -18,11 +18,11 @@ SMALL = ("data.test_share=0.8", "play.runner=rounds", "play.samples=100")
 @pytest.mark.parametrize(
     ("setting", "expected"),
     [
-        ("seed=0", (4, True)),
+        ("seed=0", (3, True)),
         ("play.moves=2", (3, True)),
         ("play.moves=1", (2, False)),
         ("play.measurements=2", (2, False)),
-        ("model.personal.curve=false", (4, False)),
+        ("model.personal.curve=false", (3, False)),
         ("model.kind=trees", (2, False)),
         ("data.test_share=0", (2, False)),
         (RELEASED, (2, False)),
@@ -45,5 +45,5 @@ def test_a_curve_has_inner_points_and_the_same_end(label, score, tmp_path):
         return study({"experiment": base, "seeds": [0], **keys}, out=tmp_path / name, jobs=1).frame("curves")[score]
 
     derived = curve("derived", figures={"score": {"kind": "curves", "y": score}})
-    assert derived.iloc[1:].count() == 3
+    assert derived.iloc[1:].count() == 2
     assert derived.iloc[-1] == curve("ends", set={"play.measurements": 2}).iloc[-1]

@@ -92,7 +92,7 @@ class DataRule(StrEnum):
     DERIVED_TABLE_MODELS = auto()
     """A table that names no model gets clusters, passes received rows on, and has the predictor `ensemble`."""
     DERIVED_PER_PLAYER = auto()
-    """The default predictor is also derived if some players name their own generator or personal model."""
+    """Beside players with their own models, the predictor is derived, and with `model.kind: default` all settings."""
     DERIVED_CURVES = auto()
     """In a study, the default models are also scored between the start and the end of a trial."""
 

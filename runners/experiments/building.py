@@ -24,6 +24,7 @@ from .players import specs_and_data
 from .sections.data.family_rows import family_of_synthetic
 from .sections.data.loading import warn_of
 from .sections.data.task import target_notice
+from .sections.player_names import by_player
 from .sections.topology.graph import data_inputs, graph_with_alpha, topology_graph
 from .sections.topology.overlays import designed_graph
 
@@ -73,7 +74,11 @@ def derived_game(experiment: Experiment, graph: Any, specs: Mapping[Any, PlayerS
     specs = _with_stored_releases(experiment, specs)
     graph = _weighted_graph(experiment, graph, specs)
     derived = derive_settings(experiment, graph, specs)
-    specs = {player: derived.applied_to_player(experiment, player, spec) for player, spec in specs.items()}
+    entries = by_player(experiment.model.players, specs, "model.players")
+    specs = {
+        player: derived.applied_to_player(experiment, player, spec, entries.get(player, {}))
+        for player, spec in specs.items()
+    }
     return Game(graph, specs, anchored=experiment.alpha.anchored), derived
 
 

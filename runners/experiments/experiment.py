@@ -13,7 +13,7 @@ from ..evaluation.quality.gain_summary import CaresAbout
 from ..storage.paths import RunPath
 from .files.inputs import Inputs
 from .files.quantities import without_units
-from .left_out import DEFAULT_KIND, DEFAULT_MIXTURE, DEFAULT_TREES, LeftOut
+from .left_out import DEFAULT_KIND, DEFAULT_MIXTURE, DEFAULT_TREES, LeftOut, without_default
 from .sections.audit.keys import AuditSection
 from .sections.changes.keys import ChangesSection
 from .sections.cluster import ClusterSection
@@ -125,14 +125,17 @@ class Experiment(Section):
 
         A stored experiment always names its model, as `kind` or `DEFAULT_KIND`, so this default does not affect it.
         """
-        model = value.get("model", {}) if isinstance(value, dict) else None
+        if not isinstance(value, dict):
+            return value
+        value = without_default(value)
+        model = value.get("model", {})
         if isinstance(model, dict) and DEFAULT_KIND in model:
             model = dict(model)
             kind = model.pop(DEFAULT_KIND)
             if model.get("family") is None:
                 model.setdefault("kind", kind)
             return {**value, "model": model}
-        if not isinstance(model, dict) or model.keys() & {"kind", "family"}:
+        if not isinstance(model, dict) or "kind" in model or model.get("family") is not None:
             return value
         data = value["data"] if isinstance(value.get("data"), dict) else {}
         players = data["players"].values() if isinstance(data.get("players"), dict) else ()
@@ -189,6 +192,11 @@ def left_out(experiment: Experiment) -> frozenset[str]:
     """Returns the dotted keys that the user has not given, of those whose values depend on other keys or the data."""
     set_in_copy = {f"play.{name}" for name in experiment.play.model_fields_set}
     return experiment._left_out.unchanged_in(experiment) - set_in_copy
+
+
+def derives_per_player(experiment: Experiment) -> bool:
+    """Returns whether players with the default generator keep all its derived settings beside other generators."""
+    return experiment._left_out.per_player and "model.kind" in left_out(experiment)
 
 
 def defaulted_keys(experiment: Experiment) -> frozenset[str]:

@@ -16,6 +16,9 @@ DEFAULT_TREES = "trees"
 DEFAULT_KIND = "default_kind"
 """Replaces `kind` in a written-out section `model` if the user named no model, so that all trials share the default."""
 
+DEFAULT = "default"
+"""The `model.kind` that counts as left out, and that keeps the derived settings beside players with their own kinds."""
+
 _KEYS = (
     "play.mode",
     "play.moves",
@@ -37,16 +40,21 @@ class LeftOut:
     Arguments:
         defaults: the default value of each dotted key that was left out, and that matters to derived settings.
         model: the default model if the experiment names none, even if nothing is derived for it.
+        per_player: whether `model.kind` is `DEFAULT`, and the experiment is not that of an earlier version's study.
     """
 
     defaults: Mapping[str, Any] = field(default_factory=dict, compare=False)
     model: str | None = field(default=None, compare=False)
+    per_player: bool = field(default=False, compare=False)
 
     @staticmethod
     def of(content: Mapping[str, Any], experiment: object) -> "LeftOut":
         """Returns the record for an experiment that was validated from `content`."""
         keys = list(_KEYS)
-        if DataRule.DERIVED_CURVES in _value(experiment, "data.rules"):  # Earlier studies have written these keys out.
+        rules = _value(experiment, "data.rules")
+        per_player = says_default(content) and DataRule.DERIVED_PER_PLAYER in rules
+        content = without_default(content)
+        if DataRule.DERIVED_CURVES in rules:  # Earlier studies have written these keys out.
             keys += _CURVE_KEYS
         defaults = {key: _value(experiment, key) for key in keys if _lacks(content, key)}
         model = defaults.get("model.kind") if _value(experiment, "model.family") is None else None
@@ -55,7 +63,7 @@ class LeftOut:
             DEFAULT_TREES,
         ):  # No other default model has derived options.
             defaults.pop("model.kind", None)
-        return LeftOut(defaults, model)
+        return LeftOut(defaults, model, per_player)
 
     def unchanged_in(self, experiment: object) -> frozenset[str]:
         """Returns the keys that still have their defaults. A copy of the experiment may have replaced some."""
@@ -75,6 +83,27 @@ def without_keys(content: Mapping[str, Any], keys: Collection[str]) -> dict[str,
         if key == "model.kind":
             result["model"] = {DEFAULT_KIND: value, **section}
     return result
+
+
+def says_default(content: Mapping[str, Any]) -> bool:
+    """Returns whether the mapping of an experiment has `model.kind: default`."""
+    model = content.get("model")
+    return isinstance(model, Mapping) and model.get("kind") == DEFAULT
+
+
+def with_default(content: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns the mapping of an experiment with `model.kind: default`, unless it names a model."""
+    model = content.get("model", {})
+    if not isinstance(model, Mapping) or "kind" in model or model.get("family") or "model.kind" in content:
+        return dict(content)
+    return {**content, "model": {"kind": DEFAULT, **model}}
+
+
+def without_default(content: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns the mapping of an experiment without `model.kind: default`."""
+    if not says_default(content):
+        return dict(content)
+    return {**content, "model": {key: value for key, value in content["model"].items() if key != "kind"}}
 
 
 def _lacks(content: Any, key: str) -> bool:

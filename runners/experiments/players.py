@@ -42,7 +42,7 @@ from .sections.defence import defences_of
 from .sections.model.black_boxes import black_box
 from .sections.model.bounds import public_bounds, unconverted_bounds
 from .sections.model.devices import on_present_devices
-from .sections.model.entries import generator_of
+from .sections.model.entries import ENTRY_KEYS, generator_of, with_own_messages
 from .sections.model.lookup import kind_finder
 from .sections.model.personal import personal_sections, with_personal
 from .sections.model.variables import offers_of
@@ -107,7 +107,7 @@ def model_factories(
     overrides = by_player(model.players, players, "model.players")
     for player, override in overrides.items():
         for key in override:
-            require_name(f"key of model.players.{player},", key, ("kind", "options", "personal", "publish"))
+            require_name(f"key of model.players.{player},", key, ENTRY_KEYS)
     factories = []
     find = kind_finder(experiment)
     exchange = Exchange.of(experiment.play.exchange)
@@ -158,6 +158,7 @@ def _with_behaviour(
     commons = players_named(experiment.commons, players, "commons")
     gossip = _with_loaded_order(experiment.gossip)
     exchange = Exchange.of(experiment.play.exchange)
+    entries = by_player(experiment.model.players, players, "model.players")
     completed = {}
     for player, spec in specs.items():
         budget = None
@@ -177,6 +178,7 @@ def _with_behaviour(
             verifier=verifiers[player],
             privacy=budget,
         )
+        completed[player] = with_own_messages(completed[player], entries.get(player, {}))
         if player in commons:
             completed[player] = _as_commons(completed[player])
     return completed

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
-from ....agents import GeneratorWithClassifier
+from ....agents import ExponentialFamilyModel, GeneratorWithClassifier
 from ....games import PlayerSpec
 from ....games.checks.personal_scope import personal_variables
 from ....games.data.reading_rules import DataRule
@@ -13,15 +13,17 @@ from ....games.exchange.settings import merges_parameters
 from ....games.model_traits import ModelFactory
 from ....games.personal import ENSEMBLE, SAME, Personal
 from ....topology.formats.assembly import plain_name
-from ..experiment import Experiment, defaulted_keys, left_out, with_all_given
-from ..sections.model.lookup import tags_in
+from ..experiment import Experiment, defaulted_keys, derives_per_player, left_out, with_all_given
+from ..sections.model.entries import with_own_messages
+from ..sections.model.lookup import kind_tags, tags_in
 from ..sections.model.personal import personal_of
+from ..sections.player_names import by_player
 from .evaluation import evaluation_rows
-from .messages import LONG_RUN_ROWS, can_balance, message_encoding, message_rows
+from .messages import LONG_RUN_ROWS, can_balance, can_send_balanced, message_encoding, message_rows
 from .mixed_kinds import default_players, without_own_kinds
-from .model_options import model_options, personal_options
+from .model_options import common_options, model_options, personal_options
 from .moves import moves_needed, paying_reach
-from .notice import disclosure_notes, suggestion_notes
+from .notice import WITHHELD_NOTE, disclosure_notes
 from .predictor import Predictor, derived_predictor, ensemble_options
 from .reach import Reach
 
@@ -35,12 +37,13 @@ class DerivedSettings:
 
     Arguments:
         play, gossip: keys of these sections, with their values.
-        options: options of all players' models.
+        options: options of the models of the common kind.
         player_options: options of single players' models, by player name.
         personal_options: options of all personal models.
         predictor: the personal model, or None.
         left_out: the `defaulted_keys`, including those that keep their general default.
-        suggested: the settings, as `key=value`, that are not applied because some players name their generator.
+        player_messages: `samples` and `balanced` of the players that keep the general defaults, by player name.
+        withheld: whether `model.kind: default` would derive further settings.
     """
 
     play: Mapping[str, Any] = field(default_factory=dict)
@@ -50,19 +53,22 @@ class DerivedSettings:
     personal_options: Mapping[str, Any] = field(default_factory=dict)
     predictor: Predictor | None = None
     left_out: frozenset[str] = field(default=frozenset(), compare=False)
-    suggested: tuple[str, ...] = ()
+    player_messages: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
+    withheld: bool = False
 
     def notes(self) -> list[str]:
         """Returns the lines that report the settings in the syntax of `--set`, and their cost in privacy."""
         settings = self.assignments()
         notes = [f"derived settings: {', '.join(settings)}"] if settings else []
-        return [*notes, *disclosure_notes(settings), *suggestion_notes(self.suggested)]
+        if self.withheld:
+            notes.append(WITHHELD_NOTE)
+        return [*notes, *disclosure_notes(settings)]
 
     def assignments(self) -> list[str]:
         """Returns each setting as `key=value`."""
         sections = {"play": self.play, "gossip": self.gossip, "model.options": self.options}
         sections |= {f"model.players.{name}.options": own for name, own in self.player_options.items()}
-        sections |= {f"model.players.{name}": {"personal": None} for name in self._without_predictor()}
+        sections |= {f"model.players.{name}": keys for name, keys in self._entry_keys().items()}
         sections["model.personal"] = self._personal_keys()
         sections["model.personal.options"] = self.personal_options
         return [
@@ -78,9 +84,9 @@ class DerivedSettings:
             name = spellings.get(plain_name(player), player)
             entry = players.get(name, {})
             players[name] = {**entry, "options": {**entry.get("options", {}), **options}}
-        for player in self._without_predictor():
+        for player, keys in self._entry_keys().items():
             name = spellings.get(plain_name(player), player)
-            players[name] = {**players.get(name, {}), "personal": None}
+            players[name] = {**players.get(name, {}), **keys}
         options = {**model.personal.options, **self.personal_options}
         personal = model.personal.model_copy(update={**self._personal_keys(), "options": options})
         sections = {
@@ -92,11 +98,14 @@ class DerivedSettings:
         }
         return with_all_given(experiment.model_copy(update=sections))
 
-    def applied_to_player(self, experiment: Experiment, player: Hashable, spec: PlayerSpec) -> PlayerSpec:
-        """Returns a player's specification with these settings, without reading its rows again."""
+    def applied_to_player(
+        self, experiment: Experiment, player: Hashable, spec: PlayerSpec, entry: Mapping[str, Any]
+    ) -> PlayerSpec:
+        """Returns a player with these settings, given its entry of `model.players`, without reading its rows again."""
         if "samples" in self.play:
             spec = replace(spec, samples=self.play["samples"], gossip=replace(spec.gossip, **self.gossip))
-        options = self.player_options.get(str(player), self.options)
+            spec = with_own_messages(spec, {**entry, **self.player_messages.get(str(player), {})})
+        options = self.player_options.get(str(player), {} if "kind" in entry else self.options)
         if options and isinstance(old := spec.model, ModelFactory):
             factory = ModelFactory(partial(old.make, **options), old.traits, device=old.device, source=old.source)
             spec = replace(spec, model=factory)
@@ -119,15 +128,21 @@ class DerivedSettings:
             keys["curve"] = True
         return keys
 
-    def _without_predictor(self) -> list[str]:
-        return [] if self.predictor is None else [str(player) for player in self.predictor.unlabelled]
+    def _entry_keys(self) -> dict[str, dict[str, Any]]:
+        """Returns the keys of `model.players` other than options, by player name."""
+        entries = {name: dict(keys) for name, keys in self.player_messages.items()}
+        if self.predictor is not None:
+            for player in self.predictor.unlabelled:
+                entries.setdefault(str(player), {})["personal"] = None
+        return entries
 
 
 def derive_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable, PlayerSpec]) -> DerivedSettings:
     """Chooses the settings that an experiment leaves out.
 
     The keys of `play` and `gossip` are derived only if all models have the tag `few_exchanges`, the engine is built
-    in, and players do not merge parameters. `data.distil` and DP-SGD keep the general defaults too.
+    in, and players do not merge parameters. `data.distil` and DP-SGD keep the general defaults too. With
+    `model.kind: default`, the players that name their generator do not take these settings from the others.
 
     Arguments:
         graph: the graph with its weights α.
@@ -145,48 +160,108 @@ def _chosen_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable
     if not all(map(_has_one_black_box, specs.values())):
         return DerivedSettings()
     options, player_options = model_options(experiment, specs)
-    play: dict[str, Any] = {}
-    gossip: dict[str, Any] = {}
-    open_keys = left_out(experiment)
-    if open_keys & {"play.moves", "play.samples"} and _needs_few_exchanges(experiment):
-        reach = Reach.of(graph)
-        if options.get("covariance") == "shared":
-            reach = paying_reach(experiment, reach, graph, specs)
-        players = list(specs.values())
-        play = _length_and_size(experiment, reach, players)
-        if "samples" in play:
-            gossip = _message_format(experiment, players, play["samples"])
-            if "play.measure" in open_keys and (measured := evaluation_rows(experiment, players)):
-                play["measure"] = measured
+    chosen = DerivedSettings(options=options, player_options=player_options)
+    chosen = _with_messages(chosen, experiment, graph, specs, own={})
+    defaults = default_players(experiment, specs)
+    if 0 < len(defaults) < len(specs):
+        per_player = _per_player(experiment, graph, specs, player_options)
+        chosen = per_player if derives_per_player(experiment) else replace(chosen, withheld=per_player != chosen)
     predictor = derived_predictor(experiment, specs) if has_known_engine else None
-    of_personal = personal_options(experiment, options)
+    of_personal = personal_options(experiment, chosen.options)
     personal_kind = experiment.model.personal.kind if predictor is None else predictor.kind
     if personal_kind == ENSEMBLE or (predictor is not None and personal_kind != SAME):
-        of_personal = ensemble_options(experiment, specs, options)
-    suggested = _suggested_settings(experiment, graph, specs).assignments()
-    return DerivedSettings(play, gossip, options, player_options, of_personal, predictor, suggested=tuple(suggested))
+        of_personal = ensemble_options(experiment, specs, chosen.options)
+    chosen = replace(chosen, personal_options=of_personal, predictor=predictor)
+    named_kinds = [entry.get("kind") for entry in experiment.model.players.values()]
+    if chosen.options and experiment.model.kind in named_kinds:  # That player would inherit `model.options`.
+        of_defaults = {str(player): chosen.options for player in defaults}
+        return replace(chosen, options={}, player_options={**player_options, **of_defaults})
+    return chosen
 
 
-def _suggested_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable, PlayerSpec]) -> DerivedSettings:
-    """Returns the further settings that the players with the default generator would get if no player named one."""
-    defaults = default_players(experiment, specs)
-    if not defaults or len(defaults) == len(specs):
-        return DerivedSettings()
+def _per_player(
+    experiment: Experiment,
+    graph: Any,
+    specs: Mapping[Hashable, PlayerSpec],
+    player_options: Mapping[str, Mapping[str, Any]],
+) -> DerivedSettings:
+    """Returns the settings of a game of default generators, with exceptions for the players that name their own."""
+    entries = by_player(experiment.model.players, specs, "model.players")
+    own = {player: entry for player, entry in entries.items() if "kind" in entry}
     uniform = without_own_kinds(experiment)
-    options, _ = model_options(uniform, defaults)
-    options.pop("prior", None)  # The predictor has it, from the classes of all players.
-    play: dict[str, Any] = {}
+    defaults = [spec for player, spec in specs.items() if player not in own]
+    options = common_options(uniform, defaults, list(specs.values()))
+    return _with_messages(DerivedSettings(options=options, player_options=player_options), uniform, graph, specs, own)
+
+
+def _with_messages(
+    chosen: DerivedSettings,
+    experiment: Experiment,
+    graph: Any,
+    specs: Mapping[Hashable, PlayerSpec],
+    own: Mapping[Hashable, Mapping[str, Any]],
+) -> DerivedSettings:
+    """Adds the number, the size and the format of messages.
+
+    Arguments:
+        own: the entries of `model.players` that name a generator, and that have been taken out of the experiment.
+    """
     open_keys = left_out(experiment)
-    if "play.samples" in open_keys and _needs_few_exchanges(uniform) and not _needs_few_exchanges(experiment):
-        play = _length_and_size(uniform, Reach.of(graph), list(specs.values()))
-    return DerivedSettings(play, options=options)
+    if not open_keys & {"play.moves", "play.samples"} or not _needs_few_exchanges(experiment):
+        return chosen
+    reach = Reach.of(graph)
+    if chosen.options.get("covariance") == "shared":
+        reach = paying_reach(experiment, reach, graph, specs)
+    players = list(specs.values())
+    may_be_short = all(_learns_in_one_move(experiment, specs[player], entry) for player, entry in own.items())
+    play = _length_and_size(experiment, reach, players, may_be_short=may_be_short)
+    if "samples" not in play:
+        return replace(chosen, play=play)
+    if "play.measure" in open_keys and (measured := evaluation_rows(experiment, players)):
+        play["measure"] = measured
+
+    entries = {**by_player(experiment.model.players, specs, "model.players"), **own}
+    resized = {
+        player: with_own_messages(replace(spec, samples=play["samples"]), entries.get(player, {}))
+        for player, spec in specs.items()
+    }
+    gossip = _message_format(experiment, players, [spec for player, spec in resized.items() if player not in own])
+    exceptions = {}
+    for player, entry in own.items():
+        if kept := _kept_defaults(experiment, resized[player], entry, gossip):
+            exceptions[str(player)] = kept
+    return replace(chosen, play=play, gossip=gossip, player_messages=exceptions)
 
 
-def _length_and_size(experiment: Experiment, reach: Reach, players: list[PlayerSpec]) -> dict[str, Any]:
+def _learns_in_one_move(experiment: Experiment, spec: PlayerSpec, entry: Mapping[str, Any]) -> bool:
+    """Returns whether a generator is known to need no further moves once all rows have reached it."""
+    tags = kind_tags(experiment, entry["kind"])
+    if tags.privacy == "steps" or "step" in entry.get("options", {}):
+        return False
+    is_closed_form = spec.traits is not None and issubclass(spec.traits.model_class, ExponentialFamilyModel)
+    return tags.few_exchanges or tags.refits or is_closed_form
+
+
+def _kept_defaults(
+    experiment: Experiment, spec: PlayerSpec, entry: Mapping[str, Any], gossip: Mapping[str, Any]
+) -> dict[str, Any]:
+    """Returns the keys that exempt a player with its own generator from the derived size and balancing."""
+    follows_others = kind_tags(experiment, entry["kind"]).few_exchanges
+    kept: dict[str, Any] = {}
+    if not follows_others:
+        kept["samples"] = experiment.play.samples
+    if "balanced" in gossip and not (follows_others and can_send_balanced(spec)):
+        kept["balanced"] = False
+    return {key: value for key, value in kept.items() if key not in entry}
+
+
+def _length_and_size(
+    experiment: Experiment, reach: Reach, players: list[PlayerSpec], *, may_be_short: bool
+) -> dict[str, Any]:
     """Returns `moves` and `samples`, as far as they are left out and can be derived."""
     open_keys = left_out(experiment)
     play: dict[str, Any] = {}
-    if "play.moves" in open_keys and (moves := moves_needed(experiment, reach, players)):
+    if "play.moves" in open_keys and may_be_short and (moves := moves_needed(experiment, reach, players)):
         play["moves"] = moves
     if "play.samples" in open_keys and (rows := message_rows(experiment, reach, players)):
         if "play.moves" in open_keys and "moves" not in play:
@@ -217,11 +292,11 @@ def _needs_few_exchanges(experiment: Experiment) -> bool:
     return all(tags.few_exchanges for tags in all_tags) and not built_for_default_length
 
 
-def _message_format(experiment: Experiment, players: list[PlayerSpec], rows: int) -> dict[str, Any]:
-    """Returns the keys of `gossip` that go with a derived message size."""
+def _message_format(experiment: Experiment, players: list[PlayerSpec], senders: list[PlayerSpec]) -> dict[str, Any]:
+    """Returns the keys of `gossip` that go with the derived message size of the `senders`."""
     open_keys = left_out(experiment)
     gossip: dict[str, Any] = {}
-    if "gossip.balanced" in open_keys and can_balance(players, rows):
+    if "gossip.balanced" in open_keys and can_balance(players, senders):
         gossip["balanced"] = True
     if "gossip.encoding" in open_keys:
         gossip["encoding"] = message_encoding(experiment, players)

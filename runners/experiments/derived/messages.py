@@ -1,6 +1,6 @@
 """The size, the balancing and the encoding of messages between models that need only a few exchanges."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -67,11 +67,21 @@ def message_rows(experiment: Experiment, reach: Reach, players: Sequence[PlayerS
     return max(experiment.play.samples, min(wanted, MOST_ROWS, fitting))
 
 
-def can_balance(players: Sequence[PlayerSpec], rows: int) -> bool:
-    """Returns whether each player could send balanced messages to each other one, as a changing graph may require."""
+def can_balance(players: Sequence[PlayerSpec], senders: Iterable[PlayerSpec]) -> bool:
+    """Returns whether each sender could send balanced messages to each player, as a changing graph may require."""
     if len({spec.label for spec in players}) > 1 or any(map(ignores_weights, players)):
         return False
-    return all(_can_send_balanced(spec, rows) for spec in players)
+    if any(spec.label is None or spec.label not in spec.variables for spec in players):
+        return False
+    return all(map(can_send_balanced, senders))
+
+
+def can_send_balanced(spec: PlayerSpec) -> bool:
+    """Returns whether a player can generate rows of given classes, and its messages have room for all classes."""
+    if spec.traits is None or spec.label is None or spec.traits.class_variable != spec.label:
+        return False
+    has_room = spec.samples >= FEWEST_BALANCED_ROWS * class_count(spec)
+    return has_room and spec.variables[spec.label].publish and spec.gossip.sampling == "independent"
 
 
 def message_encoding(experiment: Experiment, players: Sequence[PlayerSpec]) -> Encoding:
@@ -106,13 +116,6 @@ def _size_delays_learning(experiment: Experiment) -> bool:
     if all(limit is None for limit in limits):
         return False
     return not waits_for_messages(experiment) or experiment.play.time_limit is not None
-
-
-def _can_send_balanced(spec: PlayerSpec, rows: int) -> bool:
-    if spec.traits is None or spec.label is None or spec.traits.class_variable != spec.label:
-        return False
-    has_room = rows >= FEWEST_BALANCED_ROWS * class_count(spec)
-    return has_room and spec.variables[spec.label].publish and spec.gossip.sampling == "independent"
 
 
 def _are_byte_images(values: NDArray[Any]) -> bool:

@@ -1,7 +1,7 @@
 """The defaults of a game in which some players name their own generator.
 
 Larger messages and the derived options of generators reveal more about private rows. Released versions did not derive
-them for such a game, and a file does not show its age, so they are only suggested.
+them for such a game, and a file does not show its age, so they need `model.kind: default`.
 """
 
 from collections.abc import Hashable, Mapping

@@ -21,15 +21,8 @@ Options: TypeAlias = dict[str, Any]
 def model_options(experiment: Experiment, specs: Mapping[Hashable, PlayerSpec]) -> tuple[Options, dict[str, Options]]:
     """Returns the derived options of all players' models, and those of single players by name."""
     players = list(specs.values())
-    if experiment.privacy.uses_recipe and (of_recipe := recipe_model_options(experiment, players)):
-        return of_recipe, {}
-    if _have_one_array(players) or _mix_a_target(experiment, players):
-        if _leaves_covariance_open(experiment):
-            return {"covariance": "shared", **capacity(experiment, players)}, {}
-        if has_too_many_clusters(experiment, players):
-            return capacity(experiment, players), {}
-    if of_trees := table_options(experiment, players):
-        return of_trees, {}
+    if common := common_options(experiment, players, players):
+        return common, {}
     rates = {str(player): _fine_tuning_rate(spec) for player, spec in specs.items()}
     by_player = {name: {"rate": rate} for name, rate in rates.items() if rate is not None}
     if by_player and not experiment.model.players:
@@ -37,7 +30,19 @@ def model_options(experiment: Experiment, specs: Mapping[Hashable, PlayerSpec]) 
     return {}, by_player
 
 
-def personal_options(experiment: Experiment, generator_options: Options) -> Options:
+def common_options(experiment: Experiment, players: list[PlayerSpec], everyone: list[PlayerSpec]) -> Options:
+    """Returns the derived options of the `players` with the common kind, in a game of `everyone`."""
+    if experiment.privacy.uses_recipe and (of_recipe := recipe_model_options(experiment, everyone)):
+        return of_recipe
+    if _have_one_array(players) or _mix_a_target(experiment, players):
+        if _leaves_covariance_open(experiment):
+            return {"covariance": "shared", **capacity(experiment, everyone)}
+        if has_too_many_clusters(experiment, everyone):
+            return capacity(experiment, everyone)
+    return table_options(experiment, players, everyone)
+
+
+def personal_options(experiment: Experiment, generator_options: Mapping[str, Any]) -> Options:
     """Returns the derived options of the built-in personal networks, given those that were derived for the generator.
 
     Inputs are standardised only with a shared covariance, because scaling amplifies the grain of independent residuals.

@@ -1,31 +1,26 @@
 """Tells a Python caller which settings were derived."""
 
 import logging
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import cache
+
+WITHHELD_NOTE = (
+    "some players name their own model, so the others lack the default model's message size and options; "
+    "model.kind=default restores them, which usually raises the scores but reveals more about private rows"
+)
 
 _wanted = ContextVar("wanted", default=True)
 
 
 def disclosure_notes(assignments: Iterable[str]) -> list[str]:
     """Returns a list with one note if derived settings, given as `key=value`, make messages reveal more."""
-    if "model.options.clusters=true" not in assignments:
+    if not any(one.endswith(".options.clusters=true") for one in assignments):
         return []
     return [
         "messages of the default table model can reveal more about private rows than those of plain trees; "
         "set model.kind=trees to reveal less, or privacy.epsilon to bound the leak"
-    ]
-
-
-def suggestion_notes(assignments: Sequence[str]) -> list[str]:
-    """Returns a list with one note if a game of several kinds does without these settings of the default model."""
-    if not assignments:
-        return []
-    return [
-        "some players name their own model, so these defaults, which usually raise the scores but reveal more about "
-        f"private rows, apply only if you set them: {', '.join(assignments)}"
     ]
 
 

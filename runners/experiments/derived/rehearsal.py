@@ -19,6 +19,7 @@ from ...engines.local.engine import Virtual
 from ...engines.measurements import Measurements
 from ...network.settings import Network
 from ..experiment import Experiment
+from ..sections.model.entries import own_message_sizes
 from .messages import class_count
 
 _REAL_TIME_MARGIN = 1.25
@@ -109,6 +110,7 @@ class Rehearsal:
         return replace(network, speed=speed, example_time=None, message_size=network.message_size or size)
 
     def _message_bytes(self, rows: int) -> int:
+        rows = max([rows, *own_message_sizes(self._experiment.model)])
         specs = self._game.specs.values()
         encoding = self._experiment.gossip.encoding
         edges = [(j, i) for j, i, edge in self._game.graph.edges(data=True) if j != i and edge["alpha"] > 0]

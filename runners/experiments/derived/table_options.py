@@ -27,13 +27,15 @@ _EFFECT_SCALE = 2.5
 """Each hop redraws the labels from a logistic regression, so its regularisation adds up for distant classes."""
 
 
-def table_options(experiment: Experiment, players: Collection[PlayerSpec]) -> dict[str, Any]:
-    """Returns the derived options of trees, without those that the experiment gives."""
+def table_options(
+    experiment: Experiment, players: Collection[PlayerSpec], everyone: Collection[PlayerSpec]
+) -> dict[str, Any]:
+    """Returns the derived options of the players' trees that are not given. Label skew is that of `everyone`."""
     if experiment.privacy.has_budget or not all(map(_has_trees_without_copy, players)):
         return {}
     open_options = _open_options(experiment)
     wanted: dict[str, Any] = {}
-    if (prior := prior_under_skew(players)) is not None:
+    if (prior := prior_under_skew(everyone)) is not None:
         wanted |= {"prior": prior, "effect_scale": _EFFECT_SCALE}
     if has_default_trees(experiment):
         if "effect_scale" in open_options:  # It asks for the logistic regression, which clusters replace.

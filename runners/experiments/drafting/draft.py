@@ -1,8 +1,8 @@
 """Drafts the experiment that plays a data file or folder.
 
 `find_layout` finds the files of each site, and `DataDraft` chooses the keys that read them. This module adds the
-players and the graph, and `with_checked_data` examines the result. The draft names no model, moves or message size,
-so that the derived defaults apply. Its engine is `rounds`, which the command may replace; see `with_chosen_engine`.
+players and the graph, and `with_checked_data` examines the result. The draft has the default model, and no moves or
+message size, so these are derived. Its engine is `rounds`, which the command may replace; see `with_chosen_engine`.
 """
 
 import itertools
@@ -22,6 +22,7 @@ from ..files.loading import experiment_of, file_name
 from ..files.overrides import with_settings
 from ..files.plain_yaml import dump_yaml
 from ..files.written_file import HEADER
+from ..left_out import with_default
 from ..sections.data.loading import load_data
 from ..sections.privacy.keys import PrivacySection
 from .checked import with_checked_data
@@ -121,7 +122,7 @@ def draft_experiment(path: Path, settings: Sequence[str] = ()) -> Draft:
     content["description"] = content["description"] or description
     content["topology"] = _topology(sites or SIMULATED_SITES, given.get("topology", {}))
     content, assumptions = with_checked_data(content, given_data)
-    return Draft(content, (*notes, *assumptions), layout, _leaves_engine_open(given))
+    return Draft(with_default(content), (*notes, *assumptions), layout, _leaves_engine_open(given))
 
 
 def has_site_files(path: Path, settings: Sequence[str] = ()) -> bool:

@@ -20,8 +20,8 @@ from ...engines.capabilities import ENGINE_KEYS, runner_uses
 from ...storage.cache_references import with_cache_paths, with_cache_references
 from ...storage.directory import format_of, has_consent, require_readable
 from ...storage.paths import RunPath, run_path
-from ..experiment import Experiment, ExperimentError, bound_to_run, inputs_of, left_out
-from ..left_out import without_keys
+from ..experiment import Experiment, ExperimentError, bound_to_run, derives_per_player, inputs_of, left_out
+from ..left_out import with_default, without_keys
 from ..sections.cluster import ClusterSection
 from ..sections.observe import ObserveSection
 from .built_in import built_in_list, built_in_names, built_in_text
@@ -31,7 +31,7 @@ from .inputs import SEARCH, Inputs, Search, locate, normalised
 from .namesakes import warn_of_namesakes
 from .overrides import given_by, override, put_key, unknown_key, with_settings
 from .plain_yaml import YamlError, dump_yaml, read_yaml
-from .python_values import Settings, plain_settings, setting_texts
+from .python_values import Settings, holds_objects, plain_settings, setting_texts
 from .replaced_graph import with_replaced_graph
 from .written_file import is_stored_file, paths_in_settings, pinned_inputs
 
@@ -78,7 +78,8 @@ def load_experiment(
     if isinstance(source, Experiment):
         return experiment_of(reloadable_content(source), source.name, settings)
     if isinstance(source, Mapping):
-        return experiment_of({"name": "experiment", **plain_settings(source)}, "the dictionary", settings)
+        content = {"name": "experiment", **plain_settings(source)}
+        return experiment_of(with_default(content) if holds_objects(source) else content, "the dictionary", settings)
     if not isinstance(source, str | RunPath):
         raise TypeError(
             f"expected the name, file or dictionary of an experiment, got {type(source).__name__}; to play a run "
@@ -220,7 +221,8 @@ def written_content(experiment: Experiment) -> dict[str, Any]:
 
 def open_content(experiment: Experiment) -> dict[str, Any]:
     """Returns `written_content` without the keys that the user left out and that may still be derived."""
-    return without_keys(written_content(experiment), left_out(experiment))
+    content = without_keys(written_content(experiment), left_out(experiment))
+    return with_default(content) if derives_per_player(experiment) else content
 
 
 def reloadable_content(experiment: Experiment) -> dict[str, Any]:

@@ -14,6 +14,7 @@ from ....topology._support.units import is_quantity
 from ..._compat.old_keys import renewed_settings
 from ..._compat.rule_versions import VERSION_KEYS
 from ..experiment import Experiment, ExperimentError
+from ..left_out import says_default, with_default
 from ..sections.section import Section
 from .plain_yaml import YamlError, read_yaml
 
@@ -66,8 +67,10 @@ def given_by(settings: Sequence[str], content: Mapping[str, Any]) -> dict[str, A
 def with_settings(content: dict[str, Any], settings: Sequence[str]) -> dict[str, Any]:
     """Returns a copy of an experiment's mapping with the settings applied.
 
-    Choices of variants (`NAME=CHOICE`) are applied first, so that the other settings override them.
+    Choices of variants (`NAME=CHOICE`) are applied first, so that the other settings override them. A section `model`
+    that replaces one with `kind: default` keeps that kind, unless it names a model.
     """
+    has_default = says_default(content)
     content = copy.deepcopy(content)
     variants = content.get("variants")
     chosen: dict[str, str] = {}
@@ -82,7 +85,7 @@ def with_settings(content: dict[str, Any], settings: Sequence[str]) -> dict[str,
         _choose(content, chosen)
     for setting in rest:
         override(content, setting)
-    return content
+    return with_default(content) if has_default else content
 
 
 def put_key(content: dict[str, Any], key: str, value: Any) -> None:

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
+from datetime import date
 from pathlib import Path
 from typing import Any, TypeAlias
 
@@ -49,6 +50,21 @@ def plain_settings(settings: Mapping[str, Any]) -> dict[str, Any]:
     """Returns an experiment or its overrides as plain values. Objects become files, and plug-ins become names."""
     keys = with_item_files(settings)
     return {key: plain_content(with_object_files(value, str(key)), key) for key, value in keys.items()}
+
+
+def holds_objects(value: Any) -> bool:
+    """Returns whether settings hold an object that no file can, such as a class, a frame or a graph.
+
+    >>> holds_objects({"seed": np.int64(1), "data": {"file": Path("a.csv")}}), holds_objects({"kind": [dict]})
+    (False, True)
+    """
+    if isinstance(value, Mapping):
+        return any(map(holds_objects, value.values()))
+    if isinstance(value, list | tuple | set):
+        return any(map(holds_objects, value))
+    if isinstance(value, np.ndarray):  # With one axis, it stands for a list of values.
+        return value.ndim > 1
+    return not isinstance(value, str | bytes | int | float | date | range | Path | np.generic | None)
 
 
 def plain_content(value: Any, key: object = "") -> Any:

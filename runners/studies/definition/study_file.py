@@ -27,7 +27,7 @@ from ...experiments.files.overrides import override_text
 from ...experiments.files.plain_yaml import YamlError, dump_yaml, read_yaml
 from ...experiments.files.python_values import Settings, setting_texts
 from ...experiments.files.written_file import is_stored_file
-from ...experiments.left_out import DEFAULT_KIND, DEFAULT_TREES
+from ...experiments.left_out import DEFAULT, DEFAULT_KIND, DEFAULT_TREES
 from ...experiments.sections.section import Section
 from ...storage.cache_references import with_cache_references
 from ...storage.credentials import without_credentials
@@ -342,7 +342,7 @@ class StudyFile(Section):
         """
         content = self._written_out()
         content["variants"] = {**content["variants"], **self.variants}
-        has_trees = content["model"].get("kind", content["model"].get(DEFAULT_KIND)) == DEFAULT_TREES
+        has_trees = content["model"].get(DEFAULT_KIND, content["model"].get("kind")) == DEFAULT_TREES
         if has_trees and self._needs_parameters(content["variants"]):
             # Trees have no parameters to exchange. All trials share one model, so a default model is replaced by the
             # default for parameter averaging.
@@ -353,7 +353,7 @@ class StudyFile(Section):
         """Returns a warning if the trials have another default model than a run of the experiment."""
         kind = self.base()["model"].get("kind")
         is_replaced = not {"model", "model.kind"}.isdisjoint([*self.settings, *self.vary])
-        if kind is None or is_replaced or kind == self._loaded().model.kind:
+        if kind in (None, DEFAULT) or is_replaced or kind == self._loaded().model.kind:
             return None
         return (
             f"the default model of all trials is {kind}, because the default of a single game, {DEFAULT_TREES}, has no "

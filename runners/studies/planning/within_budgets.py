@@ -16,7 +16,7 @@ from ...experiments.derived.choice import DerivedSettings
 from ...experiments.derived.curves import with_curve
 from ...experiments.derived.messages import FEWEST_BALANCED_ROWS, class_count
 from ...experiments.derived.moves import SPARE_MOVES, crossing_moves, moves_for_records
-from ...experiments.derived.notice import suggestion_notes, tell_caller
+from ...experiments.derived.notice import WITHHELD_NOTE, tell_caller
 from ...experiments.derived.reach import Reach
 from ...experiments.derived.rehearsal import Rehearsal, Use
 from ...experiments.experiment import Experiment
@@ -42,7 +42,8 @@ def prepare_trial(base: Mapping[str, Any], trial: Trial) -> tuple[Prepared, Use 
     given = experiment_of(dict(base), settings=trial.settings)
     ready = prepare(given)
     tell_caller(target_notice(ready.preprocessors))
-    tell_caller(suggestion_notes(ready.derived.suggested))
+    if ready.derived.withheld:
+        tell_caller([WITHHELD_NOTE])
     derived, least = _within(trial.budgets, ready)
     if trial.curves:
         derived = with_curve(given, derived)

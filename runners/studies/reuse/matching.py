@@ -14,6 +14,8 @@ from ..._compat.studies.mislabelled_trials import REORDERED
 from ...experiments.experiment import DESCRIPTIVE_KEYS
 from ...experiments.files.inputs import SEARCH
 from ...experiments.files.loading import experiment_of, open_content, written_content
+from ...experiments.left_out import without_default
+from ...experiments.sections.model.entries import has_own_kinds
 from ...plain_values import finite
 from ...storage.credentials import without_credentials
 from ...storage.paths import RunPath
@@ -193,6 +195,8 @@ def _experiments(base: Mapping[str, Any], trials: Sequence[Trial]) -> dict[int, 
         experiment = experiment_of(dict(base), settings=trial.settings)
         # For a black-box model, leaving a key out can differ from giving its default.
         content = written_content(experiment) if experiment.model.family else open_content(experiment)
+        if not has_own_kinds(experiment.model):
+            content = without_default(content)
         content["play"] = {
             "mode": experiment.play.mode,
             **content["play"],

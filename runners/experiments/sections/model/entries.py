@@ -1,12 +1,16 @@
 """Combines the common settings of the section `model` with the entries of `model.players`."""
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any, TypeAlias
 
+from .....games import PlayerSpec
 from ...experiment import Experiment
 from .keys import ModelSection
 
 KindAndOptions: TypeAlias = tuple[str, dict[str, Any]]
+
+ENTRY_KEYS = ("kind", "options", "personal", "publish", "samples", "balanced")
 
 
 def generator_of(model: ModelSection, entry: Mapping[str, Any]) -> KindAndOptions:
@@ -33,6 +37,20 @@ def personal_models_of(experiment: Experiment) -> list[dict[str, Any]]:
     entries: tuple[Any, ...] = ({}, *(own.get("personal") for own in experiment.model.players.values()))
     sections = (dict(experiment.model.personal) | own for own in entries if isinstance(own, dict))
     return [section for section in sections if isinstance(section["kind"], str)]
+
+
+def with_own_messages(spec: PlayerSpec, entry: Mapping[str, Any]) -> PlayerSpec:
+    """Returns a player with the message size and the balancing that its entry gives."""
+    if "samples" in entry:
+        spec = replace(spec, samples=entry["samples"])
+    if "balanced" in entry:
+        spec = replace(spec, gossip=replace(spec.gossip, balanced=entry["balanced"]))
+    return spec
+
+
+def own_message_sizes(model: ModelSection) -> list[int]:
+    """Returns the message sizes that the entries of `model.players` give."""
+    return [entry["samples"] for entry in model.players.values() if "samples" in entry]
 
 
 def has_own_kinds(model: ModelSection) -> bool:

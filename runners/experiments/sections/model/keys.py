@@ -95,7 +95,8 @@ class ModelSection(Section):
         "[`hvae`, `flow`, `diffusion`](models.md#neural-networks), `gaussian-mixture`, `kernel-density`, "
         "`dependency-network`, `empirical`, [`ngram`, `causal-lm`](models.md#language-models), "
         "[`table`](formats.md#variables-of-players), `conditional-gaussian`, [`ppca`, `synthesizer` or your "
-        "own](../guides/models.md).",
+        "own](../guides/models.md). `default` is the default model, which then keeps its derived settings "
+        "[beside other kinds](../guides/models.md#mix-kinds-of-models).",
         Conflict(lambda s, e: e.data.source == "synthetic", NO_DATA_SET),
         label="model",
     )
@@ -107,7 +108,7 @@ class ModelSection(Section):
     players: dict[str, dict[str, Any]] = key(
         {},
         "`kind`, `options`, `publish` and `personal` by player. `personal: null` leaves a player without a "
-        "personal model.",
+        "personal model. `samples` and `balanced` replace `play.samples` and `gossip.balanced` for its messages.",
         Conflict(
             lambda s, e: NOT_WITH_FAMILY.when(s, e) and any(own.keys() != {"personal"} for own in s.players.values()),
             NOT_WITH_FAMILY.error,
@@ -182,6 +183,16 @@ class ModelSection(Section):
         "model.",
         label="initial model",
     )
+
+    @model_validator(mode="after")
+    def _valid_messages(self) -> "ModelSection":
+        for name, entry in self.players.items():
+            samples = entry.get("samples", 1)
+            if type(samples) is not int or samples < 1:
+                raise ValueError(f"players.{name}.samples is {samples!r}, expected a whole number of at least 1")
+            if not isinstance(entry.get("balanced", False), bool):
+                raise ValueError(f"players.{name}.balanced is {entry['balanced']!r}, expected true or false")
+        return self
 
     @model_validator(mode="after")
     def _family_or_kind(self) -> "ModelSection":

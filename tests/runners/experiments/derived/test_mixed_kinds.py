@@ -2,15 +2,23 @@
 
 from functools import partial
 
+import networkx as nx
 import numpy as np
 import pytest
+import yaml
 
 from nashgossip.agents import Source
 from nashgossip.games.data.reading_rules import ALL_DATA_RULES, DataRule
-from nashgossip.runners import run_experiment
-from nashgossip.runners.experiments.files.loading import dump_experiment, parse_experiment
+from nashgossip.runners import ExperimentError, load_experiment, run_experiment, study
+from nashgossip.runners.experiments.derived.notice import WITHHELD_NOTE
+from nashgossip.runners.experiments.drafting.draft import draft_experiment
+from nashgossip.runners.experiments.experiment import derives_per_player
+from nashgossip.runners.experiments.files.loading import dump_experiment, experiment_of, parse_experiment
 from nashgossip.runners.experiments.files.python_values import setting_texts
 from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.runners.experiments.remote_rows import answer_here
+from nashgossip.runners.studies.definition.drafting import draft_study
+from nashgossip.runners.studies.definition.study_file import parse_study
 
 from ...cli.pictures import no_pictures as no_pictures
 from .test_table_options import HALVES, experiment
@@ -18,6 +26,8 @@ from .test_table_options import HALVES, experiment
 BAYES = "model.players={'0': {kind: naive-bayes}}"
 UNLABELLED = "model.players={'0': {kind: gaussian-mixture}}"
 RELEASED = f"data.reading_rules=[{', '.join(sorted(ALL_DATA_RULES - {DataRule.DERIVED_PER_PLAYER}))}]"
+DEFAULT = "model.kind=default"
+RING = {"generator": "ring", "arguments": {"n": 4}}
 OTHERS = ["ensemble"] * 3
 
 
@@ -33,7 +43,23 @@ class Constant:
 
 
 def prepared(folder, *settings):
-    return prepare(experiment(folder, HALVES, *settings), examined=False)
+    return prepare(experiment(folder, HALVES, *settings), answer_here, examined=False)
+
+
+def content(folder, **keys):
+    """Returns a dictionary of plain values, in which player 0 names its generator."""
+    file = experiment(folder, HALVES).data.file
+    data = {"source": "table", "file": str(file), "label": "y", "player": "owner"}
+    return {"topology": RING, "data": data, "model": {"players": {"0": {"kind": "naive-bayes"}}}, **keys}
+
+
+def senders(ready):
+    """Returns the message size, the gossip policy and the generator's plain options of each player."""
+    found = []
+    for spec in ready.game.specs.values():
+        options = {name: one for name, one in spec.model.make.keywords.items() if isinstance(one, str | int | float)}
+        found.append((spec.samples, spec.gossip, options))
+    return found
 
 
 def personal_models(ready):
@@ -60,12 +86,110 @@ def test_the_predictor_is_derived_for_each_player_and_stored(settings, kinds, tm
     assert stored.derived.notes() == []
 
 
-def test_the_suggested_settings_are_those_of_a_game_of_default_models(tmp_path):
-    mixed = prepared(tmp_path, BAYES).derived
-    assert {"play.samples=4000", "model.options.clusters=true"} <= set(mixed.suggested)
-    assert {*mixed.assignments(), *mixed.suggested} <= set(prepared(tmp_path).derived.assignments())
-    assert "play.samples=4000" in mixed.notes()[-1]
-    assert prepared(tmp_path, BAYES, *mixed.suggested).derived.suggested == ()
+@pytest.mark.slow_after(1)
+@pytest.mark.parametrize(
+    "settings",
+    [
+        (),
+        ("data.label=x",),
+        ("data={source: digits}", "model.players.0.kind=conditional-gaussian"),
+        ("privacy={epsilon: 5, recipe: true}",),
+        ("data.where=players", "play.runner=ray"),
+    ],
+)
+def test_default_players_keep_their_settings_and_store_them(settings, tmp_path):
+    mixed = prepared(tmp_path, BAYES, DEFAULT, *settings)
+    uniform = prepared(tmp_path, *settings, "model={}")
+    assert senders(mixed)[1:] == senders(uniform)[1:]
+    assert mixed.derived.play == uniform.derived.play
+    assert mixed.derived.notes()[1:] == uniform.derived.notes()[1:]
+    samples, gossip, options = senders(mixed)[0]
+    assert (samples, gossip.balanced) == (100, False)
+    assert options.keys().isdisjoint(uniform.derived.options)
+    stored = prepare(parse_experiment(dump_experiment(mixed.experiment)), answer_here, examined=False)
+    assert senders(stored) == senders(mixed)
+    assert stored.derived.notes() == []
+
+
+@pytest.mark.parametrize(
+    ("settings", "moves", "sizes"),
+    [
+        ((UNLABELLED,), 200, [100, 500]),
+        ((UNLABELLED, "play.moves=5"), 5, [100, 4000]),
+        ((BAYES, "model.players.0.options.step.size=0.1"), 200, [100, 500]),
+        ((BAYES, "model.players.0.samples=7", "model.players.1.samples=9"), 3, [7, 9]),
+        ((BAYES, "play.samples=300"), 3, [300, 300]),
+        (("model.players.0.kind=trees",), 3, [4000, 4000]),
+    ],
+)
+def test_moves_and_sizes_follow_the_named_generator_and_given_keys(settings, moves, sizes, tmp_path):
+    ready = prepared(tmp_path, DEFAULT, *settings)
+    assert ready.experiment.play.moves == moves
+    assert [samples for samples, _, _ in senders(ready)[:2]] == sizes
+
+
+def test_a_player_that_names_plain_trees_keeps_them(tmp_path):
+    ready = prepared(tmp_path, DEFAULT, "model.players.0.kind=trees")
+    assert ["clusters" in options for _, _, options in senders(ready)] == [False, True, True, True]
+    assert senders(prepare(ready.experiment, examined=False)) == senders(ready)
+    assert "reveal more" in ready.derived.notes()[-1]
+
+
+def test_default_changes_nothing_without_own_kinds(tmp_path):
+    assert prepared(tmp_path, DEFAULT).experiment == prepared(tmp_path).experiment
+    assert load_experiment({"topology": nx.path_graph(3)}, ["model.family=gaussian"]).model.kind == "family"
+
+
+@pytest.mark.parametrize("setting", ["samples=0", "samples=true", "samples=many", "balanced=1"])
+def test_invalid_message_keys_of_a_player_are_refused(setting, tmp_path):
+    with pytest.raises(ExperimentError, match=f"players.0.{setting.partition('=')[0]}"):
+        experiment(tmp_path, HALVES, f"model.players.0.{setting}")
+
+
+@pytest.mark.parametrize(("topology", "implied"), [(RING, False), (nx.cycle_graph(4), True)])
+def test_only_a_dictionary_with_an_object_implies_default(topology, implied, tmp_path):
+    keys = content(tmp_path, topology=topology)
+    assert derives_per_player(load_experiment(load_experiment(keys))) == implied
+    assert not derives_per_player(load_experiment(keys, ["model.kind=trees"]))
+    base = parse_study({"name": "s", "experiment": keys, "seeds": range(2)}).whole().base()
+    assert derives_per_player(experiment_of(base)) == implied
+    assert derives_per_player(experiment_of(base, settings=["model={}", BAYES])) == implied
+
+
+def test_drafts_say_default(tmp_path):
+    experiment(tmp_path, HALVES)
+    arguments = (tmp_path / "own.csv", ["data.label=y", BAYES])
+    assert derives_per_player(load_experiment(draft_experiment(*arguments).save(tmp_path)))
+    assert derives_per_player(experiment_of(parse_study(draft_study(*arguments).content).base()))
+
+
+@pytest.mark.slow
+def test_an_old_file_sends_the_same_messages_and_is_warned(tmp_path):
+    file = tmp_path / "old.yaml"
+    file.write_text(yaml.safe_dump(content(tmp_path, play={"moves": 2})))
+
+    def played(*settings):
+        ready = prepare(load_experiment(file, settings), examined=False)
+        steps = ready.playthrough(keep_states=True)
+        list(steps)
+        return ready, [state["mailbox"] for state in steps.outcome().states.values()]
+
+    now, messages = played()
+    _, released = played(RELEASED)
+    np.testing.assert_equal(messages, released)
+    assert [samples for samples, _, _ in senders(now)] == [100] * 4
+    assert WITHHELD_NOTE in now.derived.notes()
+    with pytest.raises(AssertionError):
+        np.testing.assert_equal(played(DEFAULT)[1], released)
+
+
+@pytest.mark.slow
+def test_an_earlier_study_keeps_its_trials_and_its_messages(tmp_path):
+    keys = content(tmp_path, topology=nx.cycle_graph(4), play={"moves": 1})
+    begun = study({"experiment": load_experiment(keys, [RELEASED]), "seeds": [0]}, out=tmp_path / "s", jobs=1).frame()
+    extended = study({"experiment": keys, "seeds": [0, 1]}, out=tmp_path / "s", jobs=1).frame()
+    assert extended["seconds"][0] == begun["seconds"][0]
+    assert set(extended["bytes"]) == set(begun["bytes"])
 
 
 @pytest.mark.slow

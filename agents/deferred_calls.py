@@ -49,10 +49,10 @@ def flush(model: Any) -> None:
 
 
 def when_done(model: Any, callback: Callable[[], None]) -> None:
-    """Calls `callback` after the newest call if that is a deferred call of this model, and otherwise at once."""
+    """Calls `callback` after the model's newest deferred call, or at once if it has none."""
     calls: DeferredCalls | None = getattr(_OPEN, "calls", None)
-    newest = None if calls is None else calls.newest
-    if newest is not None and newest.request.model is model:
+    newest = None if calls is None else calls.newest.get(id(model))
+    if newest is not None:
         newest.callbacks += (callback,)
     else:
         callback()
@@ -99,15 +99,14 @@ class DeferredCalls:
 
     Attributes:
         failures: the error of each player whose model failed. Later calls of that player are skipped.
-        newest: the call that was queued last, or None if the queue is empty.
+        newest: the call that was queued last for each model, by the model's id.
     """
 
     def __init__(self, most: int = 2**16, *, raises: bool = True) -> None:
         self.failures: dict[Hashable, ModelError] = {}
-        self.newest: _Call | None = None
+        self.newest: dict[int, _Call] = {}
         self._most, self._raises = most, raises
         self._stages: list[list[_Call]] = []
-        self._next_stage: dict[int, int] = {}  # id of a model → first stage in which it is free again
         self._added = self._waiting = 0
         self._failed: list[tuple[int, ModelError]] = []  # with the number of the call
         self._outer: DeferredCalls | None = None
@@ -127,7 +126,7 @@ class DeferredCalls:
 
     def waits_for(self, model: Any) -> bool:
         """Returns whether the model has a queued call."""
-        return id(model) in self._next_stage
+        return id(model) in self.newest
 
     def add(self, request: Request) -> Batch | None:
         """Queues a call. Returns a lazy batch for `generate`, and None for `learn`."""
@@ -135,7 +134,8 @@ class DeferredCalls:
             if self._waiting >= self._most or (self._raises and self._failed):
                 self.flush()  # this also re-raises a failure that a caller has caught and ignored
             model, generates = request.model, request.method == "generate"
-            stage = self._next_stage.get(id(model), 0)
+            previous = self.newest.get(id(model))
+            stage = 0 if previous is None else previous.stage + 1
             for source in () if generates else request.what:
                 origin = source.batch.promise
                 if type(origin) is _Call and origin.calls is self and origin.error is None and origin.stage >= stage:
@@ -144,8 +144,7 @@ class DeferredCalls:
                 self._stages.append([])
             call = _Call(request, self, self._added, stage)
             self._stages[stage].append(call)
-            self.newest = call
-            self._next_stage[id(model)] = stage + 1
+            self.newest[id(model)] = call
             self._added += 1
             self._waiting += 1
             return call.batch(model.space, request.what) if generates else None
@@ -172,8 +171,7 @@ class DeferredCalls:
 
         If further calls are made while the returned calls are running, the further calls are queued in new stages.
         """
-        stages, self._stages, self._next_stage, self._waiting = self._stages, [], {}, 0
-        self.newest = None
+        stages, self._stages, self.newest, self._waiting = self._stages, [], {}, 0
         return stages
 
     def _run(self, stage: "Sequence[_Call]") -> None:

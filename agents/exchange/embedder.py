@@ -1,19 +1,19 @@
 """Describes a player's model after each move by the mean features of the rows that it generates."""
 
 from collections.abc import Callable, Sequence
-from functools import partial
+from functools import cached_property, partial
 from typing import Any, TypeAlias, final
 
 import numpy as np
 from numpy.typing import NDArray
 
 from ...games import Batch, PlayerSpec
-from ...games.embedding.features import Embedding, FeatureMap
+from ...games.embedding.features import FEATURES, Embedding, FeatureMap
 from ...games.messages.balanced import ClassWeights
 from ...games.model_traits import tags_of
 from ...topology._support.extras import is_instance
 from ..deferred_calls import when_done
-from ..models.protocol import GenerativeModel, State, limited_threads
+from ..models.protocol import GenerativeModel, ModelError, State, limited_threads
 
 Generated: TypeAlias = tuple[Batch, ClassWeights | None]
 """The rows of a message, and their weights if they are balanced."""
@@ -35,12 +35,9 @@ class Embedder:
         self._first: NDArray[np.float32] | None = None
         self.newest: NDArray[np.float32] | None = None
 
-    def update(self, move: int, sent: Sequence[Generated], generate: Callable[[], Generated]) -> None:
-        """Embeds the rows that a move has `sent`, once they exist. If these are too few, `generate` supplies more."""
-        messages = list(sent[: self._draws])
-        while len(messages) < self._draws:
-            messages.append(generate())
-        when_done(self._model, partial(self._embed, move, messages))
+    def update(self, move: int, sent: Sequence[Generated], generate: Callable[[int], Generated]) -> None:
+        """Embeds the rows that a move has `sent`, once they exist. `generate(k)` supplies a missing k-th draw."""
+        when_done(self._model, partial(self._embed, move, sent[: self._draws], generate))
 
     def state(self) -> State:
         """Returns the embeddings, for a checkpoint."""
@@ -52,8 +49,13 @@ class Embedder:
         self.newest = state.get("newest")
 
     @limited_threads(1)  # The rounding must not depend on the engine.
-    def _embed(self, move: int, messages: Sequence[Generated]) -> None:
-        if any(rows.promise is not None for rows, _ in messages):  # The model failed, which the engine reports.
+    def _embed(self, move: int, sent: Sequence[Generated], generate: Callable[[int], Generated]) -> None:
+        if any(rows.promise is not None for rows, _ in sent):  # The model failed, which the engine reports.
+            return
+        try:
+            messages = [*sent, *map(generate, range(len(sent), self._draws))]
+        except ModelError:  # Play does not need these rows. The run reports that it has no distance.
+            self.newest = Embedding(np.full(FEATURES, np.nan), 0.0, 1.0, move, False).packed()
             return
         rows, weights = messages[0]
         mean, variance = self._features.of_message(rows, weights)
@@ -67,16 +69,16 @@ class Embedder:
             variance = factor * max(variance, 0.0)
         if move == 0:
             self._first = mean.astype(np.float32)
-        self.newest = Embedding(mean, variance, self._features.freedom(rows), move, _is_gradual(self._model)).packed()
+        self.newest = Embedding(mean, variance, self._features.freedom(rows), move, self._is_gradual).packed()
 
-
-def _is_gradual(model: Any) -> bool:
-    """Returns whether a model is or holds a torch network, and does not declare that one move completes its fit."""
-    tags = tags_of(type(model))
-    if tags.refits or tags.few_exchanges:
-        return False
-    parts = [model, *getattr(model, "__dict__", {}).values()]
-    return any(_is_trainable(part) or tags_of(type(part)).privacy == "steps" for part in parts)
+    @cached_property
+    def _is_gradual(self) -> bool:
+        """Whether the model is or holds a torch network, and does not declare that one move completes its fit."""
+        tags = tags_of(type(self._model))
+        if tags.refits or tags.few_exchanges:
+            return False
+        parts = [self._model, *getattr(self._model, "__dict__", {}).values()]
+        return any(_is_trainable(part) or tags_of(type(part)).privacy == "steps" for part in parts)
 
 
 def _is_trainable(part: object) -> bool:

@@ -38,7 +38,7 @@ class Embedding(NamedTuple):
     """What a player reports about the rows that its model generated. For N players, each field has a leading axis.
 
     Arguments:
-        mean: the mean features of the rows, `[FEATURES]`.
+        mean: the mean features of the rows, `[FEATURES]`. They are NaN if the model failed to generate rows.
         variance: the sampling variance of that mean, averaged over the features.
         freedom: the number of features that are as good as independent, (tr V)² / tr V².
         move: the move after which the rows were generated.

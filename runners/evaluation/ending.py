@@ -45,7 +45,8 @@ def _ending(run: RunResults) -> str:
         return under_attack
     if run.outcome == "budget reached" and diagnosis.objections:
         return f"convergence is not confirmed: {diagnosis.objections[0]}"
-    if run.mmd is not None and "first" in run.mmd and run.outcome in ("converged", "budget reached"):
+    has_mmd = run.mmd is not None and "first" in run.mmd
+    if has_mmd and diagnosis.tested and run.outcome in ("converged", "budget reached"):
         learned = _learned_classes(run) if diagnosis.stationary else None
         return "; ".join(filter(None, (learned, diagnosis.reasons[0])))
     if diagnosis.changing_weights:

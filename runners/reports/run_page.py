@@ -187,11 +187,11 @@ def _messages(gossip: Gossip, rows: int) -> Iterator[str]:
     """Yields sentences on how messages were sampled and encoded. Default settings are not mentioned."""
     if gossip.sampling == "stratified":
         yield (
-            f"Each message has {rows:,} rows, which are stratified if the model supports it. Such a message reveals "
+            f"By default a message has {rows:,} rows, stratified if the model supports it. Such a message reveals "
             "more about its sender than independent rows do."
         )
     if gossip.balanced:
-        yield "Each message has equally many rows of each class that its sender knows, with importance weights."
+        yield "A balanced message has equally many rows of each class that its sender knows, with importance weights."
     if gossip.encoding != "plain":
         yield f"Messages have the encoding {gossip.encoding}."
 

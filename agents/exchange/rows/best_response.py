@@ -1,11 +1,9 @@
 """The move of the game: fit the model to the private and the received rows, then send rows that it generates."""
 
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Hashable, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import final
-
-import numpy as np
 
 from ....games import Batch, Space
 from ....games.messages.encoding import Encoding, message_bytes
@@ -64,11 +62,7 @@ class BestResponse(Exchanger):
             return self.speaker.publish(number, player.neighbours, self._generator(player))
         sent: list[Generated] = []
         move = self.speaker.publish(number, player.neighbours, self._generator(player, sent))
-        # Rows that are not sent have a stream of their own, so that they change no later message.
-        rng = keyed_stream(*player.key, PURPOSES.index("measure"), number)
-        if player.spec.stratified:
-            rng = Stratified(rng)
-        unsent = partial(self._generate, player, player.spec.samples, rng)
+        unsent = partial(_generate_unsent, player, number, player.spec.balanced and not player.awaited)
         player.embedder.update(number, sent if player.spec.conduct is None else (), unsent)
         return move
 
@@ -128,33 +122,28 @@ class BestResponse(Exchanger):
         """
         if not player.ready or player.awaited:
             return None
-        return partial(self._generate_message, player, sent)
+        return partial(self._generate, player, sent)
 
-    def _generate_message(self, player: Participant, sent: list[Generated] | None, n: int) -> Generated:
+    def _generate(self, player: Participant, sent: list[Generated] | None, n: int) -> Generated:
+        rng = player.streams["generate"]
         is_honest = player.spec.conduct is None
         rounding = self.speaker.rounding if is_honest else None  # The output of an attack is rounded instead.
-        generated = self._generate(player, n, player.streams["generate"], rounding)
+        request = Request(
+            player.name, player.moves, player.model, "generate", n, rng, player.threads, rounding, for_message=True
+        )
+        generated = generate_balanced(request) if player.spec.balanced else (call_model(request), None)
         if sent is not None:
             sent.append(generated)
         return generated
 
-    def _generate(
-        self, player: Participant, n: int, rng: np.random.Generator, rounding: Callable[[Batch], Batch] | None = None
-    ) -> Generated:
-        request = Request(
-            player.name,
-            player.moves,
-            player.model,
-            "generate",
-            n,
-            rng,
-            player.threads,
-            rounding,
-            for_message=True,
-        )
-        if player.spec.balanced and not player.awaited:
-            return generate_balanced(request)
-        return call_model(request), None
+
+def _generate_unsent(player: Participant, move: int, balanced: bool, draw: int) -> Generated:
+    """Generates rows like those of a message at once, from a stream of their own, so that they change no message."""
+    rng = keyed_stream(*player.key, PURPOSES.index("measure"), move, draw)
+    if player.spec.stratified:
+        rng = Stratified(rng)
+    request = Request(player.name, move, player.model, "generate", player.spec.samples, rng, for_message=True)
+    return generate_balanced(request) if balanced else (request.answer(), None)
 
 
 def _message_size(rows: int, encoding: Encoding, weights: int, space: Space) -> int | None:

@@ -36,7 +36,7 @@ _TOO_FEW_ROWS = (
 _FEWEST_MATCHED = 8
 """The fewest rows of a component that are drawn so that their mean is the component's."""
 
-_MATCHED_VARIANCE = 0.06
+_MATCHED_VARIANCE = 0.15
 """The part of the variance of mean random features that is left if the mean of the rows is exact, as measured."""
 
 _REDRAWS = 100

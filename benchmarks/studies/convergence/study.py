@@ -85,7 +85,7 @@ def _other_models(seed: int) -> Iterator[dict[str, Any]]:
 def _scores(seed: int) -> Iterator[dict[str, Any]]:
     for data, moves in itertools.product(DATA, (1, 2, 4, 12)):
         with tempfile.TemporaryDirectory() as folder:
-            run = _play(_experiment(data, seed, folder), {"play.moves": moves}, folder)
+            run = _play(_experiment(data, seed, folder), {"play.moves": moves, "play.baseline": False}, folder)
             score = run.summary["r2" if data == "power-plant" else "accuracy"]["mean"]
             yield {"data": data, "moves": moves, "distance": run.column("error_rms")[-1], "score": score}
 
@@ -114,7 +114,7 @@ def _experiment(data: str, seed: int, folder: str) -> dict[str, Any]:
         "seed": seed,
         "topology": GRAPHS["ring"],
         "data": section | {"player": "owner", "holdout": 0},
-        "play": {"runner": "rounds", "measure": 0, "baseline": False},
+        "play": {"runner": "rounds", "measure": 0},
     }
 
 

@@ -15,8 +15,11 @@ from ....games.families.base import Array
 from ....games.game import specs_of
 from ....games.theory.equilibrium import ClosedForm
 from ....topology import blend
+from ...engines.observation import PlayerArrays
 from ..reference.base import Reference
 from ..trace import Record
+
+_NOT_RECORDED = "the records lack the features of generated rows"
 
 _PROBES = 256
 """The number of random vectors with which the noise of first messages is propagated to the equilibrium."""
@@ -72,7 +75,6 @@ class DistanceMeter:
         self.uncertainty = np.zeros(n)
         self._anchors = np.zeros((n, FEATURES))
         self._first_bias = np.zeros(n)
-        # A model that cannot generate yet counts as the zero measure.
         self._newest = np.tile(Embedding(np.zeros(FEATURES), 0.0, 1.0, 0, False).packed(), (n, 1))
 
     def read(self, record: Record) -> Record:
@@ -82,12 +84,17 @@ class DistanceMeter:
         table = ViewTable.of(record.players)
         for players, packed in table.embedding.groups():
             self._newest[players] = packed
+        if np.isnan(self._newest).any():
+            self.reason = "a model failed to generate rows in a move that sent none"
+        elif isinstance(record.players, PlayerArrays) and table.mean.stacked() is None:
+            self.reason = _NOT_RECORDED
+        elif self.reference is None:
+            self.reason = self._obstacle(table) or self._begin(table)
+        if self.reason is not None or self.reference is None:
+            self.reference = None
+            return record
         embedding = Embedding.unpacked(self._newest)
         self.gradual |= bool(embedding.gradual.any())
-        if self.reference is None:
-            self.reason = self._obstacle(table, embedding) or self._begin(embedding)
-        if self.reference is None:
-            return record
         is_own_anchor = self.from_messages & (embedding.move == 0)
         bias = np.where(is_own_anchor, self._first_bias, embedding.variance + self.uncertainty)
         squares = ((embedding.mean - self.reference.equilibrium_at(record.time)) ** 2).mean(axis=1) - bias
@@ -98,22 +105,27 @@ class DistanceMeter:
         """Returns the linear game in which the players' messages have the given variances, `[N]`."""
         return linear_game(self.game, self._anchors, variances)
 
-    def _obstacle(self, table: ViewTable, first: Embedding) -> str | None:
+    def _obstacle(self, table: ViewTable) -> str | None:
+        first = Embedding.unpacked(self._newest)
         if table.mean.stacked() is not None:
             return "the models expose mean parameters, on which convergence is tested instead"
         if not table.embedding.known.any():
-            return "the run did not record the features of the first messages"
+            return _NOT_RECORDED
         if (self.from_messages & ~(table.embedding.known & (first.move == 0))).any():
             return "a player whose private rows the driver may not read generated no rows at the start"
         if first.gradual[self.from_messages].any():
             return "the driver may not read the private rows of a network, and its first message cannot stand for them"
         return None
 
-    def _begin(self, first: Embedding) -> str | None:
+    def _begin(self, table: ViewTable) -> str | None:
         """Fixes the reference, or returns why there is none."""
         assert self.features is not None  # There would be a reason otherwise.
+        first = Embedding.unpacked(self._newest)
         for k, spec in enumerate(specs_of(self.game)):
             self._anchors[k] = self.features.mean(spec.parts) if has_readable_rows(spec) else first.mean[k]
+        # As in the replay, a model that cannot generate yet stands at its private rows, or at 0 if it has none.
+        unknown = ~table.embedding.known
+        self._newest[unknown, :FEATURES] = self._anchors[unknown]
         reference = self._reference_of(self.linear_game(first.variance))
         if not isinstance(reference.closed_forms[0], ClosedForm):
             return "the limit of the game on these graphs and weights is not known"

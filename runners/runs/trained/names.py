@@ -6,6 +6,7 @@ from typing import Any
 from ....games import Exchange, FleetGame, Game
 from ...evaluation.model_names import has_predictor, model_names
 from ...experiments.experiment import Experiment
+from ...experiments.sections.model.entries import own_message_sizes
 
 
 def planned_models(experiment: Experiment, game: Game | FleetGame) -> dict[str, str]:
@@ -30,6 +31,9 @@ def message_content(experiment: Experiment) -> str:
     """Returns what a message holds: a number of rows such as `2,000 rows`, `parameters` or `generators`."""
     exchange = Exchange.of(experiment.play.exchange)
     if exchange is None or exchange.forwards == "rows":
+        sizes = {experiment.play.samples, *own_message_sizes(experiment.model)}
+        if len(sizes) > 1:
+            return f"{min(sizes):,} to {max(sizes):,} rows"
         return f"{experiment.play.samples:,} row{'s' * (experiment.play.samples != 1)}"
     return exchange.forwards or "parameters"
 

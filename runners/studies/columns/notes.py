@@ -53,7 +53,7 @@ def column_notes(columns: Collection[str], trials: _Trials) -> list[str]:
         notes.append("the best value within a budget is optimistic, because it is selected on the scored rows")
     if any(trial.get("generators_scored") for trial in trials):
         if "accuracy" in map(curve_behind, columns):
-            notes.append("accuracy is that of the generators until the personal models are trained, by default last")
+            notes.append("accuracy is that of the generators until the personal models are first trained")
         if _LIKELIHOODS.intersection(columns):
             notes.append("log-likelihoods and their gains are those of the generators")
     if {"gain_gained", "gain_lost"}.intersection(columns):

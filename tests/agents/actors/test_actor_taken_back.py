@@ -1,6 +1,6 @@
 """Players that are taken back to a checkpoint while storage refuses to take note of it."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -52,7 +52,8 @@ async def test_who_was_taken_back_and_could_not_be_saved_says_no_more_and_ends_t
     Flaky.failures = [4]
     game = asking(pair(model=Stammering, family=None)) if asked else pair(model=Flaky, family=None)
     stores = [Full(CheckpointStore(tmp_path, "full")), CheckpointStore(tmp_path, "sound")]
-    crew = await connected(blueprints(game, 0), policy="restart", stores=stores, checkpoint_seconds=1e9)
+    unmeasured = [replace(one, features=None) for one in blueprints(game, 0)]  # The first rows are those of an answer.
+    crew = await connected(unmeasured, policy="restart", stores=stores, checkpoint_seconds=1e9)
     await crew.each("introduce")
     other = crew.players()[1]
     if asked:

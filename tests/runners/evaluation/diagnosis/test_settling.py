@@ -13,14 +13,22 @@ SPACE = Space((Variable("x", "real"), Variable("c", "categorical", categories=2)
 UNTESTED = "The run finished"
 
 
-def black_boxes(**options):
+class WithMeans:
+    """A model that exposes mean parameters gets no MMD, so that its class shares are tested."""
+
+    mean_parameters = np.zeros(1)
+
+    def __init__(self):
+        model = ConditionalGaussianModel(SPACE, smoothing=1)
+        vars(self).update({name: getattr(model, name) for name in ("space", "learn", "generate", "state", "load")})
+
+
+def black_boxes(model=WithMeans, **options):
     rng = np.random.default_rng(0)
     specs = {}
     for player in range(2):
         rows = SPACE.batch({"x": rng.normal(player, 1, 30), "c": np.full(30, player)})
-        specs[player] = PlayerSpec(
-            model=lambda: ConditionalGaussianModel(SPACE, smoothing=1), data=rows, label="c", **options
-        )
+        specs[player] = PlayerSpec(model=model, data=rows, label="c", **options)
     return Game(attach_alpha(nx.complete_graph(2), 0.5), specs)
 
 
@@ -53,7 +61,8 @@ def test_measuring_more_often_gives_a_test():
 
 def test_one_exchange_gets_no_advice():
     once = Gossip(every=None)
-    for game in (black_boxes(gossip=once), gaussians(20, gossip=once)):
+    embedded = black_boxes(lambda: ConditionalGaussianModel(SPACE, smoothing=1), gossip=once)
+    for game in (black_boxes(gossip=once), embedded, gaussians(20, gossip=once)):
         outcome = play(game, moves=1, measurements=Measurements(100, 50))
         assert outcome.headline.startswith(UNTESTED)
         assert outcome.diagnosis.reasons[0].startswith("the players exchange rows only once")

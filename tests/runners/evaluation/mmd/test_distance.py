@@ -81,6 +81,7 @@ def test_an_exact_model_follows_the_replay_and_converges(runner, settings):
     assert [one.verdict for one in outcome.diagnosis.comparisons] == ["agrees"]
 
 
+@pytest.mark.slow
 def test_the_sampling_bias_of_the_measurement_is_removed():
     outcome = play(game_of(samples=50), moves=200)
     late = np.arange(201) > 30
@@ -117,6 +118,7 @@ def test_players_that_start_within_the_noise_are_not_called_converged():
     assert "started too close" in outcome.headline
 
 
+@pytest.mark.slow
 def test_a_network_gets_a_distance_but_no_predicted_rate():
     torch = pytest.importorskip("torch")
 
@@ -152,6 +154,15 @@ def test_rows_that_are_generated_only_for_the_distance_change_no_message():
         sent.append([message.content for move in moves for message in move.messages.values()])
     assert len(sent[0]) == 6
     assert sent[0] == sent[1]
+
+
+def test_a_player_that_only_receives_need_not_generate():
+    class Mute(Mixer):
+        def generate(self, n, rng):
+            raise NotImplementedError
+
+    outcome = play(with_player(game_of(graph=nx.DiGraph([(0, 1), (1, 0), (1, 2)])), 2, model=Mute), moves=2)
+    assert "failed to generate" in outcome.mmd["note"]
 
 
 def test_features_need_no_rows():

@@ -128,9 +128,9 @@ def test_without_measurement_there_are_no_samples(tmp_path: Path) -> None:
     assert draw_run(play(game, moves=2), tmp_path) == [tmp_path / "convergence.png"]
 
 
-def test_without_closed_form_only_samples_are_drawn(tmp_path: Path) -> None:
-    assert draw_run(play(black_boxes(), moves=3, measure=10), tmp_path) == [tmp_path / "samples.png"]
-    assert list(tmp_path.iterdir()) == [tmp_path / "samples.png"]
+def test_black_boxes_get_their_samples_and_their_convergence_drawn(tmp_path: Path) -> None:
+    drawn = draw_run(play(black_boxes(), moves=3, measure=10), tmp_path)
+    assert sorted(drawn) == sorted(tmp_path.iterdir()) == [tmp_path / "convergence.png", tmp_path / "samples.png"]
 
 
 @pytest.mark.slow

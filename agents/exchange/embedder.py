@@ -8,6 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...games import Batch, PlayerSpec
+from ...games.checks.balancing import balanced_classes
 from ...games.embedding.features import FEATURES, Embedding, FeatureMap
 from ...games.messages.balanced import ClassWeights
 from ...games.model_traits import tags_of
@@ -21,7 +22,7 @@ Generated: TypeAlias = tuple[Batch, ClassWeights | None]
 
 @final
 class Embedder:
-    """Keeps the `Embedding` of a player's model. It reads generated rows alone, and changes no message.
+    """Keeps the `Embedding` of a player's model. It reads generated rows alone, and draws from no stream of play.
 
     Attributes:
         newest: the packed embedding, or None until the model has generated rows. Another thread may read it.
@@ -30,8 +31,7 @@ class Embedder:
     def __init__(self, features: FeatureMap, model: GenerativeModel, spec: PlayerSpec) -> None:
         self._features = features
         self._model: Any = model
-        has_unknown_noise = spec.stratified or (not spec.balanced and getattr(model, "_has_dependent_rows", False))
-        self._draws = 2 if has_unknown_noise else 1  # A repetition shows the variance of any sampling scheme.
+        self._draws = 1 if _has_known_noise(model, spec) else 2  # A repetition shows the variance of any sampling.
         self._first: NDArray[np.float32] | None = None
         self.newest: NDArray[np.float32] | None = None
 
@@ -79,6 +79,15 @@ class Embedder:
             return False
         parts = [self._model, *getattr(self._model, "__dict__", {}).values()]
         return any(_is_trainable(part) or tags_of(type(part)).privacy == "steps" for part in parts)
+
+
+def _has_known_noise(model: GenerativeModel, spec: PlayerSpec) -> bool:
+    """Returns whether a single message shows its sampling variance. That needs two rows of each weighted class."""
+    if spec.stratified:
+        return False
+    if spec.balanced:
+        return spec.samples >= 2 * balanced_classes(spec)
+    return spec.samples >= 2 and not getattr(model, "_has_dependent_rows", False)
 
 
 def _is_trainable(part: object) -> bool:

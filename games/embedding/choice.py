@@ -112,6 +112,7 @@ def _scale(variable: Variable, sample: Sequence[Batch]) -> Array | None:
     values = [numbers_of(variable, rows) for rows in sample if variable.name in rows.space]
     if values and variable.kind != "binary":
         pooled = np.concatenate(values)
+        pooled = pooled.clip(*np.quantile(pooled, [0.01, 0.99], axis=0, method="nearest"))  # Outliers must not count.
         if (varies := np.ptp(pooled, axis=0) > 0).any():
             deviations: Array = pooled.std(axis=0)
             return deviations.clip(min=_SMALLEST_SCALE * np.median(deviations[varies]))

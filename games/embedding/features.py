@@ -24,8 +24,8 @@ _LABEL_SHARE = 0.25
 _UNKNOWN_SCALES = np.geomspace(0.03, 300.0, _FREQUENCIES)
 """If the scale of a variable is unknown, each frequency assumes another one, so that some of them fit."""
 
-_LARGEST = 1e6
-"""The size at which standardised values are clipped, so that they are finite in single precision."""
+_PERIOD = 2.0**16
+"""Larger standardised values are taken modulo this number, so that single precision still resolves their spread."""
 
 _BLOCK = 1024
 """The number of rows whose features are held in memory at once."""
@@ -105,7 +105,9 @@ class FeatureMap:
                     angles += of_categories[column]
             else:
                 standardised = numbers_of(variable, rows) * (present / self.scales.get(name, 1.0))
-                numbers.append(standardised.clip(-_LARGEST, _LARGEST, out=standardised))
+                if not -_PERIOD < standardised.min() <= standardised.max() < _PERIOD:
+                    standardised = np.fmod(np.nan_to_num(standardised), _PERIOD)
+                numbers.append(standardised)
                 frequencies.append(self._frequencies[name])
         if numbers:
             angles += np.hstack(numbers, dtype=np.float32) @ np.vstack(frequencies)

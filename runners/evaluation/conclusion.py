@@ -62,10 +62,10 @@ def conclude(
     graph, monitor = _at_final_weights(game, monitor)
     assert monitor.last is not None  # The new monitor has the same records.
     curve = distance_curve(monitor)
-    approach = None if curve is None else Approach(curve, monitor.window_start)
+    approach = None if curve is None else Approach(curve)
     errors = monitor.errors() if curve is None else curve.errors
     regrets = monitor.regrets()
-    prediction = replayed(monitor) if curve is None else curve.prediction(monitor.window_start)
+    prediction = replayed(monitor) if curve is None else curve.prediction()
     diagnosis = diagnose_run(monitor, prediction, _measured_rows(last), approach)
     uneven = uneven_move_signatures(game, monitor.last, phases, last.aside)
     diagnosis = replace(diagnosis, signatures=(*uneven, *diagnosis.signatures))

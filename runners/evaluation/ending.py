@@ -105,6 +105,8 @@ def _stationary(run: RunResults) -> str:
 
 def _agreement_clause(run: RunResults) -> str:
     verdicts = {comparison.verdict for comparison in run.diagnosis.comparisons}
+    if run.mmd is not None:  # Only the rate was compared.
+        return ""
     if "disagrees" in verdicts:
         return "; theory and measurement differ"
     if verdicts != {"agrees"} or run.diagnosis.objections:

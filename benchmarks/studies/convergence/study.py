@@ -125,7 +125,7 @@ def _table(name: str, seed: int, folder: str) -> dict[str, Any]:
     private = table[TEST_ROWS:].sort_values(label).assign(owner=np.arange(PLAYERS).repeat(ROWS))
     private.to_csv(f"{folder}/private.csv", index=False)
     table[:TEST_ROWS].to_csv(f"{folder}/test.csv", index=False)
-    return {"source": "table", "file": f"{folder}/private.csv", "test": f"{folder}/test.csv", "label": label}
+    return {"source": "table", "file": f"{folder}/private.csv", "test": {"file": f"{folder}/test.csv"}, "label": label}
 
 
 def _images(seed: int, folder: str) -> dict[str, Any]:
@@ -136,7 +136,7 @@ def _images(seed: int, folder: str) -> dict[str, Any]:
     private = TEST_ROWS + np.argsort(y[TEST_ROWS:], kind="stable")
     np.savez(f"{folder}/private.npz", x=x[private], y=y[private], owner=np.arange(PLAYERS).repeat(ROWS))
     np.savez(f"{folder}/test.npz", x=x[:TEST_ROWS], y=y[:TEST_ROWS])
-    return {"source": "npz", "file": f"{folder}/private.npz", "test": f"{folder}/test.npz", "label": "y"}
+    return {"source": "npz", "file": f"{folder}/private.npz", "test": {"file": f"{folder}/test.npz"}, "label": "y"}
 
 
 def _play(experiment: dict[str, Any], settings: dict[str, Any], folder: str) -> Run:

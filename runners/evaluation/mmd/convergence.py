@@ -39,7 +39,11 @@ _FITTED = 0.25
 _FEWEST = 3
 """The fewest records that can show that a distance has stopped changing."""
 
+_PACE = 0.3
+"""A distance still falls if its late speed is at least this fraction of its mean speed."""
+
 _MOST_ROUNDS = 2000
+"""The longest time for which the further moves are estimated."""
 
 
 @dataclass(frozen=True)
@@ -49,7 +53,8 @@ class Convergence:
     Arguments:
         phrase: the verdict, for the headline.
         converged, stationary, tested: as in `Settling`.
-        model_error: the part of a settled distance that neither noise nor the start explains, or None.
+        model_error: the part of a settled distance that neither noise nor the start explains, or None. It is 0 at the
+            noise floor.
         moves_needed: the further time, in the unit of `play.moves`, after which a verdict is expected, or None.
     """
 
@@ -63,14 +68,9 @@ class Convergence:
 
 @dataclass(frozen=True, eq=False)
 class Approach:
-    """The approach to the last equilibrium of a run.
-
-    Arguments:
-        window: the time at which the last quarter of the run begins.
-    """
+    """The approach to the last equilibrium of a run."""
 
     curve: DistanceCurve
-    window: float
 
     @cached_property
     def verdict(self) -> Convergence:
@@ -81,15 +81,15 @@ class Approach:
         late = self._arrived & (curve.times >= self._midway)
         if not late.any():
             return self._under_way()
-        last = late & self._last_quarter
+        last = late & self.curve.is_final
         level = float(curve.squares[last].mean())
         expected = float(self._expected[last].mean())
-        excess = _root(level - expected)
         noise = float(curve.deviation(expected)[last].mean() / np.sqrt(last.sum()))
         allowed = AT_FLOOR**2 * expected + 2 * noise + curve.uncertainty / 2
         if level <= allowed and not self._far_players(expected).any():
+            excess = _root(level - expected) if level > AT_FLOOR**2 * expected else 0.0
             if self._first_expected < 4 * allowed:  # A model that ignores its messages would pass too.
-                phrase = "the players settled at the noise floor, but started too close to it to confirm convergence"
+                phrase = "the players settled as predicted, but started too close to that level to confirm convergence"
                 return Convergence(phrase, stationary=True, model_error=excess)
             phrase = f"the players converged to the {self._goal}, up to the noise of their messages"
             return Convergence(phrase, converged=True, stationary=True, model_error=excess)
@@ -97,13 +97,13 @@ class Approach:
             return self._too_short(level, missing=_FEWEST - int(late.sum()))
         if trend := self._trend(late):
             return Convergence(f"the distance to the {self._goal} is still {trend}")
-        return Convergence(self._settled(level, expected), stationary=True, model_error=excess)
+        return Convergence(self._settled(level, expected), stationary=True, model_error=_root(level - expected))
 
     def rates(self) -> tuple[float | None, Comparison | None]:
         """Returns the measured slope of the log-distance, and its comparison with the same fit to the prediction."""
         curve = self.curve
-        path = curve.squares if curve.replay is None else self._expected
-        records = np.flatnonzero(curve.times >= self._since)
+        path = curve.squares if curve.unpredicted else self._expected
+        records = np.flatnonzero(curve.times >= self.curve.since)
         if len(records) < 2 or path[records[0]] < _LIMIT**2 * self._resolution[records[0]]:
             return None, None
         is_far = path[records] >= np.maximum(_FITTED**2 * path[records[0]], _LIMIT**2 * self._resolution[records])
@@ -113,15 +113,15 @@ class Approach:
         centred = curve.times[records] - curve.times[records].mean()
         slope = centred / (2 * centred @ centred)  # The logarithm of a distance is half that of its square.
         measured = float(slope @ np.log(curve.squares[records]))
-        if curve.replay is None:
+        if curve.replay is None or curve.unpredicted:
             return measured, None
         error = float((slope @ (curve.replay.histories[records] / path[records, None])).std())
         rate = judged("rate", float(slope @ np.log(path[records])), measured, error, _LIMIT, close=_CLOSE)
         return measured, replace(rate, sentence=f"{rate.sentence}; the prediction is for fully expressive models")
 
     def predicted_distance(self) -> float | None:
-        """Returns the predicted distance over the last quarter of the run, or None."""
-        return None if self.curve.replay is None else _root(self._expected[self._last_quarter].mean())
+        """Returns the predicted final distance, or None."""
+        return None if self.curve.unpredicted else _root(self._expected[self.curve.is_final].mean())
 
     # --- the verdicts ---------------------------------------------------------------------------------------------
 
@@ -134,7 +134,8 @@ class Approach:
         margin = max(_CLOSE * expected, _root(expected**2 + _CLOSE**2 * self._first_expected) - expected)
         needed = self._moves_needed()
         more = "" if needed is None else f"; about {needed} more moves are needed"
-        if abs(measured - expected) <= margin or abs(measured**2 - expected**2) <= _LIMIT * spread:
+        agrees = abs(measured - expected) <= margin or abs(measured**2 - expected**2) <= _LIMIT * spread
+        if agrees and not curve.unpredicted:
             phrase = f"the players are still approaching the {self._goal}, as predicted{more}"
         else:
             phrase = (
@@ -152,9 +153,9 @@ class Approach:
         return Convergence(phrase, moves_needed=needed)
 
     def _settled(self, level: float, expected: float) -> str:
-        cause = "their models cannot represent their mixtures, or do not fit them"
-        if self.curve.defended:
-            cause = "of their models or their defences"
+        cause = "their models cannot represent their mixtures, or hardly learn them"
+        if self.curve.disturbed:
+            cause = "of attacks, defences or their models"
         phrase = f"the players settled at a distance of {_root(level):.2g} from the {self._goal}, because {cause}"
         if self._far_players(level).any() or level <= AT_FLOOR**2 * expected:
             worst = int(np.nanargmax(self.curve.final.squares))
@@ -164,7 +165,7 @@ class Approach:
     def _far_players(self, usual: float) -> NDArray[np.bool_]:
         """Returns a mask of the players whose squared distance is far above both the `usual` one and their own."""
         curve = self.curve
-        own = usual if curve.replay is None else curve.replay.squares[self._last_quarter].mean(axis=0)
+        own = usual if curve.replay is None else curve.replay.squares[self.curve.is_final].mean(axis=0)
         noise = np.maximum(own, usual) + curve.final.variance + curve.uncertainty
         return np.asarray(curve.final.squares > _ONE_AT_FLOOR**2 * noise)
 
@@ -175,9 +176,13 @@ class Approach:
         level = max(before, after)
         # The noise of earlier messages adds to that of the measurement.
         error = curve.deviation(level, self._expected)[late].mean()
-        if abs(after - before) <= max(_CLOSE * level, _LIMIT * error):
-            return None
-        return "falling" if after < before else "rising"
+        if abs(after - before) > max(_CLOSE * level, _LIMIT * error):
+            return "falling" if after < before else "rising"
+        # A slow model changes little between the halves, but keeps much of its mean pace.
+        start = curve.squares[curve.times >= curve.since][0]
+        apart = np.ptp(curve.times[late]) / 2 / (curve.times[-1] - curve.since)
+        keeps_pace = _root(before) - _root(after) > _PACE * apart * (_root(start) - _root(after))
+        return "falling" if keeps_pace and before - after > error and start - after > _LIMIT * error else None
 
     def _moves_needed(self) -> int | None:
         """Follows the noise-free rounds of the game to the floor, at the pace that the run had in its last half."""
@@ -185,6 +190,8 @@ class Approach:
         if any(spec.step.horizon is not None or spec.gossip.keeps.window is None for spec in specs):
             return None  # The players keep slowing down.
         times = self.curve.times
+        if self.curve.unpredicted or self.curve.disturbed or self.curve.since > times[-1] / 2:
+            return None
         earlier = min(int(np.searchsorted(times, self._midway)), len(times) - 2)
         levels = np.array([self._bias[earlier], self._bias[-1], self._negligible[-1]])
         if not levels[0] > levels[1] > levels[2] > 0:
@@ -198,7 +205,7 @@ class Approach:
         if path[-1] > levels[2] or now <= then:
             return None
         remaining: float = (end - now) * (times[-1] - times[earlier]) / (now - then)
-        return math.ceil(remaining + (_FEWEST - 1) * self._spacing)
+        return math.ceil(remaining + (_FEWEST - 1) * self._spacing) if remaining < _MOST_ROUNDS else None
 
     # --- what fully expressive models would do --------------------------------------------------------------------
 
@@ -239,7 +246,7 @@ class Approach:
         """A mask of the records from which on the start adds little to the noise, or to the measured distance."""
         curve = self.curve
         is_small = self._bias <= np.maximum(self._negligible, _CLOSE**2 * curve.squares)
-        return np.asarray(np.logical_or.accumulate(is_small & (curve.times >= self._since)))
+        return np.asarray(np.logical_or.accumulate(is_small & (curve.times >= self.curve.since)))
 
     @cached_property
     def _first_expected(self) -> float:
@@ -259,18 +266,8 @@ class Approach:
         return "long-run mean" if self.curve.reference.recurring else "equilibrium"
 
     @property
-    def _since(self) -> float:
-        """The time at which the equilibrium changed last."""
-        reference = self.curve.reference
-        return reference.starts[reference.period_at(self.curve.times[-1])]
-
-    @property
     def _midway(self) -> float:
-        return float(self._since + self.curve.times[-1]) / 2
-
-    @property
-    def _last_quarter(self) -> NDArray[np.bool_]:
-        return np.asarray(self.curve.times >= min(self.window, self.curve.times[-1]))
+        return float(self.curve.since + self.curve.times[-1]) / 2
 
     @property
     def _spacing(self) -> float:

@@ -3,6 +3,7 @@
 from dataclasses import dataclass, replace
 
 import numpy as np
+from numpy.typing import NDArray
 
 from ....games import Prediction
 from ....games.embedding.features import FEATURES
@@ -11,7 +12,7 @@ from ....games.theory.equilibrium import NoClosedFormError
 from ....games.theory.replays.move_inputs import ReplayError
 from ....games.theory.replays.result import Replay
 from ....games.training_weights import clip_bounds, weights_change
-from ..monitor import Monitor, average
+from ..monitor import WINDOW, Monitor, average
 from ..reference.base import Reference
 from ..reference.replayed import replay_run
 from .meter import Estimates, distances_of
@@ -28,10 +29,12 @@ class DistanceCurve:
         variance: the sampling variance of a player's embedding, `[T]`.
         freedom: the degrees of freedom of an estimate, `[T]`.
         uncertainty: the variance that first messages leave in the equilibrium.
-        final: the estimates of each player, averaged over the last quarter of the run.
-        defended: whether a defence changes the weights, and so may move the players away from the equilibrium.
-        replay: the prediction, or None. Its deviations include the noise of the measurement.
-        unpredicted: a clause that says why there is no prediction, or None.
+        since: the time at which the equilibrium changed last.
+        is_final: a mask of the records in the last quarter of the run, and in the last half of the time after `since`.
+        final: the estimates of each player, averaged over these records.
+        disturbed: whether attacks or defences may move the players away from the equilibrium.
+        replay: the distances of fully expressive models, or None. Its deviations include the noise of the measurement.
+        unpredicted: a clause that says why the replay is missing or is no prediction for these models, or None.
     """
 
     reference: Reference
@@ -40,29 +43,31 @@ class DistanceCurve:
     variance: Array
     freedom: Array
     uncertainty: float
+    since: float
+    is_final: NDArray[np.bool_]
     final: Estimates
-    defended: bool
+    disturbed: bool
     replay: Replay | None = None
     unpredicted: str | None = None
 
     @property
     def errors(self) -> Array:
-        """Each player's distance over the last quarter of the run, `[N]`."""
+        """Each player's final distance, `[N]`."""
         return distances_of(self.final.squares)
 
     def deviation(self, squares: Array | float, further: Array | float = 0.0) -> Array:
         """Returns the standard error of each estimate, `[T]`, given true `squares` and any `further` noise variance."""
         return _deviation(squares, self.variance + further, self.freedom)
 
-    def prediction(self, since: float) -> Prediction:
-        """Returns the prediction of the run, with the noise floors of the records from the time `since` on."""
+    def prediction(self) -> Prediction:
+        """Returns the prediction of the run, with the noise floors of its final records."""
         formulas = self.reference.prediction
         prediction = Prediction(formulas.schedule, formulas.spectral_radius, long_run=formulas.long_run)
-        if self.replay is None:
+        if self.replay is None or self.unpredicted:
             return prediction
         # On graphs that keep changing, the players never stop following them.
         lasting = self.replay.squares if self.reference.recurring else self.replay.variances
-        squares = lasting[self.times >= min(since, self.times[-1])].mean(axis=0)
+        squares = lasting[self.is_final].mean(axis=0)
         return replace(
             prediction,
             floors=np.sqrt(squares),
@@ -76,7 +81,10 @@ def distance_curve(monitor: Monitor) -> DistanceCurve | None:
     meter = monitor.meter
     if meter is None or meter.reference is None:
         return None
-    final = Estimates(*average(np.array(Estimates.of(record)) for record in monitor.window or monitor.trace[-1:]))
+    times = monitor.times
+    since = meter.reference.starts[meter.reference.period_at(times[-1])]
+    is_final = times >= max(times[-1] * (1 - WINDOW), (since + times[-1]) / 2)
+    final = Estimates(*average(np.array(Estimates.of(record)) for record in monitor.trace[int(is_final.argmax()) :]))
     reference = replace(meter.reference, game=meter.linear_game(final.variance))
     totals = []
     moves = []
@@ -88,16 +96,16 @@ def distance_curve(monitor: Monitor) -> DistanceCurve | None:
     squares, variance, freedom = np.array(totals).T
     defended = weights_change(meter.game) or bool(reference.changing and clip_bounds(meter.game))
     uncertainty = float(meter.uncertainty.mean())
-    curve = DistanceCurve(reference, monitor.times, squares, variance, freedom, uncertainty, final, defended)
-    if meter.gradual:
-        return replace(curve, unpredicted="the gradient steps of a network are no full best response")
+    disturbed = defended or monitor.honest is not None
+    curve = DistanceCurve(reference, times, squares, variance, freedom, uncertainty, since, is_final, final, disturbed)
     if defended:
         return replace(curve, unpredicted="a defence changes the weights during play")
     try:
         replay = replay_run(monitor, reference, np.maximum.accumulate(moves))
     except (NoClosedFormError, ReplayError) as error:
         return replace(curve, unpredicted=str(error))
-    return replace(curve, replay=_as_measured(replay, curve))
+    unpredicted = "the gradient steps of a network are no full best response" if meter.gradual else None
+    return replace(curve, replay=_as_measured(replay, curve), unpredicted=unpredicted)
 
 
 def _as_measured(replay: Replay, curve: DistanceCurve) -> Replay:

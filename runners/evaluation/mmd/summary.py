@@ -18,11 +18,10 @@ def mmd_figures(monitor: Monitor, approach: Approach | None) -> dict[str, Any] |
     if approach is None:
         return {"note": f"no distance to the equilibrium is measured, because {meter.reason}"}
     verdict = approach.verdict
-    is_model_to_blame = monitor.honest is None and not approach.curve.defended
     return {
         "first": monitor.trace.together[0].error_rms,
         "predicted": approach.predicted_distance(),
-        "model_error": verdict.model_error if is_model_to_blame else None,
+        "model_error": None if approach.curve.disturbed else verdict.model_error,
         "moves_needed": verdict.moves_needed,
         "note": "; ".join(_limits(meter, approach.curve.unpredicted)) or None,
     }

@@ -31,7 +31,7 @@ from .inputs import SEARCH, Inputs, Search, locate, normalised
 from .namesakes import warn_of_namesakes
 from .overrides import given_by, override, put_key, unknown_key, with_settings
 from .plain_yaml import YamlError, dump_yaml, read_yaml
-from .python_values import Settings, holds_objects, plain_settings, setting_texts
+from .python_values import Settings, gives_own_generator, plain_settings, setting_texts
 from .replaced_graph import with_replaced_graph
 from .written_file import is_stored_file, paths_in_settings, pinned_inputs
 
@@ -79,7 +79,9 @@ def load_experiment(
         return experiment_of(reloadable_content(source), source.name, settings)
     if isinstance(source, Mapping):
         content = {"name": "experiment", **plain_settings(source)}
-        return experiment_of(with_default(content) if holds_objects(source) else content, "the dictionary", settings)
+        if gives_own_generator(source):
+            content = with_default(content)
+        return experiment_of(content, "the dictionary", settings)
     if not isinstance(source, str | RunPath):
         raise TypeError(
             f"expected the name, file or dictionary of an experiment, got {type(source).__name__}; to play a run "

@@ -2,7 +2,6 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
-from datetime import date
 from pathlib import Path
 from typing import Any, TypeAlias
 
@@ -52,19 +51,16 @@ def plain_settings(settings: Mapping[str, Any]) -> dict[str, Any]:
     return {key: plain_content(with_object_files(value, str(key)), key) for key, value in keys.items()}
 
 
-def holds_objects(value: Any) -> bool:
-    """Returns whether settings hold an object that no file can, such as a class, a frame or a graph.
+def gives_own_generator(experiment: Any) -> bool:
+    """Returns whether a dictionary gives a player's generator as a Python object, which no experiment file can do.
 
-    >>> holds_objects({"seed": np.int64(1), "data": {"file": Path("a.csv")}}), holds_objects({"kind": [dict]})
-    (False, True)
+    >>> [gives_own_generator({"model": {"players": {"a": {"kind": kind}}}}) for kind in ("trees", dict)]
+    [False, True]
     """
-    if isinstance(value, Mapping):
-        return any(map(holds_objects, value.values()))
-    if isinstance(value, list | tuple | set):
-        return any(map(holds_objects, value))
-    if isinstance(value, np.ndarray):  # With one axis, it stands for a list of values.
-        return value.ndim > 1
-    return not isinstance(value, str | bytes | int | float | date | range | Path | np.generic | None)
+    match experiment:
+        case {"model": {"players": Mapping() as players}}:
+            return any(isinstance(entry, Mapping) and callable(entry.get("kind")) for entry in players.values())
+    return False
 
 
 def plain_content(value: Any, key: object = "") -> Any:

@@ -8,7 +8,7 @@ import networkx as nx
 from ....games.data.dataset import has_items
 from ...experiments.experiment import Experiment
 from ...experiments.files.loading import reloadable_content
-from ...experiments.files.python_values import holds_objects, plain_content, plain_settings
+from ...experiments.files.python_values import gives_own_generator, plain_content, plain_settings
 from ...experiments.left_out import with_default
 from ...plain_values import flat
 from .graph_choices import distinct_names
@@ -31,7 +31,7 @@ def plain_study(content: Mapping[str, Any]) -> dict[str, Any]:
     study = {key: _plain(value, _DEPTHS[key]) if key in _DEPTHS else value for key, value in content.items()}
     if isinstance(study.get("experiment"), dict):
         study["experiment"].setdefault("name", "experiment")
-    if isinstance(content.get("experiment"), Mapping) and holds_objects([content.get(key) for key in _DEPTHS]):
+    if gives_own_generator(content.get("experiment")):
         study["experiment"] = with_default(study["experiment"])
     return study
 

@@ -26,21 +26,26 @@ class Labels:
         clocks: the clocks of the trials that are shown, which determine the units of time.
         reference: the name of the state from which the models' distances are measured, such as `equilibrium`.
         full_keys: the dotted key of each varied key that the study file abbreviates, such as `samples`.
+        is_mmd: whether the distances of all trials are a maximum mean discrepancy.
     """
 
     custom: Mapping[str, str]
     clocks: Collection[Clock] = ()
     reference: str = "equilibrium"
     full_keys: Mapping[str, str] = field(default_factory=dict)
+    is_mmd: bool = False
 
     @staticmethod
     def of(study: Study, section: FigureSection, rows: Rows) -> "Labels":
         """Returns the labels of a figure that shows the given trials."""
-        return Labels(section.labels, clocks_of(rows), reference_of(rows), full_keys(study))
+        is_mmd = all(row.get("mmd_first") is not None for row in rows)
+        return Labels(section.labels, clocks_of(rows), reference_of(rows), full_keys(study), is_mmd)
 
     def axis(self, column: str, unit: str = "") -> str:
         """Returns the axis label of a column. If `unit` is given, it replaces the unit in the default label."""
         label = self.custom.get(column) or axis_title(self.full_keys.get(column, column), self.clocks, self.reference)
+        if self.is_mmd and not unit and split_unit(label)[1] == "RMS":
+            unit = "MMD"
         return f"{split_unit(label)[0]} ({unit})" if unit and column not in self.custom else label
 
     def setting(self, column: str | None, rows: Rows) -> str:

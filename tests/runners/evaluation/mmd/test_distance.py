@@ -106,6 +106,29 @@ def test_a_faulty_model_settles_at_a_distance(fault):
     assert outcome.mmd["model_error"] > 2 * outcome.prediction.noise_floor_rms
 
 
+def test_a_slow_model_is_not_said_to_have_settled():
+    class Slow(Mixer):
+        def learn(self, sources, rng):
+            if len(sources) > 1:
+                kept = sources[0]._replace(batch=self.generate(4000, rng), weight=49.0)
+                sources = [*sources, kept]
+            super().learn(sources, rng)
+
+    assert "still falling" in play(game_of(Slow), moves=12).headline
+
+
+def test_neither_an_offset_nor_an_outlier_hides_the_distance():
+    game = game_of()
+    first = play(game, moves=1).mmd["first"]
+    shifted = Game(game.graph, {i: replace(spec, data=spec.data["x"] + 1e8) for i, spec in game.specs.items()})
+    stray = with_player(game, 0, data=np.vstack([[9999.0, 9999.0], game.specs[0].data["x"][1:]]))
+    assert [play(other, moves=1).mmd["first"] for other in (shifted, stray)] == pytest.approx([first] * 2, rel=0.02)
+
+
+def test_the_noise_of_single_rows_is_no_model_error():
+    assert play(game_of(samples=1), moves=20).mmd["model_error"] == 0
+
+
 def test_one_faulty_player_prevents_convergence():
     outcome = play(with_player(game_of(), 0, model=partial(Mixer, deaf=True)), moves=30)
     assert outcome.outcome == "budget reached"

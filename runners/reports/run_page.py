@@ -33,6 +33,7 @@ from ..experiments.sections.changes.keys import RECURRING_KINDS
 from ..experiments.sections.changes.recurring import shown_graph
 from ..runs.axes import timeline_of
 from ..runs.length import length_text
+from ..runs.record_tables.record_schemas import BAND
 from ..runs.record_tables.records import evenly_spaced
 from ..runs.run import Run
 from ..runs.samples import Sheet, read_sheets, read_story
@@ -454,17 +455,18 @@ def _bands(view: Run, times: NDArray[np.float64], columns: NDArray[np.int64]) ->
     """Returns the lower and upper limits that theory predicts for the error at the given times.
 
     The entries `low` and `high` are the limits for all players together, and `players` holds the limits for each drawn
-    player. The result is None if the run has no such prediction.
+    player. `mean` is the prediction itself. The result is None if the run has no such prediction.
     """
     if view.expected is None or len(view.expected) % (len(view.names) + 1):
         return None
     # For each time, the table has one row for all players together, followed by one row per player.
-    table = {name: view.expected[name].to_numpy().reshape(-1, len(view.names) + 1) for name in ("time", "low", "high")}
+    table = {name: view.expected[name].to_numpy().reshape(-1, len(view.names) + 1) for name in ("time", *BAND)}
     together, players = {}, {}
     for name in ("low", "high"):
         limits = np.stack([np.interp(times, table["time"][:, 0], column) for column in table[name].T], axis=1)
         together[name], players[name] = _json_numbers(limits[:, 0]), _packed(_drawn(limits[:, 1:], columns))
-    return {**together, "players": players}
+    mean = _json_numbers(np.interp(times, table["time"][:, 0], table["rms"][:, 0]))
+    return {**together, "mean": mean, "players": players}
 
 
 def _sheet_data(sheet: Sheet, titles: Mapping[str, str]) -> dict[str, Any]:

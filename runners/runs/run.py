@@ -452,14 +452,21 @@ class Run:
             name: the name of the table. `run` has one row per record. `players` has one row per record and player.
                 `outcome` has one row per player, and exists once the run has ended. `weights` holds the weights of the
                 players that have a weighting rule, in the columns `time`, `player`, `source` and `weight`.
+                If the distance of black-box models was predicted, `run` has the column `predicted_error_rms`.
 
         Raises:
             ValueError: there is no such table, or `outcome` is requested before the run has ended.
         """
         import pandas as pd
 
-        if name in ("run", "players"):
-            return (self.run if name == "run" else self.player_rows).to_pandas()
+        if name == "run":
+            frame = self.run.to_pandas()
+            if "mmd" in (self.summary or {}) and self.expected is not None:
+                together = self.expected.to_pandas().query("player == ''").set_index("time")["rms"]
+                frame["predicted_error_rms"] = frame["time"].map(together.to_dict())
+            return frame
+        if name == "players":
+            return self.player_rows.to_pandas()
         if name == "weights":
             shares = read_table(self._directory.require_folder() / "records", "shares", SHARE_SCHEMA)[0]
             return weights_frame(() if shares is None else zip(*shares.to_pydict().values(), strict=True))

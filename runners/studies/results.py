@@ -508,6 +508,9 @@ def leading_columns(study: Study) -> list[str]:
         if section.kind == "curves" and budgets:  # The final value of a curve may exceed the budgets.
             names += [budget.column(y) for y in section.y for budget in budgets]
         elif section.kind == "curves":
+            if "error_rms" in section.y and "mmd_first" in present:  # The speed says more than the final distance.
+                names += [name for name in ("time_to_target", "moves_to_target") if name in present][:1]
+                names += [name for name in ("measured_rate", "predicted_rate") if name in present]
             for y in section.y:
                 names += [n for n in (_FINAL_VALUES.get(y, y), f"{y}_mean", f"mean_{y}") if n in present][:1]
         else:

@@ -40,6 +40,7 @@ class TableTexts:
         self.points = [point | _names_of(by_point[(point["point"],)]) for point in study.points.to_pylist()]
         self._clocks = clocks_of(self.trials)
         self._reference = reference_of(self.trials)
+        self._is_mmd = all(row.get("mmd_first") is not None for row in self.trials)
         self._units: dict[str, Unit | None] = {}
 
     def unit(self, name: str) -> Unit | None:
@@ -51,7 +52,10 @@ class TableTexts:
 
     def title(self, name: str) -> str:
         """Returns the heading of a column for its stored values. A varied key is its own heading."""
-        return name if name in self._study.varied else column_title(name, self._clocks, self._reference)
+        if name in self._study.varied:
+            return name
+        title = column_title(name, self._clocks, self._reference)
+        return title.replace("(RMS)", "(MMD)") if self._is_mmd else title
 
     def heading(self, name: str, title: str = "") -> str:
         """Returns the heading of a column for its cells. `title` replaces the default title."""

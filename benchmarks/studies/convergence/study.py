@@ -160,7 +160,7 @@ def _ending(run: Run) -> dict[str, Any]:
 def _agreement(run: Run) -> dict[str, Any]:
     """Compares the curves while the distance is above three times its final level, and until it is at a quarter."""
     measured = run.column("error_rms")
-    predicted = run.expected.to_pandas().query("player == ''")["rms"].to_numpy()
+    predicted = run.frame()["predicted_error_rms"].to_numpy()
     ratios = (measured / predicted)[measured > 3 * run.summary["equilibrium_error"]["rms"]]
     return {
         "records": len(ratios),

@@ -11,7 +11,6 @@ from rich.filesize import decimal
 
 from ...engines.clocks import Clock
 from ..amounts import shrinkage
-from ..mmd.convergence import AT_FLOOR
 from ..reference.long_run import reference_name
 
 Figures = Mapping[str, Any]
@@ -63,12 +62,11 @@ def _distance(figures: Figures) -> str:
 
 
 def _mmd(figures: Figures, measured: float, floor: float | None) -> str:
-    goal = reference_name(figures.get("predicted.long_run"))
-    text = f"{measured:.2g} from the {goal} (MMD; {figures['mmd.first']:.2g} at first)"
+    text = f"(MMD) {figures['mmd.first']:.2g} at first, {measured:.2g} in the last quarter"
     if floor is not None:
-        text += f", predicted {figures['mmd.predicted']:.2g} with a noise floor of {floor:.2g}"
-    if figures["mmd.model_error"] and measured > AT_FLOOR * (floor or 0.0):
-        text += f"; the model error is {figures['mmd.model_error']:.2g}"
+        text += f", predicted {figures['mmd.predicted']:.2g}; noise floor {floor:.2g}"
+    if excess := figures["mmd.model_error"]:
+        text += f"; model error {excess:.2g}" + " (not significant)" * (figures["outcome"] == "converged")
     return "; ".join(filter(None, (text, figures["mmd.note"])))
 
 

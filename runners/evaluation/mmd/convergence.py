@@ -21,7 +21,7 @@ from ..diagnosis.evidence import player_titles
 from ..diagnosis.settling import ONE_EXCHANGE, exchanges_once
 from .curve import DistanceCurve
 
-AT_FLOOR = 1.5
+_AT_FLOOR = 1.5
 """The factor by which the distance of a converged run may exceed its noise floor."""
 
 _ONE_AT_FLOOR = 3.0
@@ -38,6 +38,9 @@ _FITTED = 0.25
 
 _FEWEST = 3
 """The fewest records that can show that a distance has stopped changing."""
+
+_STANDS_OUT = 2.5
+"""A verdict names a player whose squared distance exceeds this multiple of the mean."""
 
 _PACE = 0.3
 """A distance still falls if its late speed is at least this fraction of its mean speed."""
@@ -85,19 +88,19 @@ class Approach:
         level = float(curve.squares[last].mean())
         expected = float(self._expected[last].mean())
         noise = float(curve.deviation(expected)[last].mean() / np.sqrt(last.sum()))
-        allowed = AT_FLOOR**2 * expected + 2 * noise + curve.uncertainty / 2
+        allowed = _AT_FLOOR**2 * expected + 2 * noise + curve.uncertainty / 2
         if level <= allowed and not self._far_players(expected).any():
-            excess = _root(level - expected) if level > AT_FLOOR**2 * expected else 0.0
+            excess = _root(level - expected) if level > _AT_FLOOR**2 * expected else 0.0
             if self._first_expected < 4 * allowed:  # A model that ignores its messages would pass too.
                 phrase = "the players settled as predicted, but started too close to that level to confirm convergence"
                 return Convergence(phrase, stationary=True, model_error=excess)
-            phrase = f"the players converged to the {self._goal}, up to the noise of their messages"
+            phrase = f"the players converged to the {self._goal}, up to sampling noise"
             return Convergence(phrase, converged=True, stationary=True, model_error=excess)
         if late.sum() < _FEWEST:
             return self._too_short(level, missing=_FEWEST - int(late.sum()))
         if trend := self._trend(late):
             return Convergence(f"the distance to the {self._goal} is still {trend}")
-        return Convergence(self._settled(level, expected), stationary=True, model_error=_root(level - expected))
+        return Convergence(self._settled(level), stationary=True, model_error=_root(level - expected))
 
     def rates(self) -> tuple[float | None, Comparison | None]:
         """Returns the measured slope of the log-distance, and its comparison with the same fit to the prediction."""
@@ -133,7 +136,7 @@ class Approach:
         # Even a good model leaves a part of the first distance.
         margin = max(_CLOSE * expected, _root(expected**2 + _CLOSE**2 * self._first_expected) - expected)
         needed = self._moves_needed()
-        more = "" if needed is None else f"; about {needed} more moves are needed"
+        more = "" if needed is None else f"; about {needed} more moves are needed per player"
         agrees = abs(measured - expected) <= margin or abs(measured**2 - expected**2) <= _LIMIT * spread
         if agrees and not curve.unpredicted:
             phrase = f"the players are still approaching the {self._goal}, as predicted{more}"
@@ -152,15 +155,18 @@ class Approach:
         )
         return Convergence(phrase, moves_needed=needed)
 
-    def _settled(self, level: float, expected: float) -> str:
-        cause = "their models cannot represent their mixtures, or hardly learn them"
+    def _settled(self, level: float) -> str:
+        squares = self.curve.final.squares
+        worst = int(np.nanargmax(squares))
+        stands_out = squares[worst] > _STANDS_OUT * level
+        cause = "a model cannot represent its training mixture exactly, or hardly learns it"
         if self.curve.disturbed:
             cause = "of attacks, defences or their models"
-        phrase = f"the players settled at a distance of {_root(level):.2g} from the {self._goal}, because {cause}"
-        if self._far_players(level).any() or level <= AT_FLOOR**2 * expected:
-            worst = int(np.nanargmax(self.curve.final.squares))
-            phrase += f"; player {player_titles(self._game)[worst]} is the farthest"
-        return phrase
+        phrase = (
+            f"the players settled at a distance of {_root(level):.2g} from the {self._goal} "
+            f"({_root(self.curve.squares[0]):.2g} at first), because {cause}"
+        )
+        return f"{phrase}; player {player_titles(self._game)[worst]} is the farthest" if stands_out else phrase
 
     def _far_players(self, usual: float) -> NDArray[np.bool_]:
         """Returns a mask of the players whose squared distance is far above both the `usual` one and their own."""

@@ -34,7 +34,7 @@ def _limits(meter: DistanceMeter, unpredicted: str | None) -> list[str]:
     if unpredicted:
         clauses.append(f"no rate is predicted, because {unpredicted}")
     if meter.from_messages.any():
-        clauses.append("first messages stand for the private rows")
+        clauses.append("the equilibrium is that of the first messages")
     spaces = {id(spec.variables): spec.variables for spec in meter.game.specs.values()}.values()
     names = dict.fromkeys(v.name for space in spaces for v in space if v.publish and v.gap_of is None)
     if left_out := [name for name in names if name not in meter.features.space]:

@@ -185,9 +185,10 @@ function drawCurves() {
   const band = (lows, highs) => data.times.map((t, k) => [t, lows[k] || 0, highs[k] || 0]);
   const errors = measures.error;
   $("errors").parentElement.querySelector("figcaption").textContent = `Distance to the ${data.reference}${bands ? "; shaded: predicted mean ± 2 standard deviations" : ""}`;
-  lines.push({ name: "distance, all players", points: series("error_rms"), colour: "--blue", band: bands && band(data.bands.low, data.bands.high) });
+  lines.push({ name: "distance, all players", points: series("error_rms"), colour: "--blue" });
+  if (bands) lines.push({ name: "predicted", points: data.times.map((t, k) => [t, data.bands.mean[k]]), colour: "--ink", dash: "6 4", band: band(data.bands.low, data.bands.high) });
   if (picked >= 0 && errors) lines.push({ name: `distance, player ${data.names[picked]}`, points: data.times.map((t, k) => [t, valueOf(errors, k, picked)]), colour: "--red", band: bands && band(bands.low.rows.map((r) => r[picked]), bands.high.rows.map((r) => r[picked])) });
-  if (floor) lines.push({ name: `predicted floor ${tell(floor)}`, points: data.times.map((t) => [t, floor]), colour: "--ink", dash: "6 4" });
+  if (floor) lines.push({ name: `predicted floor ${tell(floor)}`, points: data.times.map((t) => [t, floor]), colour: "--ink", dash: "1 3" });
   if (mode.length) lines.push({ name: "slowest measurable mode", points: mode, colour: "--green" });
   if (mode.length && rate && !bands) lines.push({ name: `predicted slope ${tell(rate)}`, guide: true, dash: "2 3", colour: "--green", points: data.times.map((t) => [t, mode[0][1] * Math.exp(rate * (t - mode[0][0]))]) });
   const regrets = [{ name: "largest regret (Nash gap)", points: series("nash_gap"), colour: "--red" }, { name: "mean regret", points: series("regret_mean"), colour: "--blue", dash: "5 3" }].filter((l) => l.points.length);

@@ -26,6 +26,7 @@ _MOST_ROUNDS = 100_000
     ),
     Declaration("time_to_target", "time to target", limits=NON_NEGATIVE, clock="duration"),
     prediction_column("predicted_time_to_target", "time_to_target", clock="duration"),
+    prediction_column("predicted_moves_to_target", "moves_to_target", clock="progress"),
     needs_game=False,
 )
 def measure_reach(
@@ -37,17 +38,17 @@ def measure_reach(
     the run's length.
 
     `moves_to_target` is the `time` of that record, `moves_made_to_target` is its mean number of moves per player, and
-    `time_to_target` is its simulated time. `predicted_time_to_target` applies the same rule to the error that theory
+    `time_to_target` is its simulated time. The two predicted columns apply the same rule to the error that theory
     expects for the moves that were made. There is no prediction if the target is a Nash gap.
     """
     trace, limit, replay = aggregates_of(outcome.trace), _target(outcome, gap, error, floors), outcome.prediction.replay
     expected = None if replay is None or gap is not None else _first_to_stay(replay.band()[0].tolist(), limit)
-    predicted = None if expected is None else trace[expected].simulated_time
+    predicted = (None, None) if expected is None else (trace[expected].simulated_time, trace[expected].time)
     at = _first_to_stay([record.error_rms if gap is None else record.nash_gap for record in trace], limit)
     if at is None:
-        return limit, False, None, None, None, None, None, predicted
+        return limit, False, None, None, None, None, None, *predicted
     first = trace[at]
-    return limit, True, first.time, first.messages, first.bytes, first.moves, first.simulated_time, predicted
+    return limit, True, first.time, first.messages, first.bytes, first.moves, first.simulated_time, *predicted
 
 
 @fills(

@@ -51,7 +51,7 @@ def table(tmp_path):
 def test_a_table_with_missing_values_follows_its_prediction(table, settings, tmp_path):
     run = ng.run_experiment(table, settings, out=tmp_path / "run")
     measured = run.column("error_rms")
-    predicted = run.expected.to_pandas().query("player == ''")["rms"].to_numpy()
+    predicted = run.frame()["predicted_error_rms"].to_numpy()
     np.testing.assert_allclose(measured[:2], predicted[:2], rtol=0.15)
     assert measured[-1] < measured[0] / 3
     assert "leaves out" not in (run.summary["mmd"]["note"] or "")

@@ -102,7 +102,7 @@ def test_a_short_run_says_how_many_moves_it_lacks():
 def test_a_faulty_model_settles_at_a_distance(fault):
     outcome = play(game_of(partial(Mixer, **fault)), moves=30)
     assert (outcome.outcome, outcome.diagnosis.stationary) == ("budget reached", True)
-    assert "cannot represent their mixtures" in outcome.headline
+    assert "cannot represent its training mixture" in outcome.headline
     assert outcome.mmd["model_error"] > 2 * outcome.prediction.noise_floor_rms
 
 
@@ -132,7 +132,7 @@ def test_the_noise_of_single_rows_is_no_model_error():
 def test_one_faulty_player_prevents_convergence():
     outcome = play(with_player(game_of(), 0, model=partial(Mixer, deaf=True)), moves=30)
     assert outcome.outcome == "budget reached"
-    assert max(outcome.players, key=lambda player: player.error).player == 0
+    assert "player 0 is the farthest" in outcome.headline
 
 
 def test_players_that_start_within_the_noise_are_not_called_converged():

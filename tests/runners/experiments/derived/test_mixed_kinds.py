@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 import yaml
 
-from nashgossip.agents import Source
+from nashgossip.agents import Source, TreeModel
 from nashgossip.games.data.reading_rules import ALL_DATA_RULES, DataRule
 from nashgossip.runners import ExperimentError, load_experiment, run_experiment, study
 from nashgossip.runners.experiments.derived.notice import WITHHELD_NOTE
@@ -146,9 +146,9 @@ def test_invalid_message_keys_of_a_player_are_refused(setting, tmp_path):
         experiment(tmp_path, HALVES, f"model.players.0.{setting}")
 
 
-@pytest.mark.parametrize(("topology", "implied"), [(RING, False), (nx.cycle_graph(4), True)])
-def test_only_a_dictionary_with_an_object_implies_default(topology, implied, tmp_path):
-    keys = content(tmp_path, topology=topology)
+@pytest.mark.parametrize(("kind", "implied"), [("trees", False), (TreeModel, True)])
+def test_only_a_generator_that_is_an_object_implies_default(kind, implied, tmp_path):
+    keys = content(tmp_path, topology=nx.cycle_graph(4)) | {"model": {"players": {"0": {"kind": kind}}}}
     assert derives_per_player(load_experiment(load_experiment(keys))) == implied
     assert not derives_per_player(load_experiment(keys, ["model.kind=trees"]))
     base = parse_study({"name": "s", "experiment": keys, "seeds": range(2)}).whole().base()

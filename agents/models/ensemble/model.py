@@ -94,6 +94,9 @@ class Ensemble(ABC):
         stack_class = ValueStack if self.inputs.is_numeric else ClassStack
         self._stack = stack_class.load(state["stack"]) if "stack" in state else None
 
+    def _for_own_population(self) -> Any:
+        return None
+
     @abstractmethod
     def losses(self, batch: Batch) -> Array:
         """Returns the loss on each labelled row, `[n]`."""

@@ -53,6 +53,9 @@ class GenerativeModel(Protocol):
     For class-balanced messages (`gossip.balanced`), a model needs the method `class_shares()`, which returns p(c),
     `[classes]`. It also needs `complete`, which is called with rows that have only the class. A model that cannot
     impute other variables may offer this one case as `generate_classes(batch, rng)` instead.
+
+    If a model has both `class_shares` and `class_probabilities`, the first must be the prior of the second. Predictions
+    for a player's own population replace that prior.
     """
 
     @property

@@ -113,6 +113,13 @@ class JointTable(ExponentialFamilyModel):
         total = joint.sum(axis=1, keepdims=True)
         return np.where(total > 0, joint / np.where(total > 0, total, 1.0), 1 / classes)
 
+    def _class_prior(self) -> Array | None:
+        """Returns p(c), `[classes]`, or None if the model has no label."""
+        if self._label is None:
+            return None
+        index = self.family.cells.part(Space((self.space[self._label],)))
+        return np.asarray(np.bincount(index, weights=self.probabilities), np.float64)
+
 
 @final
 class TableFamily(PartialFamily):

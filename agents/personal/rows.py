@@ -35,15 +35,19 @@ def own_and_received(player: Participant, model: PersonalModel, rng: np.random.G
 
 def prepared(player: Participant, model: PersonalModel, sources: Sequence[Source]) -> list[Source]:
     """Restricts the sources to the model's variables, applies the class weights, and scales the total weight to 1."""
-    class_weights = cast("Personal", player.spec.personal).class_weights
     _, label = personal_variables(player.spec)
     sources = [source._replace(batch=rows) for source in sources if (rows := rows_over(model.space, source.batch))]
-    if class_weights == "equal" or (class_weights == "auto" and _classifies_images(model)):
+    if equalises_classes(cast("Personal", player.spec.personal), model):
         sources = _with_equal_classes(sources, str(label))
     total = sum(source.weight for source in sources)
     if not total:
         raise ValueError("it has no rows to learn from")
     return [source._replace(weight=source.weight / total) for source in sources]
+
+
+def equalises_classes(personal: Personal, model: PersonalModel) -> bool:
+    """Returns whether all classes get the same total weight in the training of a model."""
+    return personal.class_weights == "equal" or (personal.class_weights == "auto" and _classifies_images(model))
 
 
 def _classifies_images(model: PersonalModel) -> bool:

@@ -107,7 +107,7 @@ def compare_on_own_rows(
     """Compares two models on a player's held-out rows and test rows, whose classes are `own_label` and `label`."""
     compare_on, results = partial(compare, model, alone, noisy=noisy), list[Gains]()
     if held_out:
-        results.append(compare_on(held_out, "held_out", own_label))
+        results.append(compare_on(held_out, "held_out", own_label, population=player.data))
     if test is not None and (parts := visible_rows(model, test, label, visible_variables(player.data))):
         results.append(compare_on(parts, "test", label or None, most_densities(model.space)))
     notes = [one.note for one in results if one.note] if results else ["the test rows hold no variable of the model"]

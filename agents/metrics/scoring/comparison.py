@@ -12,6 +12,7 @@ from numpy.typing import NDArray
 from ....games import Batch, BoundaryError, PlayerSpec, Space, SpaceError
 from ....games.player_spec import label_of
 from ...models.protocol import Array, GenerativeModel, HasClasses, HasLogDensity, has_numeric_target, predicted_classes
+from ...personal.own_population import class_counts, for_own_population
 from ..gains import ROUNDING, Gain, Gains, Rows
 from .regression import SquaredErrors, squared_errors
 from .remembered import evaluated
@@ -27,6 +28,7 @@ def compare(
     most: int | None = None,
     *,
     noisy: GenerativeModel | None = None,
+    population: Sequence[Batch] = (),
 ) -> Gains:
     """Compares two models of one kind on the same rows.
 
@@ -38,6 +40,7 @@ def compare(
         label: the class variable, the numeric target, or None. Rows that lack it are not predicted.
         most: the maximum number of rows on which the log-density is computed; None for all.
         noisy: the model that was trained alone under a privacy budget, for `Gain.alone_with_noise`; or None.
+        population: a player's private rows, if all models are to predict for its own population.
     """
     gains, note = list[Gain](), None
     dense = parts if most is None else thinned(parts, most)
@@ -51,16 +54,26 @@ def compare(
             gains += [] if gain is None else [gain]
         except BoundaryError:
             note = "a model is on the boundary of its family, where it has no log-density; use smoothing"
-    first = _classify(played, parts, label)
-    if first is not None and (second := _classify(alone, parts, label)) is not None:
+    predictor = own_predictor(played, population, label)
+    predictor_alone = own_predictor(alone, population, label)
+    first = _classify(predictor, parts, label)
+    if first is not None and (second := _classify(predictor_alone, parts, label)) is not None:
         gains += _class_gains(rows, first, second)
-    errors = squared_errors(played, parts, label)
-    if errors is not None and (errors_alone := squared_errors(alone, parts, label)) is not None:
+    errors = squared_errors(predictor, parts, label)
+    if errors is not None and (errors_alone := squared_errors(predictor_alone, parts, label)) is not None:
         gains += _regression_gains(rows, errors, errors_alone)
     if noisy is not None:
-        with_noise = {gain.metric: gain.alone for gain in compare(played, noisy, parts, rows, label, most).measured}
+        against_noisy = compare(played, noisy, parts, rows, label, most, population=population)
+        with_noise = {gain.metric: gain.alone for gain in against_noisy.measured}
         gains = [replace(gain, alone_with_noise=with_noise.get(gain.metric)) for gain in gains]
     return Gains(tuple(gains), note)
+
+
+def own_predictor(model: GenerativeModel, private: Sequence[Batch], label: str | None) -> GenerativeModel:
+    """Returns what predicts the label for the player with these private rows. A model with one prediction is kept."""
+    if not private or own_label(model) not in (None, label):
+        return model
+    return for_own_population(model, class_counts(private, label)) or model
 
 
 def model_metrics(

@@ -252,7 +252,7 @@ class LowRankMixtureModel:
         membership = self._membership()
         mixture = self._fitted
         seen = mixture.columns.mask(batch.space)
-        if mixture.shared is not None and seen.any() and len(set(mixture.labels)) > 1:
+        if self._discriminates and seen.any():
             return self._discriminated(batch, seen)
         return np.asarray(softmax(mixture.log_joint(batch, np.full(len(batch), ANY_CLASS)), axis=1) @ membership)
 
@@ -380,6 +380,18 @@ class LowRankMixtureModel:
             raise SpaceError("this model has no class variable, so it cannot classify")
         labels = self._fitted.labels[:, None]
         return np.where(labels == ANY_CLASS, 1 / self._classes, labels == np.arange(self._classes))
+
+    @property
+    def _discriminates(self) -> bool:
+        return self._fitted.shared is not None and len(set(self._fitted.labels)) > 1
+
+    def _class_prior(self) -> Array:
+        """Returns the prior of `class_probabilities` up to a factor, `[classes]`."""
+        if not self._discriminates:
+            return self._fitted_shares()
+        if self._equal_priors:
+            return (self._fitted_shares() > 0).astype(np.float64)
+        return self.class_shares()
 
     def _discriminated(self, batch: Batch, seen: NDArray[np.bool_]) -> Array:
         """Returns the class probabilities of a mixture with a shared covariance."""

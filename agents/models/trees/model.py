@@ -148,6 +148,7 @@ class TreeModel:
         self._resamples = resample
         self._target = target or label
         self._prior_ratios: Array | None = None
+        self._class_weights: Array | None = None
         self.space, self._grid, self._leaf, self._plan = space, Grid(space), leaf, plan
         self._rules = DeclaredRules(self._grid.fields)
         self._label_name = label
@@ -181,9 +182,10 @@ class TreeModel:
             self._pending = None
         if self._label >= 0:
             classes = self._grid.fields[self._label].categories
-            self._prior_ratios = prior_ratios(
-                self._prior, own.class_weights(self._label, classes), received.class_weights(self._label, classes)
-            )
+            own_weights = own.class_weights(self._label, classes)  # With a budget, these rows come from the release.
+            received_weights = received.class_weights(self._label, classes)
+            self._prior_ratios = prior_ratios(self._prior, own_weights, received_weights)
+            self._class_weights = own_weights + received_weights
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
         """Draws n rows."""
@@ -248,6 +250,12 @@ class TreeModel:
             raise SpaceError("this model has no class variable; name one as its `label`")
         return self._fitted.class_probabilities(self._grid.cells([batch]), self._prior_ratios)
 
+    def _class_prior(self) -> Array | None:
+        """Returns the prior of `class_probabilities` up to a factor, `[classes]`, or None if it is unknown."""
+        if self._class_weights is None or not self._class_weights.any():
+            return None
+        return self._class_weights if self._prior_ratios is None else self._class_weights * self._prior_ratios
+
     def state(self) -> State:
         """Returns the fitted trees and histograms, for a checkpoint.
 
@@ -282,6 +290,8 @@ class TreeModel:
             state["seed"] = self._seed
         if self._prior_ratios is not None:
             state["prior_ratios"] = self._prior_ratios.copy()
+        if self._class_weights is not None:
+            state["class_weights"] = self._class_weights.copy()
         if self.accountant is None:
             return state
         released = None if self._released is None else [array.copy() for array in self._released]
@@ -306,6 +316,7 @@ class TreeModel:
                 stand_ins = inference.sample(self._chain, self._rules, len(weights), np.random.default_rng(seed))
             self._pending = PostponedFit(WeightedRows(stand_ins, weights), postponed["unit"], seed)
         self._prior_ratios = state.get("prior_ratios")
+        self._class_weights = state.get("class_weights")
         if self.accountant is not None:
             self.accountant.load(state["privacy"])
             released = state["privacy"]["released"]

@@ -3,7 +3,7 @@
 from collections.abc import Hashable, Iterator
 
 from ....agents.metrics.gains import Rows
-from ....agents.metrics.scoring.comparison import prediction_metrics
+from ....agents.metrics.scoring.comparison import own_predictor, prediction_metrics
 from ....agents.metrics.scoring.pooled_rows import MOST_REBUILT, pooled_held_out
 from ....agents.models.protocol import GenerativeModel, HasClasses, State, lift_budget
 from ....games import Batch, Game, PlayerSpec
@@ -25,13 +25,13 @@ def held_out_accuracies(game: Game, outcome: Outcome, *, disjoint: bool) -> Iter
         return
     for name, spec, state in _unscored(game, outcome):
         model = _rebuilt(spec, state)
+        label = scored_label(model, spec)
         sets: dict[Rows, list[Batch]] = {"held_out": list(spec.holdout_parts)}
         if disjoint:
             sets["pooled"] = pooled_held_out(game)
         for rows, parts in sets.items():
-            for metric, value in prediction_metrics(
-                model, scored_rows(model, parts), scored_label(model, spec)
-            ).items():
+            predictor = own_predictor(model, spec.parts, label) if rows == "held_out" else model
+            for metric, value in prediction_metrics(predictor, scored_rows(model, parts), label).items():
                 yield PlayerScore(name, "played", rows, metric, value)
 
 

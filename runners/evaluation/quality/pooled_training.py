@@ -2,20 +2,23 @@
 
 from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import replace
-from typing import cast
+from typing import Any, cast
 
 import numpy as np
 
 from ....agents.blueprint import blueprints
 from ....agents.metrics.gains import Rows
 from ....agents.metrics.scoring.baseline import train_alone
-from ....agents.metrics.scoring.comparison import model_metrics
+from ....agents.metrics.scoring.comparison import model_metrics, own_predictor, prediction_metrics
 from ....agents.metrics.scoring.generator_scores import keeps_generator_scores
 from ....agents.metrics.scoring.pooled_rows import pooled_held_out
 from ....agents.metrics.scoring.scores import most_densities, score_model, visible_rows, visible_variables
+from ....agents.models.ensemble.model import Ensemble
 from ....agents.models.exponential_family import ExponentialFamilyModel
-from ....agents.models.protocol import GenerativeModel, HasByteDensity
+from ....agents.models.protocol import Array, GenerativeModel, HasByteDensity
 from ....agents.models.sampling import own_sources
+from ....agents.personal.own_population import WithOwnPrior, class_counts
+from ....agents.personal.rows import equalises_classes
 from ....agents.personal.training import train_personal
 from ....games import Batch, Game, PlayerSpec, Space
 from ....games.checks.personal_scope import personal_variables
@@ -62,9 +65,10 @@ def _scores_of_one_model(
     model = _trained(game, first, specs[first], outcome)
     label = scored_label(model, specs[first])
     on_pool = model_metrics(model, scored_rows(model, pooled_held_out(game)), label)
+    pooled_counts = class_counts(_training_rows(game), label)
     for player, spec in specs.items():
         by_rows: dict[Rows, dict[str, float]] = {}
-        by_rows["held_out"] = model_metrics(model, scored_rows(model, spec.holdout_parts), label)
+        by_rows["held_out"] = _own_metrics(model, spec, label, pooled_counts)
         test = measurements.test_of(player)
         if test is None:
             by_rows["pooled"] = on_pool
@@ -125,6 +129,20 @@ def _training_rows(game: Game) -> tuple[Batch, ...]:
         for part in spec.parts:
             by_space.setdefault(part.space, []).append(part)
     return tuple(Batch.concatenate(parts) for parts in by_space.values())
+
+
+def _own_metrics(model: Any, spec: PlayerSpec, label: str | None, pooled_counts: Array | None) -> dict[str, float]:
+    """Scores the pooled model on a player's held-out rows, with the player's class prior where the game has it too."""
+    parts = scored_rows(model, spec.holdout_parts)
+    if not isinstance(model, Ensemble):
+        predictor = own_predictor(model, spec.parts, label)
+        return model_metrics(model, parts, label) | prediction_metrics(predictor, parts, label)
+    # This ensemble took all rows as its own, so its predictor for its own population does not suit one player.
+    counts = class_counts(spec.parts, label)
+    if counts is not None and pooled_counts is not None:
+        is_balanced = spec.personal is not None and equalises_classes(spec.personal, model)
+        model = WithOwnPrior(model, np.sign(pooled_counts) if is_balanced else pooled_counts, counts)
+    return prediction_metrics(model, parts, label)
 
 
 def _test_metrics(

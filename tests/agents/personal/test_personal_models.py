@@ -275,6 +275,7 @@ def test_models_differ_between_players_and_are_loaded_without_the_data(table):
     assert load_personal("run", 3).estimator.C == 0.1
     for player in (0, 1, 3):
         parts, model = game.specs[player].holdout_parts, load_personal("run", player)
+        model = own_predictor(model, game.specs[player].parts, "ill")
         inputs = [rows.restrict(Space(tuple(v for v in rows.space if v.name != "ill"))) for rows in parts]
         right = np.concatenate(
             [model.class_probabilities(x).argmax(axis=1) == rows["ill"] for x, rows in zip(inputs, parts, strict=True)]

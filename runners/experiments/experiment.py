@@ -32,7 +32,7 @@ from .sections.topology.keys import AlphaSection, TopologySection
 from .sections.verifier.keys import VerifierSection
 
 DESCRIPTIVE_KEYS = ("description", "cares_about")
-"""The keys that affect only how a run is presented. Experiments that differ in these alone have the same results."""
+"""The keys that affect neither play nor scores. Experiments that differ in these alone have the same results."""
 
 _EXCHANGES_OF_ROWS = ("data", "relay")
 
@@ -60,8 +60,8 @@ class Experiment(Section):
     description: str = key("", "A description of the experiment.")
     cares_about: CaresAbout | None = key(
         None,
-        "Whether players want to model their `own` distribution or that of `all` players. The headline reports that "
-        "[gain](outcomes.md#gain-over-training-alone) (both).",
+        "Whether players serve their `own` population or that of `all` players. The headline begins with that "
+        "[gain](outcomes.md#gain-over-training-alone), and `predict` assumes that population (`all`).",
     )
     seed: int = key(0, "The seed of the data, the split and all random streams.", label="seed", ge=0)
     topology: TopologySection

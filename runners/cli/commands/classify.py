@@ -1,7 +1,7 @@
 """The command `nashgossip classify`, which is also called `predict`."""
 
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Any, cast
 
 import typer
 
@@ -10,6 +10,8 @@ from ..terminal import terminal
 
 _SHOWN = 3
 """The number of classes that are printed for each row."""
+
+_POPULATIONS = {"own": "its own population (--population own)", "all": "the overall population (--population all)"}
 
 
 def classify(
@@ -21,6 +23,12 @@ def classify(
         Path | None, typer.Option(help="CSV file to write, with predictions and class probabilities.")
     ] = None,
     modules: Trusted = None,
+    population: Annotated[
+        str | None,
+        typer.Option(
+            metavar="own|all", help="Population that the rows come from (the run's cares_about, or else all)."
+        ),
+    ] = None,
 ) -> None:
     """Label new files with the trained model of a player.
 
@@ -40,13 +48,16 @@ def classify(
                     raise ValueError(f"--out is {out}, expected a .csv file that is not among the inputs")
                 # Tables in a folder are not classified.
                 check_outputs([out], run_path(directory), [file for file in files if not file.is_dir()])
-            frame = predictions_of(directory, files, player=player, variable=variable, with_class=True)
+            frame = predictions_of(
+                directory, files, player=player, variable=variable, with_class=True, population=cast("Any", population)
+            )
             if out is not None:
                 frame.insert(0, "row", frame.index, allow_duplicates=True)
                 write_table(out, [frame])
         target = frame.attrs["target"]
         action = "classified" if target is None else f"{target} predicted"
-        term.say(f"{action} by the {frame.attrs['model']} of player {player}")
+        assumed = _POPULATIONS[frame.attrs["population"]]
+        term.say(f"{action} by the {frame.attrs['model']} of player {player}, for {assumed}")
         if out is not None:
             term.say(f"{len(frame):,} rows: {out}")
             return

@@ -6,12 +6,13 @@ from collections.abc import Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from os import PathLike
-from typing import Any
+from typing import Any, get_args
 
 import numpy as np
 
 from ....agents import HasClasses
 from ....agents.models.protocol import HasValues, predicted_classes
+from ....agents.personal.own_population import for_own_population
 from ....games import Batch, Dataset, Space, Variable
 from ....games.data.coding import Scale
 from ....games.data.errors import warn_misread
@@ -29,14 +30,16 @@ from ....games.data.values import batch_with_gaps
 from ....games.metadata.same_encoders import EncoderError
 from ....games.space import Units
 from ....topology import require_name
+from ....topology._support.ignored import IgnoredSettingWarning, warn_caller
 from ....topology.graph import first_names
+from ...evaluation.quality.gain_summary import CaresAbout
 from ...experiments.files.encoder_record import without_recorded_options
 from ...experiments.files.object_files import has_columns
 from ...experiments.sections.data.preprocessors import template_of, unfitted_preprocessors
 from ...experiments.sections.model.personal import personal_sections
 from ...storage.stored import Stored
 from ..run import Run
-from .personal import load_personal
+from .personal import load_personal, stored_class_counts
 from .preprocessors import read_preprocessors
 from .stored_models import StoredPlayer, stored_players
 
@@ -56,6 +59,7 @@ def classify(
     player: Hashable,
     variable: str | None = None,
     with_class: bool = False,
+    population: CaresAbout | None = None,
 ) -> Any:
     """Labels new files with a player's personal model, or with its generative model if it has no personal one.
 
@@ -76,11 +80,14 @@ def classify(
         with_class: whether the result has a first column `class` with the predicted labels. They are the most probable
             classes, unless a scikit-learn classifier has another decision rule, such as a threshold.
             It has no effect on a numeric target.
+        population: `own` if the rows come from the player's own population, or `all` for that of all players. The
+            default is the run's `cares_about`, or else `all`. If the run cares about `own` but has no separate
+            prediction for it, `all` is used with a warning. No privacy budget covers predictions for `own`.
 
     Returns:
         A pandas frame with the probability of each class, which has one column per class name. Its index names each
         file, or each row as `table.csv:1`. If `files` is a pandas frame, the result has its index.
-        `frame.attrs["model"]` is `personal model` or `generator`.
+        `frame.attrs["model"]` is `personal model` or `generator`, and `frame.attrs["population"]` is `own` or `all`.
         For a numeric target, the frame has one column with the predictions in the user's unit. Its name is
         `frame.attrs["target"]`, which is None for classes.
 
@@ -88,12 +95,14 @@ def classify(
         UnknownNameError: the player or the variable is unknown.
         DatasetError: a file is missing or damaged, or does not fit the model.
         ExperimentError: an encoder has changed since the run was played.
-        ValueError: the run holds no model of this player that predicts the label.
+        ValueError: the run holds no model of this player that predicts the label, or none for this `population`.
     """
     import pandas as pd
 
+    if population not in (None, *get_args(CaresAbout)):
+        raise ValueError(f"population is {population!r}, expected 'own', 'all' or None")
     inputs = _inputs_of(files)
-    predictor = _predictor(run, player, variable)
+    predictor = _predictor(run, player, variable, population)
     groups = predictor.reader.read(inputs)
     _warn_of_scales(predictor.player, groups, predictor.reader.preprocessor.template)
 
@@ -107,6 +116,7 @@ def classify(
         frame.index = files.index
     frame.attrs["target"] = predictor.target
     frame.attrs["model"] = "personal model" if predictor.is_personal else "generator"
+    frame.attrs["population"] = predictor.population
     return frame
 
 
@@ -123,9 +133,10 @@ class _Predictor:
     label: Variable
     target: str | None
     reader: NewRows
+    population: CaresAbout = "all"
 
 
-def _predictor(run: Stored, player: Hashable, variable: str | None) -> _Predictor:
+def _predictor(run: Stored, player: Hashable, variable: str | None, population: CaresAbout | None) -> _Predictor:
     needs = ("model.", "data.encoders.", "data.players.*.encoders.")
     directory = Run.existing(run)
     experiment, players, columns, _ = stored_players(directory, needs)
@@ -151,7 +162,26 @@ def _predictor(run: Stored, player: Hashable, variable: str | None) -> _Predicto
     template = replace(template_of(inputs, None, columns, identities), coding=own.template.coding)
     impute = partial(_imputed, own.spec.preprocessing, chosen)
     reader = NewRows(replace(own, source=source, template=template), encoders, variable, impute)
-    return _Predictor(chosen, model, personal, label, target, reader)
+    predictor = _Predictor(chosen, model, personal, label, target, reader)
+    if (population or experiment.cares_about) == "own":
+        return _own_predictor(directory, predictor, required=population is not None)
+    return predictor
+
+
+def _own_predictor(run: Run, predictor: _Predictor, *, required: bool) -> _Predictor:
+    """Returns the predictor for the player's own population. If there is none, it raises ValueError or warns."""
+    model = for_own_population(predictor.model, stored_class_counts(run, predictor.player.name))
+    if model is not None:
+        return replace(predictor, model=model, population="own")
+    problem = f"player {predictor.player.title} has no separate prediction for its own population"
+    remedy = (
+        "that needs labelled private rows, the default predictor or a generator with a class prior, and a run that a "
+        "version after 0.7 has finished; play such a run, or pass --population all (population='all')"
+    )
+    if required:
+        raise ValueError(f"{problem}: {remedy}")
+    warn_caller(f"cares_about is ignored, because {problem}: {remedy}", IgnoredSettingWarning)
+    return predictor
 
 
 def _inputs_of(files: Any) -> list[Any]:

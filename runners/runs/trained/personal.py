@@ -5,8 +5,11 @@ from dataclasses import asdict
 from functools import partial
 from typing import Any
 
-from ....agents.models.protocol import lift_budget
+import numpy as np
+
+from ....agents.models.protocol import Array, lift_budget
 from ....agents.personal.building import build_personal, personal_model_of
+from ....agents.personal.own_population import class_counts
 from ....games import FleetGame, Game, Space, Variable
 from ....games.checks.personal_scope import personal_variables
 from ....games.model_traits import building_on_cpu
@@ -21,7 +24,7 @@ from ...storage.paths import RunPath
 from ...storage.stored import Stored
 from ..directory import PERSONAL_MODELS, RunDirectoryError
 from ..run import Run
-from .stored_models import stored_players
+from .stored_models import stored_label, stored_players
 
 
 def load_personal(run: Stored | Outcome, player: Hashable) -> Any:
@@ -33,6 +36,7 @@ def load_personal(run: Stored | Outcome, player: Hashable) -> Any:
     Its `feature_names_in_` and `classes_` show whether it takes a frame, and which labels it predicts.
     The wrapper of a regressor has `predict_values(batch)`, which returns values on the scale of the variable. The
     variable's `units` convert them to the unit of the file. `ensemble` has neither `network` nor `estimator`.
+    The model predicts for the population of all players; `predict` also serves the player's own.
 
     Arguments:
         run: a `Run`, its directory, its URL, or the outcome of `play`. The module of a user's model must be trusted;
@@ -95,18 +99,31 @@ def has_default_predictor(run: Stored | Outcome) -> bool:
     return Run.existing(run).experiment.model.personal.kind == ENSEMBLE
 
 
+def stored_class_counts(run: Run, player: str) -> Array | None:
+    """Returns the `class_counts` of a player's private rows, or None if the run did not store them."""
+    store = CheckpointStore(run.folder, PERSONAL_MODELS)
+    counts = store.load(0).get("class_counts", {}) if store.numbers() else {}
+    return np.array(counts[player], np.float64) if player in counts else None
+
+
 def keep_personal(run: RunPath, game: Game | FleetGame, last: Observation) -> None:
-    """Writes the personal models of the last observation to `personal/`.
+    """Writes the personal models of the last observation, and the class counts of the players, to `personal/`.
 
     They are kept apart from `models/`, because no privacy budget covers them.
     """
-    if not last.personal_states or not isinstance(game, Game):
+    if not isinstance(game, Game):
         return
     players = {}
     for player, state in last.personal_states.items():
         space, label = personal_variables(game.specs[player])
         players[str(player)] = {"space": [asdict(variable) for variable in space], "label": label, "state": state}
-    CheckpointStore(run, PERSONAL_MODELS, kept=1).save({"names": [*map(str, game.players)], "players": players}, 0)
+    counts = {}
+    for player, spec in game.specs.items():
+        if (own := class_counts(spec.parts, stored_label(spec))) is not None:
+            counts[str(player)] = own.tolist()
+    if players or counts:
+        tree = {"names": [*map(str, game.players)], "players": players, "class_counts": counts}
+        CheckpointStore(run, PERSONAL_MODELS, kept=1).save(tree, 0)
 
 
 def _name_in_graph(player: Hashable, sites: Mapping[str, str | None]) -> Hashable:

@@ -61,7 +61,7 @@ def keep_models(run: RunPath, game: Game | FleetGame, last: Observation) -> None
                 "name": str(player),
                 "owner": spec.owner,
                 "space": spaces.setdefault(spec.variables, len(spaces)),
-                "label": getattr(spec.family, "label", spec.label),
+                "label": stored_label(spec),
                 "commons": spec.commons,
                 "encoders": dict(spec.encoders),
                 "state": state,
@@ -69,6 +69,11 @@ def keep_models(run: RunPath, game: Game | FleetGame, last: Observation) -> None
         )
     described = [[asdict(variable) for variable in space] for space in spaces]
     CheckpointStore(run, _MODELS, kept=1).save({"spaces": described, "players": players}, 0)
+
+
+def stored_label(spec: PlayerSpec) -> str | None:
+    """Returns the class variable of a player, as `StoredPlayer.label` has it."""
+    return getattr(spec.family, "label", spec.label)
 
 
 def stored_players(

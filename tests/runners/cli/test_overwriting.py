@@ -290,7 +290,7 @@ def test_an_input_that_was_copied_among_the_files_of_a_run_is_kept(line):
     write_table("personal/rows.csv", 40)
     data = {"source": "table", "file": "personal/rows.csv", "label": "label"}
     runners.run_experiment(EXPERIMENT | {"topology": nx.path_graph(2), "data": data}, out="run")
-    Path("personal").rename("run/personal")
+    Path("personal/rows.csv").rename("run/personal/rows.csv")
     result = call(line)
     assert result.exit_code == 2
     assert "move the input out" in result.stderr

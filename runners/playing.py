@@ -62,8 +62,8 @@ def play(
         keep_states: whether the outcome holds the players' states.
         on_record: a callback that gets each record. A record compares the players' current models with the equilibrium.
             Use `Playthrough` to get the raw observations too.
-        cares_about: `own` if each player wants to model its own distribution, or `all` for that of all players. The
-            headline then reports only this gain over training alone. It changes neither the play nor any metric.
+        cares_about: `own` if each player serves its own population, or `all` for that of all players. The
+            headline then begins with this gain over training alone. It changes neither the play nor any metric.
         options: the arguments of an engine that is given by name. `play(game, "virtual", network=network)` is the same
             as `play(game, Virtual(network=network))`. With `rounds`, `virtual` and `ray`, the option `exchange` sets
             `PlayerSpec.exchange` for all players.

@@ -12,7 +12,7 @@ from ...topology import require_name
 from ..engines.clocks import ROUNDS, Axis, Clock, Timeline
 from ..plain_values import finite
 from .answer.building import counted_scores, final_answer
-from .answer.comparisons import all_comparisons
+from .answer.comparisons import all_comparisons, leading_metrics
 from .answer.content import Answer, constant_note
 from .answer.in_python import as_html, as_text, titled_texts
 from .columns import MOST_PLAYERS, OPTIONAL_COLUMNS, RUN_COLUMNS, examined_players, outcome_rows
@@ -26,12 +26,13 @@ from .quality.examiner import Examiner, Measurement, References
 from .quality.gain_summary import (
     CaresAbout,
     gain_headline,
+    measured_rows,
     summarise_gains,
     with_titles,
 )
 from .quality.missing_scores import missing_scores
 from .quality.personal_summary import personal_sentence
-from .quality.player_scores import PlayerScore
+from .quality.player_scores import PlayerScore, with_population_columns
 from .quality.table_quality import TableQuality, table_quality
 from .shares import Share, weights_frame
 from .trace import Record, aggregates_of
@@ -73,7 +74,7 @@ class Outcome:
         copying: which players' private rows were found among generated rows, or None unless the data is a table.
         clock: the units of `time` and of `simulated_time` in the records.
         personal_states: the states of the trained personal models, from which `load_personal` restores them.
-        cares_about: whose distribution the headline reports the gain on; see `play`.
+        cares_about: the population with which the headline begins; see `play`.
         consensus: the consensus distance at the end and the speed at which it shrank, as in the section `consensus` of
             the summary. It is None unless the players exchange parameters.
         mmd: the section `mmd` of the summary. If it is not None, the players share no exponential family, and all
@@ -146,11 +147,14 @@ class Outcome:
     def headline(self) -> str:
         """A short summary of how the run ended, and of which players gained or lost over training alone."""
         players = examined_players(self)
-        gains = gain_headline(with_titles(self.gain, {str(player.player): player.title for player in players}))
-        constant = ""
-        if any(player.constant_answer for player in players):
+        has_several_metrics = any(len(self.gain[rows]) > 1 for rows in measured_rows(self.gain))
+        comparisons = []
+        if has_several_metrics or any(player.constant_answer for player in players):
             scores = counted_scores(self._player_rows, self.measurements, ())
-            constant = constant_note(all_comparisons(scores, self.cares_about), names_rows=True)
+            comparisons = all_comparisons(scores, self.cares_about)
+        titled = with_titles(self.gain, {str(player.player): player.title for player in players})
+        gains = gain_headline(titled, leading_metrics(comparisons))
+        constant = constant_note(comparisons, names_rows=True)
         return " ".join(filter(None, (*self._status().values(), gains, constant)))
 
     def figures(self) -> dict[str, Any]:
@@ -168,7 +172,7 @@ class Outcome:
 
         Arguments:
             name: the table to return, `outcome` or `weights`. The table `outcome` has one row per player and the
-                columns of `players.json`, with empty columns last. The table `weights` holds the aggregation weights of
+                columns of `Run.frame`, with empty columns last. The table `weights` holds the aggregation weights of
                 the players that have a weighting rule. Its columns are `time`, `player`, `source` and `weight`. For a
                 long run this table holds only the newest 200,000 weights, whereas a run directory stores all of them.
 
@@ -179,7 +183,7 @@ class Outcome:
 
         if require_name("frame", name, ("outcome", "weights")) == "weights":
             return weights_frame(self._shares)
-        frame = pd.DataFrame(outcome_rows(self.players))
+        frame = pd.DataFrame(with_population_columns(outcome_rows(self.players)))
         return frame[sorted(frame, key=lambda name: bool(frame[name].isna().all()))]
 
     def summary(self) -> dict[str, Any]:

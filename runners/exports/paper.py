@@ -6,6 +6,7 @@ from typing import Any
 from ..engines.clocks import Axis
 from ..evaluation.columns import PLAYER_COLUMNS
 from ..evaluation.pictures import Picture
+from ..evaluation.quality.player_scores import population_columns
 from ..experiments.files.overwriting import check_outputs
 from ..reports.figures import save_figure
 from ..reports.plots.consensus import draw_consensus
@@ -139,6 +140,7 @@ def _of_run(run: Run, axis: Axis | None) -> _Material:
         return figures, {}
     frame = run.frame("outcome").dropna(axis="columns", how="all")
     meanings = {column.name: column.heading for column in PLAYER_COLUMNS}
+    meanings |= {column.name: column.heading for column in population_columns()}
     numbers = [name for name in frame if name == "player" or frame[name].dtype.kind in "if"]
     excerpt = fitting_columns(frame[numbers].head(_MOST_PLAYERS).rename(columns=meanings), PAGE, at_least=2)
     return figures, {"players": (frame, excerpt, _LATEX_NOTES["players"])}

@@ -24,7 +24,7 @@ from ..evaluation.answer.in_python import as_html, as_text, titled_texts
 from ..evaluation.columns import OPTIONAL_COLUMNS, PLAYER_COLUMNS, RUN_COLUMNS
 from ..evaluation.quality.examiner import Measurement
 from ..evaluation.quality.honest_scores import without_scores
-from ..evaluation.quality.player_scores import PlayerScore
+from ..evaluation.quality.player_scores import PlayerScore, with_population_columns
 from ..evaluation.quality.resemblance import Resemblance
 from ..evaluation.quality.table_quality import TableQuality
 from ..evaluation.shares import weights_frame
@@ -453,6 +453,8 @@ class Run:
                 `outcome` has one row per player, and exists once the run has ended. `weights` holds the weights of the
                 players that have a weighting rule, in the columns `time`, `player`, `source` and `weight`.
                 If the distance of black-box models was predicted, `run` has the column `predicted_error_rms`.
+                In `outcome`, compare `accuracy_own`, `accuracy_own_alone` and `accuracy_own_gain`, or the same columns
+                with `all`, and likewise for other metrics. `accuracy` and `gain_accuracy` may refer to different rows.
 
         Raises:
             ValueError: there is no such table, or `outcome` is requested before the run has ended.
@@ -474,7 +476,7 @@ class Run:
             raise ValueError(f"frame is {name!r}, expected one of: run, players, outcome, weights")
         if self.players is None:
             raise ValueError(f"the run in {self.path} has not ended, so it has no outcome; use frame 'players'")
-        return pd.DataFrame(self.players)
+        return pd.DataFrame(with_population_columns(self.players))
 
     @cached_property
     def _rows(self) -> WholeRows:

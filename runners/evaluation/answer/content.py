@@ -7,12 +7,18 @@ from typing import Any, Final
 
 from ....agents.metrics.gains import Rows
 from ...plain_values import finite
-from ..quality.gain_summary import ROWS, gain_headline, rows_by_importance, verdict_phrase
+from ..quality.gain_summary import (
+    POPULATIONS,
+    ROWS,
+    SHORT_ROWS,
+    gain_headline,
+    population_phrase,
+    rows_by_importance,
+    verdict_phrase,
+)
 from ..quality.player_scores import Training
 from ..wording import NAT_IN_BITS
-from .comparisons import DISPLAYS, MetricComparison
-
-_SHORT_ROWS: Final[Mapping[Rows, str]] = {"test": "test", "pooled": "all held-out", "held_out": "own held-out"}
+from .comparisons import DISPLAYS, MetricComparison, leading_metrics
 
 PHRASES: Final[Mapping[Training, str]] = {
     "played": "with the exchange",
@@ -71,24 +77,37 @@ class Answer:
         return chosen
 
     @property
+    def other_population(self) -> MetricComparison | None:
+        """The main comparison for the population that the first one does not describe.
+
+        It is None unless it can be compared with training alone, or with the first score.
+        """
+        for one in self.comparisons[1:]:
+            first = self.comparisons[0]
+            is_comparable = "alone" in one.means or one.metric == first.metric
+            if POPULATIONS[one.rows] != POPULATIONS[first.rows] and is_comparable:
+                return one
+        return None
+
+    @property
     def lead(self) -> str:
         """The opening sentence, which states the first comparison, or else the status.
 
         The `constant_note` comes next, because the terminal may cut the end. The RMSE follows R², and the AUC follows
-        accuracy if it shows gains or losses that accuracy misses. Losses on the players' own rows come last.
+        accuracy if it shows gains or losses that accuracy misses. The other population comes last.
         """
         if not self.comparisons:
             return self.status
         first = self.comparisons[0]
-        sentences = [f"Mean {first.name} on {rows_phrase(first.rows)}: {result_phrase(first)}."]
+        sentences = [f"Mean {first.name} for {population_phrase(first.rows)}: {result_phrase(first)}."]
         sentences += [constant_note(self.scores), self.missing]
         for other in self.comparisons[1:]:
             if other.metric == "auc" and _adds_verdict(other, first):
                 sentences.append(f"By AUC: {result_phrase(other)}.")
             elif other.metric == "rmse" and other.rows == first.rows:
                 sentences.append(f"Mean RMSE: {_values_phrase(other)}.")
-            elif other.rows == "held_out" != first.rows and len(other.lost) > len(first.lost):
-                sentences.append(f"On their own rows, {len(other.lost):,} lost.")
+        if self.other_population is not None:
+            sentences.append(_population_sentence(self.other_population))
         return " ".join(filter(None, sentences))
 
     @property
@@ -106,7 +125,7 @@ class Answer:
     @property
     def gain_sentences(self) -> str:
         """The sentences that name the players that gained or lost."""
-        return gain_headline(self.gain)
+        return gain_headline(self.gain, leading_metrics(self.scores))
 
     @property
     def gain_columns(self) -> dict[str, list[str]]:
@@ -157,6 +176,13 @@ def result_phrase(comparison: MetricComparison) -> str:
     return f"{values}; {verdict_phrase(counts, named=False)}"
 
 
+def _population_sentence(other: MetricComparison) -> str:
+    """States the result for the other population briefly, because the table has the rest."""
+    values = [_value_phrase(other, training) for training in other.means if training in ("played", other.baseline)]
+    losses = f"; {len(other.lost):,} lost" if other.lost else ""
+    return f"Mean {other.name} for {POPULATIONS[other.rows]}: {', '.join(values)}{losses}."
+
+
 def _constant_sentence(comparison: MetricComparison, where: str, *, is_better: bool) -> str:
     opening = f"Always answering the {'commonest class' if comparison.metric == 'accuracy' else 'mean'}"
     score = f"{comparison.text('constant')} {comparison.unit}".strip()
@@ -188,7 +214,7 @@ def _value_phrase(comparison: MetricComparison, training: Training) -> str:
 def _cells(comparison: MetricComparison) -> dict[str, str]:
     cells = {
         "metric": comparison.display.heading,
-        "rows": _SHORT_ROWS[comparison.rows],
+        "rows": SHORT_ROWS[comparison.rows],
         "players": f"{comparison.players:,}",
     }
     for training in comparison.means:
@@ -210,7 +236,7 @@ def _gain_lines(gain: Mapping[str, Any]) -> Iterator[dict[str, str]]:
             error = "" if values["error"] is None else f" ± {display.gain_text(values['error'], '.2g')}"
             cells = {
                 "metric": display.heading if display.better == "higher" else f"reduction in {display.heading}",
-                "rows": _SHORT_ROWS[rows],
+                "rows": SHORT_ROWS[rows],
                 "mean gain": display.gain_text(values["mean"]) + error,
                 "worst (player)": f"{display.gain_text(values['worst'])} ({values['worst_player']:.16})",
             }

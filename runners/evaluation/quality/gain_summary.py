@@ -21,6 +21,15 @@ The keys `gain.mean`, `gain.gained` and the like refer to the first of these kin
 care about.
 """
 
+POPULATIONS: Final[Mapping[Rows, str]] = {
+    "held_out": "each player's own population",
+    "test": "the overall population",
+    "pooled": "the overall population",
+}
+"""The population for which the models predict on each kind of rows."""
+
+SHORT_ROWS: Final[Mapping[Rows, str]] = {"test": "test", "pooled": "all held-out", "held_out": "own held-out"}
+
 CaresAbout = Literal["own", "all"]
 """Whose distribution the players want to model: each its own, or that of all players."""
 
@@ -35,7 +44,7 @@ METRICS: Final[Mapping[Metric, str]] = {
 }
 """The metrics in which gains are measured, with their display names.
 
-One metric decides which players gained or lost. It is the metric that is available for the most players or, in a tie,
+One metric decides `gain.gained` and `gain.lost`. It is the metric that is available for the most players or, in a tie,
 the metric that is listed first.
 """
 
@@ -92,17 +101,24 @@ def rows_by_importance(cares_about: str | None) -> tuple[Rows, ...]:
     return ("test", "pooled", "held_out")
 
 
-def gain_headline(summary: Mapping[str, Any]) -> str:
+def population_phrase(rows: Rows) -> str:
+    """Names a population, and the rows on which its predictions are scored."""
+    return f"{POPULATIONS[rows]} ({SHORT_ROWS[rows]} rows)"
+
+
+def gain_headline(summary: Mapping[str, Any], leading: Mapping[Rows, str] | None = None) -> str:
     """Returns sentences that state which players gained or lost over training alone.
 
-    They cover the rows that the players care about. If that is not stated, or was not measured, they cover all rows on
-    which gains were measured. A further sentence follows if accuracy and log-likelihood disagree on the same rows. The
-    result is an empty string if no gain was measured.
+    They cover both populations, and begin with the one that the players care about. A further sentence follows if
+    accuracy and log-likelihood disagree on the same rows. The result is an empty string if no gain was measured.
+
+    Arguments:
+        leading: the metric that the run's answer shows first on each kind of rows, so that both have the same counts.
     """
     if not (measured := measured_rows(summary)):
         return ""
     wanted = [rows for rows in measured if rows in _wanted_rows(summary)]
-    sentences = list(_sentences({rows: summary[rows] for rows in wanted or measured}))
+    sentences = list(_sentences({rows: summary[rows] for rows in measured}, leading or {}))
     if summary.get("cares_about") and not wanted:
         whose = "their own" if summary["cares_about"] == "own" else "everybody's"
         sentences.insert(0, f"The players care about {whose} distribution, on which no gain was measured.")
@@ -156,17 +172,18 @@ def _values_with_titles(values: Mapping[str, Any], titles: Mapping[str, str]) ->
     return titled
 
 
-def _deciding_metric(by_metric: Mapping[str, Mapping[str, Any]]) -> Metric:
-    return max((metric for metric in METRICS if metric in by_metric), key=lambda metric: by_metric[metric]["players"])
+def _deciding_metric(by_metric: Mapping[str, Mapping[str, Any]], preferred: str | None = None) -> Metric:
+    measured = [metric for metric in METRICS if metric in by_metric]
+    return max(measured, key=lambda metric: (metric == preferred, by_metric[metric]["players"]))
 
 
 def _wanted_rows(summary: Mapping[str, Any]) -> tuple[Rows, ...]:
     return _ROWS_OF.get(summary.get("cares_about"), ())
 
 
-def _sentences(by_rows: Mapping[Rows, Mapping[str, Any]]) -> Iterator[str]:
+def _sentences(by_rows: Mapping[Rows, Mapping[str, Any]], leading: Mapping[Rows, str]) -> Iterator[str]:
     """Yields the verdicts on each kind of rows. If a player has opposite verdicts, a sentence first explains why."""
-    metrics = {rows: _deciding_metric(by_metric) for rows, by_metric in by_rows.items()}
+    metrics = {rows: _deciding_metric(by_metric, leading.get(rows)) for rows, by_metric in by_rows.items()}
     deciding = {rows: by_rows[rows][metric] for rows, metric in metrics.items()}
     first, *others = by_rows
     opposite = [rows for rows in others if _have_opposite_verdicts(deciding[first], deciding[rows])]
@@ -174,12 +191,13 @@ def _sentences(by_rows: Mapping[Rows, Mapping[str, Any]]) -> Iterator[str]:
     if opposite:
         yield "Compared with training alone, the result depends on whose data the players care about."
         opening = "By"
-    yield f"{opening} {METRICS[metrics[first]]} on {ROWS[first]}, {verdict_phrase(deciding[first], named=True)}."
+    verdicts = verdict_phrase(deciding[first], named=True)
+    yield f"{opening} {METRICS[metrics[first]]} for {population_phrase(first)}, {verdicts}."
     yield from _disagreements(by_rows[first])
     for rows in others:
         however = " however," if rows in opposite else ""
         metric = "" if metrics[rows] == metrics[first] else f" by {METRICS[metrics[rows]]}"
-        yield f"On {ROWS[rows]},{however} {verdict_phrase(deciding[rows], named=False)}{metric}."
+        yield f"For {population_phrase(rows)},{however} {verdict_phrase(deciding[rows], named=False)}{metric}."
         yield from _disagreements(by_rows[rows])
 
 

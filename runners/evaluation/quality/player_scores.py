@@ -1,11 +1,12 @@
 """The scores of players in one flat form, whichever part of a run holds them."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
-from typing import Any, Literal
+from typing import Any, Literal, NamedTuple
 
 from ....agents.metrics.gains import Rows
 from .examiner import Measurement
+from .gain_summary import METRICS
 
 Training = Literal["played", "alone", "before exchange", "no budget", "pooled", "constant"]
 """How a scored model was trained.
@@ -70,3 +71,42 @@ def measured_scores(measurement: Measurement, training: Training) -> Iterator[Pl
         for key, metric in _TEST_METRICS.items():
             if (value := getattr(scores, key)) is not None:
                 yield PlayerScore(str(player), training, "test", metric, value)
+
+
+class PopulationColumn(NamedTuple):
+    """A column of the table of players, which shows `gains[rows][metric][field]` for the first `rows` that it finds."""
+
+    name: str
+    heading: str
+    rows: tuple[Rows, ...]
+    metric: str
+    field: str
+
+
+def population_columns() -> Iterator[PopulationColumn]:
+    """Yields the score, the score alone and the gain for each metric and population. All three share their rows."""
+    populations: list[tuple[str, str, tuple[Rows, ...]]] = [
+        ("own", "own population", ("held_out",)),
+        ("all", "overall population", ("test", "pooled")),
+    ]
+    for metric, title in METRICS.items():
+        gain = "reduction" if metric == "rmse" else "gain"
+        for key, population, rows in populations:
+            name = f"{metric}_{key}"
+            yield PopulationColumn(name, f"{title}, {population}", rows, metric, "played")
+            yield PopulationColumn(f"{name}_alone", f"{title} alone, {population}", rows, metric, "alone")
+            yield PopulationColumn(f"{name}_gain", f"{gain} in {title}, {population}", rows, metric, "gain")
+
+
+def with_population_columns(players: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    """Returns the rows of `players.json` with the measured `population_columns`. A user's metric keeps its name."""
+    columns = list(population_columns())
+    extended = [dict(player) for player in players]
+    for player in extended:
+        if not (gains := player.get("gains")):
+            continue
+        for column in columns:
+            by_metric: Mapping[str, Any] = next((gains[rows] for rows in column.rows if rows in gains), {})
+            if column.metric in by_metric:
+                player.setdefault(column.name, by_metric[column.metric][column.field])
+    return extended

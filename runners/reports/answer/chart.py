@@ -9,6 +9,7 @@ from matplotlib.ticker import MaxNLocator
 
 from ...evaluation.answer.comparisons import MetricComparison
 from ...evaluation.answer.content import PHRASES, Answer, constant_note, rows_phrase
+from ...evaluation.quality.gain_summary import POPULATIONS
 from ...evaluation.quality.player_scores import Training
 from ...runs.record_tables.records import evenly_spaced
 
@@ -64,6 +65,7 @@ class ScoreChart:
         ticks: the position of each label of the axis, in per cent.
     """
 
+    title: str
     caption: str
     baseline: Training
     legend: Mapping[Training, str]
@@ -71,16 +73,20 @@ class ScoreChart:
     panels: Sequence[Sequence[ChartLine]]
 
 
-def score_chart(answer: Answer) -> ScoreChart | None:
-    """Lays out the first comparison of an answer, or returns None if it has no finite score."""
-    if not answer.comparisons:
-        return None
-    comparison = answer.comparisons[0]
+def score_charts(answer: Answer) -> list[ScoreChart]:
+    """Lays out the main comparison of each population that has a finite score."""
+    comparisons = filter(None, (*answer.comparisons[:1], answer.other_population))
+    charts = [_chart(answer, comparison) for comparison in comparisons]
+    return [chart for chart in charts if chart is not None]
+
+
+def _chart(answer: Answer, comparison: MetricComparison) -> ScoreChart | None:
     values = _finite_values(comparison, _shown_players(comparison))
     if not any("played" in scores for scores in values.values()):
         return None
     notes = _order_notes(comparison)
-    if not constant_note(answer.scores) and _is_constant_far(values):
+    on_same_rows = [one for one in answer.scores if one.rows == comparison.rows]
+    if not constant_note(on_same_rows) and _is_constant_far(values):
         values = _without_constant(values)
         notes.append(f"A constant answer scores {comparison.text('constant')} on average, and is not drawn.")
     if comparison.metric == "r2" and _range(values)[0] < _LOWEST_R2:
@@ -88,11 +94,15 @@ def score_chart(answer: Answer) -> ScoreChart | None:
         notes.append(f"Scores below {_LOWEST_R2:g} are drawn at {_LOWEST_R2:g}.")
 
     axis = _Axis.around(*_range(values))
-    lines = [_line(answer, player, {k: axis.place(v) for k, v in scores.items()}) for player, scores in values.items()]
+    lines = [
+        _line(answer, comparison, player, {k: axis.place(v) for k, v in scores.items()})
+        for player, scores in values.items()
+    ]
     if any(line.verdict != "unclear" for line in lines):
         notes.append("▲ marks a significant gain, and ▼ a significant loss.")
     drawn = {training for line in lines for training in line.places}
     return ScoreChart(
+        f"For {POPULATIONS[comparison.rows]}",
         " ".join([_subject(comparison), *notes]),
         comparison.baseline,
         {training: phrase.removeprefix("for ") for training, phrase in PHRASES.items() if training in drawn},
@@ -168,8 +178,7 @@ def _is_constant_far(values: _Values) -> bool:
     return highest - lowest > _FAR * (high - low) > 0
 
 
-def _line(answer: Answer, player: str, places: Mapping[Training, float]) -> ChartLine:
-    comparison = answer.comparisons[0]
+def _line(answer: Answer, comparison: MetricComparison, player: str, places: Mapping[Training, float]) -> ChartLine:
     verdict = "unclear"
     if player in comparison.gained:
         verdict = "gained"

@@ -10,7 +10,7 @@ from ....agents.metrics.gains import CLEAR
 from ...evaluation.answer.comparisons import DISPLAYS
 from ...evaluation.pictures import COLOURS, Picture, plain_texts
 from ...evaluation.player_outcome import titles_in
-from ...evaluation.quality.gain_summary import ROWS
+from ...evaluation.quality.gain_summary import ROWS, population_phrase
 from ...runs.run import Run
 from .parts import MOST_NAMED, name_rows, shared_legend
 
@@ -39,7 +39,7 @@ def draw_gains(run: Run) -> Picture | None:
     height = max(2.2, 1.2 + 0.16 * len(players)) if named else 3.5
     figure = Picture(figsize=(max(5.0, 3.6 * len(metrics)), height * len(kinds)), layout="constrained")
     for rows, part in zip(kinds, figure.subfigures(len(kinds), squeeze=False)[:, 0], strict=True):
-        part.suptitle(f"on {ROWS[rows]}", fontsize=10)
+        part.suptitle(f"for {population_phrase(rows)}", fontsize=10)
         panels = part.subplots(1, len(metrics), squeeze=False, gridspec_kw={"wspace": 0.06})[0]
         for metric, panel in zip(metrics, panels, strict=True):
             gains = {titles[p["player"]]: p["gains"].get(rows, {}).get(metric) for p in players}

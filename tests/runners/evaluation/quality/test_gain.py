@@ -57,9 +57,10 @@ def test_the_gain_equals_an_independent_computation():
             gain = player.gains.get(rows=rows)
             assert (gain.value, gain.error) == pytest.approx((differences.mean(), stats.sem(differences)), abs=1e-9)
     assert outcome.headline.endswith(
-        ". Compared with training alone, the result depends on whose data the players care about. By log-likelihood on "
-        "their own held-out rows, 1 of 3 players gained (small), 1 lost (other) and 1 shows no clear difference. On "
-        "the held-out rows of all players, however, 2 of 3 players gained and 1 shows no clear difference."
+        ". Compared with training alone, the result depends on whose data the players care about. By log-likelihood "
+        "for each player's own population (own held-out rows), 1 of 3 players gained (small), 1 lost (other) and 1 "
+        "shows no clear difference. For the overall population (all held-out rows), however, 2 of 3 players "
+        "gained and 1 shows no clear difference."
     )
     summary, gains = outcome.summary()["gain"], [player.gain for player in outcome.players]
     assert summary["mean"] == pytest.approx(np.mean([gain.value for gain in gains]))
@@ -158,7 +159,7 @@ def test_test_rows_are_reported_beside_held_out_rows_or_in_their_place():
             assert (gain.played, gain.alone) == pytest.approx(expected)
     only = played(*settings, "data.holdout=0")
     assert (only.gain["rows"], only.players[0].gain.rows) == ("test", "test")
-    assert "by log-likelihood on the test rows" in only.headline
+    assert "by accuracy for the overall population (test rows)" in only.headline
 
 
 def test_a_family_with_another_class_variable_than_the_test_rows_does_not_classify_them():
@@ -318,7 +319,7 @@ def test_a_study_ranks_by_gain(tmp_path):
 )
 def test_cares_about_chooses_the_headline_and_changes_no_metric(cares_about, rows, verdicts):
     plain, stated = play(game_of(), moves=3), play(game_of(), moves=3, cares_about=cares_about)
-    assert stated.headline.endswith(f"alone, by log-likelihood on {rows}, {verdicts} and 1 shows no clear difference.")
+    assert f"({cares_about} held-out rows), {verdicts} and 1 shows no clear difference. For " in stated.headline
     assert stated.summary()["gain"] == plain.summary()["gain"] | {"cares_about": cares_about}
     lines = [sorted(zip(*one._answer().gain_columns.values(), strict=True)) for one in (stated, plain)]
     assert lines[0] == lines[1]
@@ -339,7 +340,7 @@ def test_headline_says_that_the_wanted_gain_was_not_measured():
 def test_stored_demo_leads_with_the_rows_of_all_players(tmp_path):
     run_experiment(load_experiment("digits", SMALL[:1] + SMALL[2:]), out=tmp_path / "run")
     run = read_run(tmp_path / "run")
-    assert run.headline.endswith("alone, by log-likelihood on the held-out rows of all players, all 10 players gained.")
+    assert "accuracy for the overall population (all held-out rows), all 10 players gained." in run.headline
     assert (run.summary["gain"]["rows"], run.summary["gain"]["lost"]) == ("held_out", 10)
     html = run._repr_html_()
     assert html.index("loss on the held-out rows of all") < html.index("loss on the players")

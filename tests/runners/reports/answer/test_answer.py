@@ -80,7 +80,7 @@ def test_study_trains_no_mixture_alone_by_default():
 def test_language_run_without_a_baseline_shows_its_loss(tmp_path):
     run = run_experiment(language(tmp_path), ["play.baseline=false"])
     loss = -mean(player["held_out"] for player in run.players)
-    assert f"loss on the players' own held-out rows: {loss:.4g} nats per row" in answer_of_run(run).lead
+    assert f"own population (own held-out rows): {loss:.4g} nats per row" in answer_of_run(run).lead
 
 
 def test_unfinished_run_is_compared_with_its_first_measurement(tested):

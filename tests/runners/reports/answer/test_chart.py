@@ -6,7 +6,7 @@ import pytest
 from nashgossip.runners.evaluation.answer.comparisons import all_comparisons
 from nashgossip.runners.evaluation.answer.content import Answer
 from nashgossip.runners.evaluation.quality.player_scores import PlayerScore
-from nashgossip.runners.reports.answer.chart import score_chart
+from nashgossip.runners.reports.answer.chart import score_charts
 
 
 def chart_of(metric, **trainings):
@@ -15,7 +15,8 @@ def chart_of(metric, **trainings):
         for training, values in trainings.items()
         for player, value in enumerate(values)
     ]
-    return score_chart(Answer(all_comparisons(scores, None), "", {}, titles={"0": "0 Basel"}))
+    charts = score_charts(Answer(all_comparisons(scores, None), "", {}, titles={"0": "0 Basel"}))
+    return charts[0] if charts else None
 
 
 def read_off(chart, line):
@@ -60,3 +61,18 @@ def test_scores_that_are_not_finite_have_no_mark():
 
 def test_axis_has_no_label_beyond_a_perfect_score():
     assert list(chart_of("r2", played=[0.999], alone=[0.998]).ticks)[-1] == "1"
+
+
+@pytest.mark.parametrize(("cares_about", "order"), [(None, 1), ("all", 1), ("own", -1)])
+def test_both_populations_are_drawn_and_stated(cares_about, order):
+    scores = [
+        PlayerScore("0", training, rows, "accuracy", value)
+        for rows, played in (("test", 0.7), ("held_out", 0.9))
+        for training, value in (("played", played), ("alone", 0.5))
+    ]
+    answer = Answer(all_comparisons(scores, cares_about), "", {})
+    drawn = [(chart.title, chart.panels[0][0].texts["played"]) for chart in score_charts(answer)]
+    assert drawn[::order] == [("For the overall population", "70.0"), ("For each player's own population", "90.0")]
+    for sentence, (title, score) in zip(answer.lead.split(". "), drawn, strict=True):
+        assert title.lower() in sentence
+        assert score in sentence

@@ -13,7 +13,7 @@ from nashgossip.runners.evaluation.answer.comparisons import all_comparisons
 from nashgossip.runners.evaluation.answer.content import Answer, score_columns
 from nashgossip.runners.evaluation.quality.player_scores import PlayerScore
 from nashgossip.runners.reports.answer.building import answer_of_run
-from nashgossip.runners.reports.answer.chart import score_chart
+from nashgossip.runners.reports.answer.chart import score_charts
 
 from .experiments import sites
 
@@ -39,7 +39,7 @@ def answer(**metrics):
 def test_rare_class_leads_with_the_auc_and_gives_the_share_of_the_commonest_class(rare):
     assert rare.summary["constant_answer"]["test"] == {"accuracy": 0.93, "auc": 0.5}
     found = answer_of_run(rare)
-    assert found.lead.startswith("Mean AUC on the test rows")
+    assert found.lead.startswith("Mean AUC for the overall population (test rows)")
     assert score_columns(found.comparisons)["constant"][:2] == ["0.500", "93.0"]
     assert "93.0 %" in found.lead
     assert "commonest" in rare.headline
@@ -86,7 +86,7 @@ def test_run_of_an_earlier_release_has_an_answer_without_the_constant(rare, tmp_
     (tmp_path / "old" / "players.json").write_text(json.dumps(players))
     found = answer_of_run(read_run(tmp_path / "old"))
     assert found.lead.startswith("Mean accuracy")
-    assert list(score_chart(found).legend) == ["played", "alone"]
+    assert list(score_charts(found)[0].legend) == ["played", "alone"]
 
 
 @pytest.mark.slow
@@ -101,7 +101,7 @@ def test_numeric_target_is_reported_in_its_unit_and_without_classes(tmp_path):
 
     assert run.summary["constant_answer"]["test"] == pytest.approx({"r2": 0, "rmse": prices[200:].std()})
     lead = answer_of_run(run).lead
-    assert lead.startswith(f"Mean R² on the test rows: {run.summary['r2']['mean']:.3f} with the exchange")
+    assert lead.startswith(f"Mean R² for the overall population (test rows): {run.summary['r2']['mean']:.3f} with")
     assert f"Mean RMSE: {run.summary['rmse']['mean']:.0f} with the exchange" in lead
     assert "Always answering the mean" in lead
     page = write_report(run).read_text("utf-8")
@@ -114,4 +114,4 @@ def test_the_headline_counts_the_players_that_lose_on_their_own_rows(verdict):
     scores = [PlayerScore("a", "alone", rows, "r2", 0.5) for rows in ("test", "held_out")]
     scores.append(PlayerScore("a", "played", "test", "r2", 0.9, verdict="gained"))
     scores.append(PlayerScore("a", "played", "held_out", "r2", 0.1, verdict=verdict))
-    assert ("own rows, 1 lost" in Answer(all_comparisons(scores, None), "", {}).lead) == (verdict == "lost")
+    assert ("alone; 1 lost" in Answer(all_comparisons(scores, None), "", {}).lead) == (verdict == "lost")

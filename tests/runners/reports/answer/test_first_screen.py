@@ -18,10 +18,10 @@ SCREEN = {"width": 1280, "height": 800}
 @pytest.mark.parametrize(
     ("experiment", "opening", "theory"),
     [
-        pytest.param(IMAGES, "Mean accuracy on the held-out rows of all players", "class shares", id="images"),
-        pytest.param(TABLE, "Mean accuracy on the test rows", "no prediction", id="table"),
-        pytest.param(language, "Mean loss on the held-out rows of all players", "no prediction", id="language"),
-        pytest.param(ASYNCHRONOUS, "Mean accuracy on the held-out rows of all players", "agrees", id="asynchronous"),
+        pytest.param(IMAGES, "Mean accuracy", "class shares", id="images"),
+        pytest.param(TABLE, "Mean accuracy", "no prediction", id="table"),
+        pytest.param(language, "Mean loss", "no prediction", id="language"),
+        pytest.param(ASYNCHRONOUS, "Mean accuracy", "agrees", id="asynchronous"),
     ],
 )
 def test_first_screen_gives_the_answer(browser, tmp_path, experiment, opening, theory):
@@ -35,9 +35,11 @@ def test_first_screen_gives_the_answer(browser, tmp_path, experiment, opening, t
     assert box["y"] + box["height"] <= SCREEN["height"]
     assert page.eval_on_selector("#answer .scroll", "box => box.scrollWidth <= box.clientWidth")
     text = " ".join(page.inner_text("#answer").split())
+    opening += r" for the overall population \((test|all held-out) rows\)"
     assert re.match(rf"{opening}: [\d.]+ [%a-z ]+ with the exchange, [\d.]+ (% )?alone", text)
     assert re.search(r"cost \d+ moves of all players and \d+ messages \([\d.]+ [kM]B\) in [\d.]+ s", text)
     assert page.locator("#scores .site circle.played").count() == 3
+    assert page.locator("#other-scores .site circle.played").count() == 3
     assert f"theory {theory}" in text
     assert all(panel.locator("path").count() for panel in page.locator(".panels svg:visible").all())
     if plan["play"]["moves"] == 1:

@@ -79,7 +79,7 @@ def test_report_shows_the_influence_of_the_game_only_and_names_the_rows_of_gains
     for text in ("Influence:", "spectral radius"):
         assert text in game
         assert text not in baseline
-    assert "Unless its heading names other rows, a gain is on" in game
+    assert "The own population is scored on" in game
 
 
 def test_attacked_run_is_not_said_to_reach_its_noise_floor(capsys):

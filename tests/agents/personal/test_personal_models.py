@@ -15,6 +15,7 @@ from torch import nn
 
 from nashgossip import Game, PlayerSpec, attach_alpha, generate_graph, play, run_experiment, study
 from nashgossip.agents import ConditionalGaussianModel, EmpiricalModel, LowRankMixtureModel
+from nashgossip.agents.metrics.scoring.comparison import own_predictor
 from nashgossip.games import GameError, Gossip, Personal, Space, Variable
 from nashgossip.runners import Measurements, build_game, load_personal, rounds, virtual
 from nashgossip.runners.experiments.files.loading import experiment_of

@@ -92,7 +92,7 @@ class Committee:
         if self.trend is not None:
             trend = self.trend(np.hstack([scaled, self.scaling.linear(x)]))
             return np.asarray(trend + self.residual * np.mean([self.forest(scaled), *outputs], axis=0))
-        shares = np.array([self.forest(scaled), *map(_probabilities, outputs)])
+        shares = np.array([self.forest(scaled), *map(probabilities, outputs)])
         pooled = (np.exp(np.log(shares + _FLOOR).mean(axis=0)) - _FLOOR).clip(min=0)
         result[:, self.constant > 0] = pooled / pooled.sum(axis=1, keepdims=True)
         return result
@@ -105,7 +105,7 @@ class Committee:
         return Committee(**{**state, **parts})
 
 
-def _probabilities(logits: Array) -> Array:
+def probabilities(logits: Array) -> Array:
     """Returns the softmax. A single logit is that of the second of two classes."""
     from scipy.special import softmax
 

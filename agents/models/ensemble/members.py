@@ -46,7 +46,7 @@ class Forest:
         nodes, outputs, values = [], [], []
         for root, tree in zip(roots, trees, strict=True):
             leaves = np.flatnonzero(tree.feature < 0)
-            table = tree.value[leaves, 0]
+            table = tree.value[leaves].reshape(len(leaves), -1)
             entries = np.flatnonzero(table != 0)
             nodes.append(root + leaves[entries // table.shape[1]])
             outputs.append(entries % table.shape[1])
@@ -60,7 +60,7 @@ class Forest:
             (factor * np.concatenate(values)).astype(np.float32),
             narrowed(np.concatenate(outputs)),
             np.searchsorted(np.concatenate(nodes), np.arange(len(features) + 1)).astype(np.int32),
-            np.full(trees[0].value.shape[2], offset),
+            np.full(trees[0].value[0].size, offset),
         )
 
     def __call__(self, x: Matrix) -> Array:

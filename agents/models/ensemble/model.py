@@ -1,9 +1,11 @@
 """The personal model `ensemble`, for classes and for a numeric target."""
 
+import copy
 from abc import ABC, abstractmethod
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import asdict
-from typing import Any, final, get_args
+from functools import partial
+from typing import Any, Self, final, get_args
 
 import numpy as np
 from numpy.typing import NDArray
@@ -12,11 +14,12 @@ from ....games import Batch, Space
 from ....games.space import Units
 from ....topology import require_name
 from ..classifiers import Inputs, not_trained
-from ..protocol import Array, Source, State, has_numeric_target
+from ..protocol import Array, Source, State, has_numeric_target, limited_threads
 from ..trees.class_prior import Prior, prior_ratios
 from .committee import Committee
 from .discriminant import Rows
 from .members import Matrix
+from .own_stack import OwnStack
 from .scaling import principal_axes
 from .stacking import ClassStack, ValueStack, network_prior
 
@@ -29,6 +32,9 @@ _LARGEST_ARRAY = 256
 _FARTHEST, _LARGEST = 30.0, 1e18
 """The usual distance, in ranges of the private rows, from which noisy rows are ignored, and the limit on any value."""
 
+_MARGIN, _FEW_TARGETS = 0.2, 3
+"""A prediction may leave the range of n training targets by `_MARGIN` + `_FEW_TARGETS` / n times that range."""
+
 _UNSEEN = 1e-6
 """The probability of a class that no training row has."""
 
@@ -37,7 +43,7 @@ class Ensemble(ABC):
     """Fits a `Committee` to private and received rows. Its state holds parameters, and no rows.
 
     Missing values get indicators. Images, and arrays of more than 256 values, are reduced to at most 128 principal
-    components.
+    components. The predictions are for the overall population; `own_stack` describes those for the player's own.
 
     Arguments:
         space: the variables, including the label. Images are flattened.
@@ -56,6 +62,11 @@ class Ensemble(ABC):
         self._lowest: float | None = None
         self._axes: Matrix | None = None
         self._factors: Array | None = None
+        self._limits: Array | None = None
+        self._own: OwnStack | None = None
+        self._fit_own: Callable[[], OwnStack] | None = None  # Most measurements do not need it.
+        self._own_limits: Array | None = None
+        self._answers_own = False
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Fits a new committee to the labelled rows. Raises `ValueError` if there are none."""
@@ -63,6 +74,8 @@ class Ensemble(ABC):
         is_reduced = any(v.size > _LARGEST_ARRAY or len(v.shape) > 1 for v in self.space)
         units = self.space[self.inputs.label].units or Units()
         self._stack = self._committee = self._axes = self._factors = None
+        self._prepare_own(rows, own, is_reduced, rng)
+        self._limits = self._limits_of(rows.y)
         if self.noisy and own.any() and not own.all():
             self._stack = self._stacked(rows._replace(x=rows.x.clip(-_LARGEST, _LARGEST)), own, is_reduced, rng)
             self._lowest = _zero_below(rows.y[own], units)
@@ -75,12 +88,16 @@ class Ensemble(ABC):
     def state(self) -> State:
         """Returns the fitted parameters."""
         committee = None if self._committee is None else asdict(self._committee)
+        own = self._own_stack()
         return {
             "inputs": self.inputs.state(),
             "committee": committee,
             "factors": self._factors,
             "axes": self._axes,
             "lowest": self._lowest,
+            "limits": self._limits,
+            "own": None if own is None else asdict(own),
+            "own_limits": self._own_limits,
             **({} if self._stack is None else {"stack": asdict(self._stack)}),
         }
 
@@ -93,9 +110,45 @@ class Ensemble(ABC):
         self._lowest = state["lowest"]
         stack_class = ValueStack if self.inputs.is_numeric else ClassStack
         self._stack = stack_class.load(state["stack"]) if "stack" in state else None
+        # Released versions stored none of these, and their runs keep their predictions.
+        self._limits = state.get("limits")
+        self._own = None if state.get("own") is None else OwnStack.load(state["own"])
+        self._own_limits = state.get("own_limits")
+        self._fit_own = None
 
-    def _for_own_population(self) -> Any:
-        return None
+    def _for_own_population(self) -> Self | None:
+        """Returns a copy that predicts for the player's own population, or None without labelled private rows."""
+        if self._own_stack() is None:
+            return None
+        model = copy.copy(self)
+        model._answers_own = True
+        if self._own_limits is not None:
+            model._limits = self._own_limits
+        return model
+
+    def _prepare_own(self, rows: Rows, own: NDArray[np.bool_], reduced: bool, rng: np.random.Generator) -> None:
+        self._own = self._fit_own = self._own_limits = None
+        if not own.any():
+            return
+        rows = rows._replace(x=rows.x.clip(-_LARGEST, _LARGEST))
+        received = None if own.all() else rows.select(~own)
+        # A stream of its own leaves the overall answer as it is, and gives training alone the same folds and trees.
+        self._fit_own = partial(OwnStack.fit, rows.select(own), received, self.inputs.classes, reduced, *rng.spawn(1))
+        self._own_limits = self._limits_of(rows.y[own])
+
+    def _own_stack(self) -> OwnStack | None:
+        if self._fit_own is not None:
+            with limited_threads(1):  # The result must not depend on which caller needs it first.
+                self._own = self._fit_own()
+            self._fit_own = None
+        return self._own
+
+    def _limits_of(self, targets: NDArray[Any]) -> Array | None:
+        """Returns the smallest and the largest prediction, or None for classes and for a constant target."""
+        if not self.inputs.is_numeric or not np.ptp(targets):
+            return None
+        margin = (_MARGIN + _FEW_TARGETS / len(targets)) * np.ptp(targets)
+        return np.array([targets.min() - margin, targets.max() + margin])
 
     @abstractmethod
     def losses(self, batch: Batch) -> Array:
@@ -136,9 +189,19 @@ class Ensemble(ABC):
             raise not_trained()
         outputs = np.empty((len(batch), self.inputs.outputs))
         for start in range(0, len(batch), _CHUNK):
-            rows = batch.select(slice(start, start + _CHUNK))
-            outputs[start : start + _CHUNK] = model(self._reduced(self.inputs.encode(rows)))
-        return outputs if self._factors is None else outputs * self._factors
+            inputs = self.inputs.encode(batch.select(slice(start, start + _CHUNK)))
+            answer = model(self._reduced(inputs))
+            if self._answers_own and self._own is not None:
+                answer = self._own(inputs.reshape(len(inputs), -1), answer, self._fitted_prior(model))
+            elif self._factors is not None:
+                answer = answer * self._factors
+            outputs[start : start + _CHUNK] = answer
+        return outputs if self._limits is None else outputs.clip(*self._limits)
+
+    def _fitted_prior(self, model: Committee | ClassStack | ValueStack) -> Array | None:
+        if self.inputs.is_numeric or isinstance(model, ValueStack):
+            return None
+        return model.constant if isinstance(model, Committee) else model.prior
 
 
 @final

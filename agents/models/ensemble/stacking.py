@@ -135,7 +135,7 @@ class ClassStack:
             expert = Expert.fit(rows, classes, of_own.axes, rng)
             return replace(stack, own=expert, discriminant=discriminant).evidence(x)
 
-        evidence = _out_of_fold(own, held_out_evidence, rng)
+        evidence = out_of_fold(own, held_out_evidence, rng)
         return replace(stack, weights=stack._validated(evidence, own.y, is_representative))
 
     def _validated(self, evidence: Array, y: NDArray[np.int64], is_representative: bool) -> Array:
@@ -207,7 +207,7 @@ class ValueStack:
         of_received = _reduced_expert(received, 0, real, rng)
         if len(own.y) < _FEWEST_ROWS:
             return ValueStack(of_own, of_received, np.array([0.3, 0.7]), 0.0)
-        held_out = _out_of_fold(own, lambda rows, x: Expert.fit(rows, 0, of_own.axes, rng)(x), rng)
+        held_out = out_of_fold(own, lambda rows, x: Expert.fit(rows, 0, of_own.axes, rng)(x), rng)
         predictions = np.c_[held_out, of_received(own.x)]
         means, target_mean = own.weights @ predictions, own.weights @ own.y
         root = np.sqrt(own.weights)
@@ -285,7 +285,7 @@ def _updated(p: Array, log_likelihoods: Array, trust: Array) -> Array:
     return np.asarray(p * (1 - trust + trust * ratios))
 
 
-def _out_of_fold(rows: Rows, predict: Callable[[Rows, Matrix], Array], rng: np.random.Generator) -> Array:
+def out_of_fold(rows: Rows, predict: Callable[[Rows, Matrix], Array], rng: np.random.Generator) -> Array:
     """Returns the prediction for each row by a model of the other folds. Each class is spread evenly over the folds."""
     folds = np.empty(len(rows.y), np.int64)
     folds[np.lexsort((rng.random(len(folds)), rows.y))] = np.arange(len(folds)) % _FOLDS

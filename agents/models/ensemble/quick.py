@@ -92,7 +92,7 @@ def _logistic(x: Array, y: NDArray[Any]) -> tuple[Array, Array]:
 
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", ConvergenceWarning)  # The limit on the steps is intended.
-        model = LogisticRegression(C=0.3, max_iter=40, tol=2e-3).fit(x, y)
+        model = LogisticRegression(C=0.3, max_iter=30, tol=5e-3).fit(x, y)
     return model.coef_.T, model.intercept_
 
 

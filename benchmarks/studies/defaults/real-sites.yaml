@@ -1,17 +1,25 @@
 # First write the files with: python -m benchmarks.studies.defaults.prepare_tables
 # Needs: --trust benchmarks.studies.defaults.references
 name: real-sites
-description: The defaults for four real hospitals and four real regions, on each site's own test rows.
+description: The defaults for real sites with at most 60 training rows, on each site's own further rows.
 experiment:
   name: real-sites
-  topology: {generator: complete, arguments: {n: 4}}
-  data: {source: table, file: runs/defaults/heart.csv, label: target, player: hospital, test_share: 0.2, holdout: test}
+  cares_about: own
+  topology: {generator: complete, arguments: {n: 8}}
+  data: {source: table, file: runs/defaults/sites-churn.csv, label: target, player: site, holdout: 0.5, train_rows: 60}
   play: {runner: rounds}
 variants:
   table:
-    heart: {}
-    wages: {data.file: runs/defaults/wages.csv, data.player: region}
-vary: {table: [heart, wages]}
+    churn: {}
+    heart: {data.file: runs/defaults/sites-heart.csv, topology.arguments.n: 4}
+    jobs: {data.file: runs/defaults/sites-jobs.csv}
+    houses: {data.file: runs/defaults/sites-houses.csv}
+    salaries: {data.file: runs/defaults/sites-salaries.csv, topology.arguments.n: 5}
+    schools: {data.file: runs/defaults/sites-schools.csv}
+  budget:
+    unlimited: {}
+    private: {privacy: {epsilon: 4, recipe: true}}
+vary: {table: [churn, heart, jobs, houses, salaries, schools], budget: [unlimited, private]}
 seeds: 3
 curves: false
-measure: ["benchmarks.studies.defaults.references:own_rows"]
+measure: ["benchmarks.studies.defaults.references:own_rows", "benchmarks.studies.defaults.references:site_references"]

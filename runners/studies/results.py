@@ -22,6 +22,7 @@ from .columns.measures.section import built_in_measures
 from .columns.metric_references import column_name
 from .columns.notes import as_sentence, column_notes
 from .columns.setup_columns import SPECTRAL_GAP
+from .columns.titles import distance_units
 from .columns.units import Unit, counts_bytes
 from .definition.mean_columns import mean_column, with_mean_columns
 from .definition.study_file import FigureSection, StudyError, StudyFile
@@ -231,7 +232,8 @@ class Study:
             for name, columns in wanted.items()
             if columns[0] in filled
         }
-        if "mmd_first" in filled and "error" in figures and self.curves is not None and self.file.mode == "grid":
+        is_mmd = distance_units(rows) == {"MMD"}
+        if is_mmd and "error" in figures and self.curves is not None and self.file.mode == "grid":
             del figures["error"]  # Most runs of black-box models end long before they reach their noise floor.
             curves = ["error_rms", "predicted_error_rms"] if "mmd_predicted" in filled else ["error_rms"]
             where = {key: rows[0][key] for key in others}

@@ -12,7 +12,7 @@ from .columns.clock_columns import clocks_of
 from .columns.declarations import DECLARED
 from .columns.method_columns import MESSAGES, METHOD_KEYS, RUN_NAME
 from .columns.notes import column_notes
-from .columns.titles import column_title, reference_of
+from .columns.titles import column_title, distance_units, reference_of
 from .columns.units import Unit, unit_of
 from .results import Rows, Study, mean_words, rows_by, successful_trials
 from .variation import full_keys
@@ -40,7 +40,7 @@ class TableTexts:
         self.points = [point | _names_of(by_point[(point["point"],)]) for point in study.points.to_pylist()]
         self._clocks = clocks_of(self.trials)
         self._reference = reference_of(self.trials)
-        self._is_mmd = all(row.get("mmd_first") is not None for row in self.trials)
+        self._is_mmd = distance_units(self.trials) == {"MMD"}
         self._units: dict[str, Unit | None] = {}
 
     def unit(self, name: str) -> Unit | None:

@@ -10,6 +10,7 @@ from .alone import SCORE_ROWS, WITHOUT_BASELINE, alone_column
 from .clock_columns import RATES
 from .run_columns import SUMMARY_COLUMNS
 from .setup_columns import DERIVED_SETTINGS
+from .titles import distance_units
 
 _Trials: TypeAlias = Sequence[Mapping[str, Any]]
 
@@ -32,6 +33,8 @@ _LIKELIHOODS = {
     *("mean_gain", "mean_gain_test", "mean_gain_pooled", "mean_log_density", "mean_log_class"),
 }
 
+_DISTANCES = {"error_rms", "equilibrium_error_rms", "equilibrium_error_max", "predicted_noise_floor_rms"}
+
 _ROW_NAMES: Mapping[Any, str] = {
     "held_out": "each player's own held-out rows",
     "test": ROWS["test"],
@@ -49,6 +52,8 @@ def column_notes(columns: Collection[str], trials: _Trials) -> list[str]:
     notes = []
     if any(column in RATES for column in columns):
         notes.append("the convergence rate is the slope of the log-distance, so lower is faster")
+    if _DISTANCES.intersection(columns) and len(distance_units(trials)) > 1:
+        notes.append("distances of black-box models are an MMD, and not comparable with those of exponential families")
     if any(column.startswith(name + WITHIN) for column in columns for name in BEST_OF):
         notes.append("the best value within a budget is optimistic, because it is selected on the scored rows")
     if any(trial.get("generators_scored") for trial in trials):

@@ -19,6 +19,16 @@ def reference_of(rows: Iterable[Mapping[str, Any]]) -> str:
     return " or ".join(sorted({reference_name(row.get("predicted_long_run")) for row in rows})) or "equilibrium"
 
 
+def distance_units(rows: Iterable[Mapping[str, Any]]) -> set[str]:
+    """Returns the units in which the trials measured their distance to the equilibrium: `MMD`, `RMS`, both or none.
+
+    >>> distance_units([{"equilibrium_error_rms": 0.1, "mmd_first": 0.3}, {}])
+    {'MMD'}
+    """
+    measured = (row for row in rows if row.get("equilibrium_error_rms") is not None)
+    return {"RMS" if row.get("mmd_first") is None else "MMD" for row in measured}
+
+
 def column_title(name: str, clocks: Collection[Clock] = (), reference: str = "equilibrium") -> str:
     """Returns the heading of a column in a table. Keys of the experiment are left unchanged.
 

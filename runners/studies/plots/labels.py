@@ -8,7 +8,7 @@ from typing import Any
 from ....topology._support.units import is_quantity
 from ...engines.clocks import Clock
 from ..columns.clock_columns import clocks_of
-from ..columns.titles import axis_title, reference_of
+from ..columns.titles import axis_title, distance_units, reference_of
 from ..columns.units import split_unit
 from ..definition.study_file import FigureSection
 from ..results import Rows, Study
@@ -38,7 +38,7 @@ class Labels:
     @staticmethod
     def of(study: Study, section: FigureSection, rows: Rows) -> "Labels":
         """Returns the labels of a figure that shows the given trials."""
-        is_mmd = all(row.get("mmd_first") is not None for row in rows)
+        is_mmd = distance_units(rows) == {"MMD"}
         return Labels(section.labels, clocks_of(rows), reference_of(rows), full_keys(study), is_mmd)
 
     def axis(self, column: str, unit: str = "") -> str:

@@ -13,6 +13,7 @@ from nashgossip.games.embedding.features import Embedding
 from nashgossip.runners import Rounds, draw_convergence, draw_figure, read_run
 from nashgossip.runners.evaluation.reference.prediction import monitor_of
 from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.runners.studies.columns.notes import column_notes
 
 from ...cli.pictures import no_pictures as no_pictures
 from ...runs.test_resume import call
@@ -112,3 +113,30 @@ def test_a_study_has_rates_times_to_a_target_and_curves(table, tmp_path):
     np.testing.assert_allclose(trials["time_to_target"], trials["predicted_time_to_target"], atol=1)
     np.testing.assert_allclose(trials["rate_ratio"], 1, atol=0.15)
     assert draw_figure(study, "convergence").axes[0].get_yscale() == "log"
+
+
+def played_study(vary, out):
+    experiment = {
+        "topology": {"generator": "ring", "arguments": {"n": 3}},
+        "data": {"source": "digits", "options": {"binarize": 0.5}},
+        "model": {"kind": "naive-bayes"},
+        "play": {"runner": "rounds", "moves": 2, "samples": 50, "measure": 50},
+    }
+    study = ng.study({"experiment": experiment, "vary": vary, "seeds": [0]}, out=out, jobs=1)
+    assert not study.failed
+    return study
+
+
+def test_a_study_with_an_exponential_family_keeps_its_figure_and_notes_the_two_units(tmp_path):
+    models = [{"kind": "naive-bayes"}, {"family": "class-conditional-bernoulli", "smoothing": 1.0}]
+    study = played_study({"model": models}, tmp_path / "study")
+    assert "error" in study.figures
+    trials = study.table.to_pylist()
+    (note,) = column_notes(study.figures["error"].y, trials)
+    assert "not comparable" in note
+    assert column_notes(study.figures["error"].y, trials[:1]) == []
+
+
+def test_a_trial_without_a_distance_does_not_change_the_unit_of_the_others(tmp_path):
+    study = played_study({"play.exchange": ["data", "d-psgd"]}, tmp_path / "study")
+    assert "(MMD)" in draw_figure(study, "convergence").axes[0].get_ylabel()

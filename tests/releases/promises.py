@@ -56,7 +56,7 @@ def require_same_start(run, experiment):
     Rows are not stored. But with a closed-form model, the metrics before the first move depend on nothing else.
     """
     start = next(iter(prepare(experiment).playthrough()))
-    if start.record.error_rms is None:
+    if start.record.nash_gap is None:  # The distance of black-box models depends on the rows that they generate.
         found = [scores.log_density for scores in start.measurement.scores]
         stored = read_records(run / "records", "measurements")["log_density"]
     else:

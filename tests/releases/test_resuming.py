@@ -41,10 +41,13 @@ def undisturbed(run):
     return replays(load_stored(run), MOVES)
 
 
-def loss_of(errors, measurements):
-    """Returns the logarithm of the late distance to the equilibrium, or without one, the final test loss."""
-    if errors[-1] is None:
-        return -np.mean([scores.log_density for scores in measurements[-1].scores])
+def final_loss(run):
+    """Returns the final loss of a run or an outcome on the test rows."""
+    return -np.mean([scores.log_density for scores in run.measurements[-1].scores])
+
+
+def late_distance(errors):
+    """Returns the logarithm of the late distance to the equilibrium."""
     return np.log(np.mean(errors[-LATE:]))
 
 
@@ -93,8 +96,12 @@ def require_equally_good(run, outcomes):
         first, *others = ([getattr(record, name) for record in one.trace] for one in outcomes)
         if all(other == first for other in others):  # Otherwise the schedule is random.
             assert records[name] == first, f"the schedule changed: {name}"
-    losses = [loss_of([record.error_rms for record in one.trace], one.measurements) for one in outcomes]
-    found = loss_of(records["error_rms"], run.measurements)
+    if outcomes[0].mmd is None:
+        losses = [late_distance([record.error_rms for record in one.trace]) for one in outcomes]
+        found = late_distance(records["error_rms"])
+    else:  # Up to 0.7.0, no distance was recorded for black-box models.
+        losses = [final_loss(one) for one in outcomes]
+        found = final_loss(run)
     assert found <= np.mean(losses) + margin(losses, REPLAYS), "the result is worse"
 
 

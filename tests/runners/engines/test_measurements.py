@@ -63,10 +63,18 @@ class Classes:
         self._share = state["share"]
 
 
-def labelled_game() -> Game:
+class OpenClasses(Classes):
+    """A model that exposes mean parameters gets no MMD."""
+
+    @property
+    def mean_parameters(self) -> Any:
+        return np.array([self._share])
+
+
+def labelled_game(model: type[Classes] = Classes) -> Game:
     graph = attach_alpha(generate_graph("complete", n=2), 0.5)
     rows = [LABELLED.batch({"c": np.full(50, k), "x": np.full(50, 2.0 * k - 1)}) for k in range(2)]
-    return Game(graph, {k: PlayerSpec(model=Classes, data=rows[k], samples=500) for k in graph})
+    return Game(graph, {k: PlayerSpec(model=model, data=rows[k], samples=500) for k in graph})
 
 
 # --- when ----------------------------------------------------------------------------------------------------
@@ -160,11 +168,14 @@ def test_shares_and_accuracy_of_players_with_labels() -> None:
 
 
 @pytest.mark.slow
-def test_the_diagnosis_of_black_boxes_goes_by_their_class_shares() -> None:
-    test = play(labelled_game(), seed=1, moves=200, measurements=Measurements(2000, 101))
+def test_the_diagnosis_of_black_boxes_goes_by_their_class_shares_only_without_an_mmd() -> None:
+    test = play(labelled_game(OpenClasses), seed=1, moves=200, measurements=Measurements(2000, 101))
     assert test.outcome == "converged"
     assert "It fell from" in " ".join(test.diagnosis.reasons)
-    assert play(labelled_game(), seed=1, moves=200).outcome == "budget reached"  # nobody looked
+    assert test.diagnosis.by_class_shares
+    unmeasured = play(labelled_game(), seed=1, moves=200)
+    assert unmeasured.outcome == "converged"
+    assert not unmeasured.diagnosis.by_class_shares
 
 
 def test_a_judge_takes_the_place_of_labels() -> None:

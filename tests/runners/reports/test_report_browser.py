@@ -49,7 +49,7 @@ def test_the_slider_moves_the_graph_and_nothing_is_asked_of_a_network(browser: A
     assert page.text_content("#when") == "0 rounds" != when
     page.keyboard.press("End")
     assert page.evaluate(PIXELS) == last
-    assert page.locator("#errors path").count() == 3  # the error, its floor, and the band of its moves
+    assert page.locator("#errors path").count() == 4  # the error, its prediction with a band, and its floor
     page.select_option("#measure", "regret")
     last = page.evaluate(PIXELS)
     page.select_option("#span", "moment")

@@ -309,17 +309,13 @@ class TestInOneSession:
             play(game, "rounds", seed=1, moves=15, measure=500),
             play(game, "ray", seed=1, moves=15, measure=500, deployment=TOGETHER),
         ]
-        assert outcomes[0].outcome == "budget reached"
+        assert outcomes[0].diagnosis.stationary
         for outcome in outcomes:
             summary = outcome.summary()
             assert summary["nash_gap"] == {"max": None, "mean": None}
-            assert summary["equilibrium_error"] == {"max": None, "rms": None}
-            assert summary["predicted"] == {
-                "spectral_radius": pytest.approx(0.5),
-                "rate": None,
-                "noise_floor_rms": None,
-            }
-            assert summary["measured"] == {"rate": None}
+            assert summary["equilibrium_error"]["rms"] < summary["mmd"]["first"]
+            assert summary["predicted"]["spectral_radius"] == pytest.approx(0.5)
+            assert summary["predicted"]["noise_floor_rms"] > 0
             assert summary["messages"] > 0
             before, after = outcome.before[0], outcome.after[0]
             assert before is not None

@@ -81,13 +81,13 @@ def open_boxes(factor, *, family, only=None, **options):
     return gaussian_game(only=only, family=family, model=lambda: OpenModel(GAUSSIAN, factor), **options)
 
 
-def class_run(factor, **options):
-    """Black boxes of which only the classes of generated rows are known. Most rows of each have one class."""
+def class_run(factor, model=Model, **options):
+    """Black boxes whose rows mostly have one class. An `OpenModel` gets no MMD, so its class shares are tested."""
     rng, specs = np.random.default_rng(0), {}
     for player in RING:
         shares = np.array([0.01, 0.01, 0.01, 0.01]) + 0.96 * np.eye(4)[2 + player // 4]
         data = CLASSES.sample(shares, 400, rng)
-        specs[player] = PlayerSpec(model=lambda: Model(CLASSES, factor), data=data, samples=2000, start="reference")
+        specs[player] = PlayerSpec(model=lambda: model(CLASSES, factor), data=data, samples=2000, start="reference")
     return run(Game(RING, specs), measurements=Measurements(2000, 41), **options)
 
 
@@ -180,6 +180,7 @@ ATTEMPTS = {
     ),
     "models ignore a variable of small scale": lambda: run(mixed_scales(), "rounds"),
     "black boxes with classes mostly ignore their neighbours": lambda: class_run(0.45),
+    "open boxes with classes mostly ignore their neighbours": lambda: class_run(0.45, OpenModel),
     "steps are too small to move": lambda: run(gaussian_game(step=StepSize(1e-9))),
 }
 
@@ -209,7 +210,7 @@ def test_a_run_that_is_not_at_the_equilibrium_is_not_called_converged(attempt):
         ("a change of the graph just before the end", "last changed with the graph at time 99 of 100"),
         ("a partition of black boxes", "no move has used a new message from 4 edges: 7 → 0, 4 → 3, 3 → 4, 0 → 7"),
         ("models ignore a variable of small scale", "the regret of players 0, 1, 2, 3, 4 and 3 more is far above"),
-        ("black boxes with classes mostly ignore their neighbours", "the error of the class shares of players"),
+        ("open boxes with classes mostly ignore their neighbours", "the error of the class shares of players"),
     ],
 )
 def test_the_headline_names_the_objection(attempt, words):
@@ -268,4 +269,5 @@ def test_a_healthy_run_is_called_converged(game):
 
 @pytest.mark.slow
 def test_the_headline_claims_no_more_than_class_shares_where_only_these_were_tested():
-    assert class_run(1.0).headline == "The class shares of the players settled near those of the equilibrium."
+    headline = class_run(1.0, OpenModel).headline
+    assert headline == "The class shares of the players settled near those of the equilibrium."

@@ -18,9 +18,9 @@ SCREEN = {"width": 1280, "height": 800}
 @pytest.mark.parametrize(
     ("experiment", "opening", "theory"),
     [
-        pytest.param(IMAGES, "Mean accuracy on the held-out rows of all players", "class shares", id="images"),
-        pytest.param(TABLE, "Mean accuracy on the test rows", "no prediction", id="table"),
-        pytest.param(language, "Mean loss on the held-out rows of all players", "no prediction", id="language"),
+        pytest.param(IMAGES, "Mean accuracy on the held-out rows of all players", "distance (MMD)", id="images"),
+        pytest.param(TABLE, "Mean accuracy on the test rows", "distance (MMD)", id="table"),
+        pytest.param(language, "Mean loss on the held-out rows of all players", "no distance", id="language"),
         pytest.param(ASYNCHRONOUS, "Mean accuracy on the held-out rows of all players", "agrees", id="asynchronous"),
     ],
 )

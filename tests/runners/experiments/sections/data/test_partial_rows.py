@@ -186,7 +186,7 @@ def test_partial_rows_are_played_and_figures_that_do_not_apply_are_none(file: Pa
     lines = Console(record=True, width=200, file=io.StringIO())
     lines.print(player_table(outcome, 200))
     assert "owns" in lines.export_text()
-    assert draw_run(outcome, tmp_path) == [tmp_path / "samples.png"]
+    assert draw_run(outcome, tmp_path) == [tmp_path / "convergence.png", tmp_path / "samples.png"]
 
 
 def test_the_label_is_that_of_the_data_where_players_have_several_categorical_variables(file: Path) -> None:

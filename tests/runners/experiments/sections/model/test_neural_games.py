@@ -98,7 +98,7 @@ def test_a_run_of_black_boxes_from_file_to_summary(small: str, tmp_path: Path) -
     assert result.exit_code == 0, result.output
     players = json.loads((out / "players.json").read_text())
     assert all(0 <= p["accuracy"] <= 1 and p["total_variation"] <= 1 for p in players)
-    assert {p.name for p in out.glob("*.png")} == {"measurements.png", "samples.png"}
+    assert {p.name for p in out.glob("*.png")} == {"convergence.png", "measurements.png", "samples.png"}
     assert list((out / "records").glob("measurements*.parquet"))
 
 

@@ -36,7 +36,7 @@ def column_title(name: str, clocks: Collection[Clock] = (), reference: str = "eq
     includes `reference`, the name of the point from which the distance is measured.
 
     >>> column_title("predicted_noise_floor_rms"), column_title("alpha.self_weight")
-    ('predicted distance', 'alpha.self_weight')
+    ('predicted noise floor', 'alpha.self_weight')
     """
     metric = declaration_of(name)
     if metric is None:

@@ -66,7 +66,7 @@ def _mmd(figures: Figures, measured: float, floor: float | None) -> str:
     if floor is not None:
         text += f", predicted {figures['mmd.predicted']:.2g}; noise floor {floor:.2g}"
     if excess := figures["mmd.model_error"]:
-        text += f"; model error {excess:.2g}" + " (not significant)" * (figures["outcome"] == "converged")
+        text += f"; estimated model error {excess:.2g}"
     return "; ".join(filter(None, (text, figures["mmd.note"])))
 
 

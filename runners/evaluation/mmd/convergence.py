@@ -92,7 +92,7 @@ class Approach:
         if level <= allowed and not self._far_players(expected).any():
             excess = _root(level - expected) if level > _AT_FLOOR**2 * expected else 0.0
             if self._first_expected < 4 * allowed:  # A model that ignores its messages would pass too.
-                phrase = "the players settled as predicted, but started too close to that level to confirm convergence"
+                phrase = "the players settled within the noise, but started too close to it to confirm convergence"
                 return Convergence(phrase, stationary=True, model_error=excess)
             phrase = f"the players converged to the {self._goal}, up to sampling noise"
             return Convergence(phrase, converged=True, stationary=True, model_error=excess)

@@ -22,7 +22,7 @@ from .stacking import out_of_fold
 
 _TREES, _VALIDATION_TREES = 40, 8
 
-_OWN_ROWS, _RECEIVED_ROWS = 10_000, 1200
+_OWN_ROWS, _RECEIVED_ROWS = 10_000, 700
 """The most private rows and received rows that a quick model is fitted to."""
 
 _FEWEST_ROWS = 9
@@ -89,9 +89,9 @@ class OwnStack:
         if n >= _COMMITTEE_ROWS:
             committee = Committee.fit(own.x, own.y, own.weights, classes, rng)
             alone = replace(alone, local_weights=(1 - share) * weights, committee=committee, committee_weight=share)
-        received = _sample(received, _RECEIVED_ROWS, axes, rng)
-        trees = _VALIDATION_TREES * (1 if classes else 2)  # Those of a numeric target also predict.
-        theirs = QuickPair.fit(received, classes, Scaling.fit(received.x), trees, rng)
+        effort = 1 if classes else 2  # The models of a numeric target also predict, and not only validate.
+        received = _sample(received, effort * _RECEIVED_ROWS, axes, rng)
+        theirs = QuickPair.fit(received, classes, Scaling.fit(received.x), effort * _VALIDATION_TREES, rng)
         return alone._with_exchange(theirs, theirs(own.x).mean(axis=-1), validated @ weights, targets)
 
     def _with_exchange(self, theirs: QuickPair, predicted: Array, alone: Array, targets: Array) -> "OwnStack":

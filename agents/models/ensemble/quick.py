@@ -1,5 +1,6 @@
 """A linear model and extra trees, which suit few rows and are fast enough to be cross-validated."""
 
+import math
 import warnings
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -19,6 +20,8 @@ _PENALTIES = np.logspace(-2, 3.5, 23)
 
 _ROWS_PER_LEAF = 500
 """A leaf holds one more row for each this many training rows, which bounds the size of the trees."""
+
+_FEW_CLASSES = 8
 
 _MOST_TRIED = 32
 """The largest number of inputs that a split tries."""
@@ -92,7 +95,7 @@ def _logistic(x: Array, y: NDArray[Any]) -> tuple[Array, Array]:
 
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", ConvergenceWarning)  # The limit on the steps is intended.
-        model = LogisticRegression(C=0.3, max_iter=30, tol=5e-3).fit(x, y)
+        model = LogisticRegression(C=0.3, max_iter=30, tol=5e-3).fit(x.astype(np.float32), y)
     return model.coef_.T, model.intercept_
 
 
@@ -115,6 +118,8 @@ def _forest(x: Matrix, y: NDArray[Any], classes: int, count: int, rng: np.random
     targets = (y[:, None] == np.unique(y)).astype(np.float64) if classes else y
     leaf = (1 if classes else 2) + len(y) // _ROWS_PER_LEAF
     tried = min(-(-x.shape[1] // 2) if classes else x.shape[1], _MOST_TRIED)
+    if classes > _FEW_CLASSES:  # The cost of a split grows with the classes.
+        tried = min(tried, math.isqrt(x.shape[1]))
     state = np.random.RandomState(int(rng.integers(2**31)))
     trees = [ExtraTreeRegressor(min_samples_leaf=leaf, max_features=tried, random_state=state) for _ in range(count)]
     return Forest.of([tree.fit(x, targets, check_input=False) for tree in trees], 1 / count)

@@ -18,9 +18,9 @@ SCREEN = {"width": 1280, "height": 800}
 @pytest.mark.parametrize(
     ("experiment", "opening", "theory"),
     [
-        pytest.param(IMAGES, "Mean accuracy", "class shares", id="images"),
-        pytest.param(TABLE, "Mean accuracy", "no prediction", id="table"),
-        pytest.param(language, "Mean loss", "no prediction", id="language"),
+        pytest.param(IMAGES, "Mean accuracy", "distance (MMD)", id="images"),
+        pytest.param(TABLE, "Mean accuracy", "distance (MMD)", id="table"),
+        pytest.param(language, "Mean loss", "no distance", id="language"),
         pytest.param(ASYNCHRONOUS, "Mean accuracy", "agrees", id="asynchronous"),
     ],
 )

@@ -25,7 +25,7 @@ from .paths import RunPath, StorageError, listing, reaching, real_path
 
 # --- notes in about.json ---------------------------------------------------------------------------------------------
 
-FORMAT = 7
+FORMAT = 8
 """The storage format that this version writes. `upgrade_run` converts runs of earlier formats.
 
 Format 1 stores records in numbered parts (`run-00000.parquet`, …), and calls measurements `looks`. Format 2 has one
@@ -39,6 +39,7 @@ without the folder of the cache, `about.json` holds the requests of a run, and `
 Checkpoints keep the weights of a player's previous graph, 8-bit messages hold their buffers in full precision, and a
 scikit-learn classifier may be stored with the columns of its frame. Runs keep their preprocessors, results may hold
 the scores of a numeric target and of a constant answer, and table models may have clusters and received rows.
+In format 8, black-box players and their records hold embeddings, and single players may have their own message size.
 """
 
 REQUESTS = "requests"

@@ -40,6 +40,7 @@ Checkpoints keep the weights of a player's previous graph, 8-bit messages hold t
 scikit-learn classifier may be stored with the columns of its frame. Runs keep their preprocessors, results may hold
 the scores of a numeric target and of a constant answer, and table models may have clusters and received rows.
 In format 8, black-box players and their records hold embeddings, and single players may have their own message size.
+The folder `personal` holds what predictions for the own population need.
 """
 
 REQUESTS = "requests"

@@ -10,6 +10,7 @@ a session of Ray of its own: runners/engines/cluster/test_cluster.py::test_synch
 asynchronous play in real time: runners/engines/cluster/test_cluster_audit.py::test_gossip_in_real_time_is_audited_by_the_batches_that_arrived
 simulated time on Ray: runners/engines/cluster/simulated/test_equal_to_virtual.py::test_random_settings_give_the_observations_of_virtual
 the distance of black-box models: runners/evaluation/mmd/test_default_models.py::test_simulated_time_on_ray_has_the_curve_of_virtual_also_after_a_resume
+predictions for the own population: runners/runs/trained/test_populations.py::test_the_default_predictor_keeps_the_level_of_each_site
 failures in simulated time: runners/engines/cluster/simulated/test_simulated_failures.py::test_a_restarted_process_changes_no_observation
 recovery from killed actors: runners/engines/cluster/test_cluster_recovery.py::test_rounds_in_which_actors_are_killed_leave_what_undisturbed_ones_do
 players that join and leave on Ray: runners/engines/cluster/test_cluster_elastic.py::test_processes_come_and_go_with_their_players_and_who_comes_back_goes_on

@@ -11,6 +11,7 @@ from ...games.checks.personal_scope import personal_variables
 from ...games.personal import Personal
 from ..deferred_calls import flush
 from ..exchange.parameters.fine_tuning import mixed_with_own_rows
+from ..models.ensemble.model import Ensemble
 from ..models.exponential_family import ExponentialFamilyModel
 from ..models.protocol import HasLogDensity, HasParameters, Source, WaitingFor, lift_budget, limited_threads
 from ..models.sampling import own_sources
@@ -57,7 +58,19 @@ def train_personal(player: Player, *, alone: bool = False) -> PersonalModel:
             return _fine_tuned(player, model, rng)
         sources = own_sources(player.data, 1.0) if alone else own_and_received(player, model, rng)
         _fit(player, model, prepared(player, model, sources), new_model, rng)
+        if isinstance(model, Ensemble):
+            _keep_own_answer_exact(player, model, sources, rng)
     return model
+
+
+def _keep_own_answer_exact(player: Player, model: Ensemble, sources: list[Source], rng: np.random.Generator) -> None:
+    """Gives the answer for the own population the private rows, if `sources` has generated ones or none instead."""
+    if any(source.batch is rows and source.weight > 0 for source in sources for rows in player.data):
+        return
+    exact = []
+    if player.data and cast("Personal", player.spec.personal).own_rows != "generated":
+        exact = prepared(player, model, [*own_sources(player.data, 1.0), *(one for one in sources if not one.own)])
+    model._learn_own(exact, rng)
 
 
 def _new_model(player: Player, seed: int) -> PersonalModel:

@@ -20,7 +20,7 @@ from .committee import Committee
 from .discriminant import Rows
 from .members import Matrix
 from .own_stack import OwnStack
-from .scaling import principal_axes
+from .scaling import limits_of, principal_axes, within
 from .stacking import ClassStack, ValueStack, network_prior
 
 _CHUNK = 4096
@@ -31,9 +31,6 @@ _LARGEST_ARRAY = 256
 
 _FARTHEST, _LARGEST = 30.0, 1e18
 """The usual distance, in ranges of the private rows, from which noisy rows are ignored, and the limit on any value."""
-
-_MARGIN, _FEW_TARGETS = 0.2, 3
-"""A prediction may leave the range of n training targets by `_MARGIN` + `_FEW_TARGETS` / n times that range."""
 
 _UNSEEN = 1e-6
 """The probability of a class that no training row has."""
@@ -52,6 +49,12 @@ class Ensemble(ABC):
             that of the private rows is cross-validated; see `stacking`.
     """
 
+    # Pickles of released versions lack these attributes.
+    _limits: Array | None = None
+    _own: OwnStack | None = None
+    _fit_own: Callable[[], OwnStack] | None = None  # The fit is postponed, because most measurements do not need it.
+    _answers_own = False
+
     def __init__(self, space: Space, label: str | None, *, noisy: bool = False) -> None:
         self.space = space
         self.inputs = Inputs(space, label, lossless=True)
@@ -62,20 +65,15 @@ class Ensemble(ABC):
         self._lowest: float | None = None
         self._axes: Matrix | None = None
         self._factors: Array | None = None
-        self._limits: Array | None = None
-        self._own: OwnStack | None = None
-        self._fit_own: Callable[[], OwnStack] | None = None  # Most measurements do not need it.
-        self._own_limits: Array | None = None
-        self._answers_own = False
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Fits a new committee to the labelled rows. Raises `ValueError` if there are none."""
         rows, own = self._examples(sources)
-        is_reduced = any(v.size > _LARGEST_ARRAY or len(v.shape) > 1 for v in self.space)
+        is_reduced = self._is_reduced
         units = self.space[self.inputs.label].units or Units()
         self._stack = self._committee = self._axes = self._factors = None
-        self._prepare_own(rows, own, is_reduced, rng)
-        self._limits = self._limits_of(rows.y)
+        self._prepare_own(rows, own, rng)
+        self._limits = limits_of(rows.y) if self.inputs.is_numeric else None
         if self.noisy and own.any() and not own.all():
             self._stack = self._stacked(rows._replace(x=rows.x.clip(-_LARGEST, _LARGEST)), own, is_reduced, rng)
             self._lowest = _zero_below(rows.y[own], units)
@@ -97,7 +95,6 @@ class Ensemble(ABC):
             "lowest": self._lowest,
             "limits": self._limits,
             "own": None if own is None else asdict(own),
-            "own_limits": self._own_limits,
             **({} if self._stack is None else {"stack": asdict(self._stack)}),
         }
 
@@ -113,7 +110,6 @@ class Ensemble(ABC):
         # Released versions stored none of these, and their runs keep their predictions.
         self._limits = state.get("limits")
         self._own = None if state.get("own") is None else OwnStack.load(state["own"])
-        self._own_limits = state.get("own_limits")
         self._fit_own = None
 
     def _for_own_population(self) -> Self | None:
@@ -122,19 +118,29 @@ class Ensemble(ABC):
             return None
         model = copy.copy(self)
         model._answers_own = True
-        if self._own_limits is not None:
-            model._limits = self._own_limits
         return model
 
-    def _prepare_own(self, rows: Rows, own: NDArray[np.bool_], reduced: bool, rng: np.random.Generator) -> None:
-        self._own = self._fit_own = self._own_limits = None
+    def _learn_own(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
+        """Bases the answer for the own population on other sources than `learn` had. Without own ones there is none."""
+        self._own = self._fit_own = None
+        if labelled := self.inputs.labelled(sources):
+            inputs, targets, weights = self.inputs.examples(labelled)
+            self._prepare_own(Rows(inputs.reshape(len(targets), -1), targets, weights), _own_mask(labelled), rng)
+
+    @property
+    def _is_reduced(self) -> bool:
+        return any(v.size > _LARGEST_ARRAY or len(v.shape) > 1 for v in self.space)
+
+    def _prepare_own(self, rows: Rows, own: NDArray[np.bool_], rng: np.random.Generator) -> None:
+        self._own = self._fit_own = None
         if not own.any():
             return
         rows = rows._replace(x=rows.x.clip(-_LARGEST, _LARGEST))
         received = None if own.all() else rows.select(~own)
         # A stream of its own leaves the overall answer as it is, and gives training alone the same folds and trees.
-        self._fit_own = partial(OwnStack.fit, rows.select(own), received, self.inputs.classes, reduced, *rng.spawn(1))
-        self._own_limits = self._limits_of(rows.y[own])
+        self._fit_own = partial(
+            OwnStack.fit, rows.select(own), received, self.inputs.classes, self._is_reduced, *rng.spawn(1)
+        )
 
     def _own_stack(self) -> OwnStack | None:
         if self._fit_own is not None:
@@ -142,13 +148,6 @@ class Ensemble(ABC):
                 self._own = self._fit_own()
             self._fit_own = None
         return self._own
-
-    def _limits_of(self, targets: NDArray[Any]) -> Array | None:
-        """Returns the smallest and the largest prediction, or None for classes and for a constant target."""
-        if not self.inputs.is_numeric or not np.ptp(targets):
-            return None
-        margin = (_MARGIN + _FEW_TARGETS / len(targets)) * np.ptp(targets)
-        return np.array([targets.min() - margin, targets.max() + margin])
 
     @abstractmethod
     def losses(self, batch: Batch) -> Array:
@@ -168,7 +167,7 @@ class Ensemble(ABC):
         """Fits the encoding of the inputs. Returns the encoded rows, and the mask of the private ones."""
         inputs, targets, weights = self.inputs.fit(sources)
         labelled = self.inputs.labelled(sources)
-        own = np.concatenate([np.full(len(source.batch), source.own) for source in labelled])
+        own = _own_mask(labelled)
         if not (self.noisy and own.any()):
             return Rows(inputs.reshape(len(own), -1), targets, weights), own
         # Noise must not decide the scales, nor what replaces a missing value.
@@ -190,13 +189,13 @@ class Ensemble(ABC):
         outputs = np.empty((len(batch), self.inputs.outputs))
         for start in range(0, len(batch), _CHUNK):
             inputs = self.inputs.encode(batch.select(slice(start, start + _CHUNK)))
-            answer = model(self._reduced(inputs))
+            answer = within(self._limits, model(self._reduced(inputs)))
             if self._answers_own and self._own is not None:
                 answer = self._own(inputs.reshape(len(inputs), -1), answer, self._fitted_prior(model))
             elif self._factors is not None:
                 answer = answer * self._factors
             outputs[start : start + _CHUNK] = answer
-        return outputs if self._limits is None else outputs.clip(*self._limits)
+        return outputs
 
     def _fitted_prior(self, model: Committee | ClassStack | ValueStack) -> Array | None:
         if self.inputs.is_numeric or isinstance(model, ValueStack):
@@ -264,6 +263,10 @@ class EnsembleRegressor(Ensemble):
 def ensemble_for(space: Space, label: str | None) -> type[Ensemble]:
     """Returns the class of the ensemble that predicts this variable."""
     return EnsembleRegressor if has_numeric_target(space, label) else EnsembleClassifier
+
+
+def _own_mask(sources: Sequence[Source]) -> NDArray[np.bool_]:
+    return np.concatenate([np.full(len(source.batch), source.own) for source in sources])
 
 
 def _is_plausible(x: NDArray[Any], own: NDArray[Any]) -> NDArray[np.bool_]:

@@ -1,8 +1,9 @@
 """The prediction for a player's own population: what the exchange taught, stacked with training alone.
 
 The ensemble's overall answer has seen the private rows, so these cannot validate it. A quick model of the received
-rows alone stands in for it. The weights minimise the squared error on held-out private rows, which is the Brier score
-for classes. They are pulled towards their defaults, because few rows choose weights poorly.
+rows stands in for it. That is a little optimistic, because neighbours pass back some of what they have learned from
+the player. The weights minimise the squared error on held-out private rows, which is the Brier score for classes.
+They are pulled towards their defaults, because few rows choose weights poorly.
 """
 
 from collections.abc import Mapping, Sequence
@@ -17,7 +18,7 @@ from .committee import Committee
 from .discriminant import Rows
 from .members import Matrix
 from .quick import QuickPair
-from .scaling import Scaling, principal_axes
+from .scaling import Scaling, principal_axes, within
 from .stacking import out_of_fold
 
 _TREES, _VALIDATION_TREES = 40, 8
@@ -37,7 +38,7 @@ _COMMITTEE_SHARE, _COMMITTEE_ROWS = 0.6, 200
 _SMOOTHING = 2.0
 """The number of rows by which the own class shares, and the calibration of a target, lean towards the received rows."""
 
-_STEEPEST = 3.0
+_STEEPEST = 10.0
 """The largest factor by which calibration stretches the predictions from received rows."""
 
 
@@ -104,7 +105,9 @@ class OwnStack:
             slope, offset = _calibration(predicted[:, 0], targets[:, 0])
             errors = (slope * predicted + offset - targets) * (1 + 2 / len(targets))  # It has fitted two numbers.
             candidates = np.stack([alone, targets + errors, predicted], axis=-1)
-            kept, calibrated, overall = _convex_weights(candidates, targets, [0.45, 0.35, 0.2])
+            # The overall answer can be arbitrarily far off, so it needs validation.
+            default = [0.45, 0.35, 0.2] if len(targets) >= _FEWEST_ROWS else [0.5, 0.5, 0.0]
+            kept, calibrated, overall = _convex_weights(candidates, targets, default)
             stack = replace(self, received=theirs, slope=float(calibrated * slope), offset=float(calibrated * offset))
         return replace(
             stack,
@@ -121,7 +124,7 @@ class OwnStack:
             overall = self._with_own_prior(overall, prior)
         result: Array = self.local(x) @ self.local_weights + self.overall_weight * overall
         if self.committee is not None:
-            result += self.committee_weight * self.committee(x)
+            result += self.committee_weight * within(self.local.limits, self.committee(x))
         if self.received is not None:
             result += self.slope * self.received(x).mean(axis=-1) + self.offset
         return result
@@ -150,9 +153,12 @@ def _sample(rows: Rows, most: int, axes: Matrix | None, rng: np.random.Generator
 
 def _calibration(predicted: Array, targets: Array) -> tuple[float, float]:
     """Returns the slope and the offset that map predictions from received rows to the private targets."""
+    if not np.ptp(predicted):
+        return 0.0, float(targets.mean())
     centred = predicted - predicted.mean()
-    fitted = np.clip(centred @ targets / (centred @ centred), 0, _STEEPEST) if np.ptp(predicted) else 1.0
-    slope = float((len(targets) * fitted + _SMOOTHING) / (len(targets) + _SMOOTHING))
+    fitted = np.clip(centred @ targets / (centred @ centred), 0, _STEEPEST)
+    usual = min(1.0, targets.std() / predicted.std())
+    slope = float((len(targets) * fitted + _SMOOTHING * usual) / (len(targets) + _SMOOTHING))
     return slope, float(targets.mean() - slope * predicted.mean())
 
 

@@ -13,7 +13,7 @@ from ..protocol import Array
 from .committee import probabilities
 from .discriminant import Rows
 from .members import Forest, Matrix, Network
-from .scaling import Scaling
+from .scaling import Scaling, limits_of, within
 
 _PENALTIES = np.logspace(-2, 3.5, 23)
 """The ridge penalties over which the regression averages."""
@@ -36,12 +36,14 @@ class QuickPair:
         scaling: the scaling of the inputs.
         constant: the class shares, `[classes]`, or the mean of a numeric target, `[1]`.
         linear: a logistic or a ridge regression on the scaled inputs and the uncompressed ones.
+        limits: the `limits_of` a numeric target, `[2]`.
     """
 
     scaling: Scaling
     constant: Array
     linear: Network | None = None
     forest: Forest | None = None
+    limits: Array | None = None
 
     @staticmethod
     def fit(rows: Rows, classes: int, scaling: Scaling, trees: int, rng: np.random.Generator) -> "QuickPair":
@@ -55,7 +57,8 @@ class QuickPair:
         scaled = scaling(rows.x)
         with config_context(skip_parameter_validation=True, assume_finite=True):
             linear = _linear(scaled, scaling.linear(rows.x), y, classes)
-            return QuickPair(scaling, constant, linear, _forest(scaled, y, classes, trees, rng))
+            forest = _forest(scaled, y, classes, trees, rng)
+        return QuickPair(scaling, constant, linear, forest, None if classes else limits_of(y))
 
     def __call__(self, x: Matrix) -> Array:
         """Returns the class probabilities or the numeric target of the two models, `[n, outputs, 2]`."""
@@ -65,7 +68,7 @@ class QuickPair:
         scaled = self.scaling(x)
         linear = self.linear(np.hstack([scaled, self.scaling.linear(x)]))
         if len(self.constant) == 1:
-            return np.stack([linear, self.forest(scaled)], axis=-1)
+            return np.stack([within(self.limits, linear), self.forest(scaled)], axis=-1)
         result[:, self.constant > 0] = np.stack([probabilities(linear), self.forest(scaled)], axis=-1)
         return result
 
@@ -95,6 +98,7 @@ def _logistic(x: Array, y: NDArray[Any]) -> tuple[Array, Array]:
 
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", ConvergenceWarning)  # The limit on the steps is intended.
+        warnings.filterwarnings("ignore", "The number of unique classes")  # Small players have few rows per class.
         model = LogisticRegression(C=0.3, max_iter=30, tol=5e-3).fit(x.astype(np.float32), y)
     return model.coef_.T, model.intercept_
 

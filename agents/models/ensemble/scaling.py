@@ -1,4 +1,4 @@
-"""Brings the inputs of the ensemble to one scale, and shortens long tails."""
+"""Brings the inputs of the ensemble to one scale, shortens long tails, and bounds its numeric predictions."""
 
 from dataclasses import dataclass
 from typing import final
@@ -19,6 +19,9 @@ _SKEWED = 2.0
 
 _NARROW, _WIDE = 0.3, 3.0
 """The standard deviations within which a column with a long tail, and any other column, is changed about linearly."""
+
+_MARGIN, _FEW_TARGETS = 0.2, 3
+"""A prediction may leave the range of n training targets by `_MARGIN` + `_FEW_TARGETS` / n times that range."""
 
 
 @final
@@ -61,6 +64,17 @@ class Scaling:
     def __call__(self, x: Matrix) -> Matrix:
         """Returns the scaled columns."""
         return np.asarray((np.arcsinh(self.linear(x)) - self.mean) / self.deviation, np.float32, order="C")
+
+
+def limits_of(targets: Array) -> Array:
+    """Returns the smallest and the largest prediction of a model that was fitted to these targets, `[2]`."""
+    margin = (_MARGIN + _FEW_TARGETS / len(targets)) * np.ptp(targets)
+    return np.array([targets.min() - margin, targets.max() + margin])
+
+
+def within(limits: Array | None, predictions: Array) -> Array:
+    """Clips predictions to their limits, if there are any."""
+    return predictions if limits is None else predictions.clip(limits[0], limits[1])
 
 
 def principal_axes(x: Matrix, real: int, rng: np.random.Generator) -> Matrix:

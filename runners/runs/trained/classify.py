@@ -30,7 +30,6 @@ from ....games.data.values import batch_with_gaps
 from ....games.metadata.same_encoders import EncoderError
 from ....games.space import Units
 from ....topology import require_name
-from ....topology._support.ignored import IgnoredSettingWarning, warn_caller
 from ....topology.graph import first_names
 from ...evaluation.quality.gain_summary import CaresAbout
 from ...experiments.files.encoder_record import without_recorded_options
@@ -180,7 +179,8 @@ def _own_predictor(run: Run, predictor: _Predictor, *, required: bool) -> _Predi
     )
     if required:
         raise ValueError(f"{problem}: {remedy}")
-    warn_caller(f"cares_about is ignored, because {problem}: {remedy}", IgnoredSettingWarning)
+    # This is no Python warning, because released programs may treat those as errors.
+    _LOG.warning("cares_about is ignored, because %s: %s", problem, remedy)
     return predictor
 
 
@@ -282,6 +282,9 @@ def _predicted_values(predictor: _Predictor, rows: Rows) -> Any:
     values = np.empty(len(names))
     for alike, inputs in _by_variables(rows):
         values[alike] = predictor.model.predict_values(inputs)
+    limits = getattr(predictor.model, "_limits", None)
+    if limits is not None and limits[0] < limits[1] and (count := np.isin(values, limits).sum()):
+        _LOG.warning("%d of the predictions were clipped, because they lie far outside the training targets", count)
     units = predictor.label.units or Units()
     return pd.DataFrame({predictor.target: values * units.deviation + units.mean}, names)
 

@@ -11,7 +11,6 @@ from typer.testing import CliRunner
 from nashgossip.runners import predict, read_run, run_experiment
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.reports.run_page import players_table
-from nashgossip.topology._support.ignored import IgnoredSettingWarning
 
 pytestmark = pytest.mark.slow
 
@@ -95,11 +94,28 @@ def test_command_names_the_population(experiment, tmp_path):
     assert "own population" in CliRunner().invoke(app, [*command, "--population", "own"]).stderr
 
 
-def test_run_without_class_counts_keeps_its_predictions(run, tmp_path):
+def test_run_without_class_counts_keeps_its_predictions(run, tmp_path, caplog):
     earlier = shutil.copytree(run.path, tmp_path / "run", ignore=shutil.ignore_patterns("personal"))
-    with pytest.warns(IgnoredSettingWarning, match="cares_about"):
-        frame = predict(earlier, NEW, player="a")
+    frame = predict(earlier, NEW, player="a")
+    assert "cares_about is ignored" in caplog.text
     assert frame.attrs["population"] == "all"
     assert frame.equals(predict(run, NEW, player="a", population="all"))
     with pytest.raises(ValueError, match="--population all"):
         predict(earlier, NEW, player="a", population="own")
+
+
+@pytest.mark.parametrize("setting", ["alpha.self_weight=0.1", "privacy={epsilon: 4, recipe: true}"])
+def test_the_default_predictor_keeps_the_level_of_each_site(experiment, setting, tmp_path):
+    rng = np.random.default_rng(0)
+    rows = pd.DataFrame({"site": np.arange(300) % 3, "u": rng.normal(size=300), "v": rng.normal(size=300)})
+    rows.assign(pay=10 * rows["site"] + rows["u"] + rng.normal(0, 0.3, 300)).to_csv(tmp_path / "pay.csv", index=False)
+    data = experiment["data"] | {"file": str(tmp_path / "pay.csv"), "label": "pay"}
+    run = run_experiment(experiment | {"data": data, "model": {}}, ["cares_about=own", setting], out=tmp_path / "run")
+    np.testing.assert_allclose(predict(run, NEW, player=2)["pay"], 20 + NEW["u"], atol=0.3)
+    assert run.summary["gain"]["held_out"]["r2"]["lost"] == 0
+
+
+def test_generated_rows_do_not_stand_for_the_own_population(experiment, tmp_path):
+    run = run_experiment(experiment, ["model.personal={kind: ensemble, own_rows: generated}"], out=tmp_path / "run")
+    with pytest.raises(ValueError, match="own population"):
+        predict(run, NEW, player="a", population="own")

@@ -112,7 +112,7 @@ def test_the_default_predictor_keeps_the_level_of_each_site(experiment, setting,
     data = experiment["data"] | {"file": str(tmp_path / "pay.csv"), "label": "pay"}
     run = run_experiment(experiment | {"data": data, "model": {}}, ["cares_about=own", setting], out=tmp_path / "run")
     np.testing.assert_allclose(predict(run, NEW, player=2)["pay"], 20 + NEW["u"], atol=0.3)
-    assert run.summary["gain"]["held_out"]["r2"]["lost"] == 0
+    assert run.summary["gain"]["held_out"]["r2"]["lost"] == []
 
 
 def test_generated_rows_do_not_stand_for_the_own_population(experiment, tmp_path):

@@ -1,0 +1,43 @@
+tables:
+  agreement:
+    text: |
+      | result | letters | power plant | images |
+      |---|---|---|---|
+      | measured ÷ predicted distance | {convergence-letters: min(trials.lowest_ratio()):.2} to {convergence-letters: max(trials.highest_ratio()):.2} | {convergence-power-plant: min(trials.lowest_ratio()):.2} to {convergence-power-plant: max(trials.highest_ratio()):.2} | {convergence-fashion: min(trials.lowest_ratio()):.2} to {convergence-fashion: max(trials.highest_ratio()):.2} |
+      | records within 15 % of the prediction | {convergence-letters: sum(trials.within_15()):.0} of {convergence-letters: sum(trials.records()):.0} | {convergence-power-plant: sum(trials.within_15()):.0} of {convergence-power-plant: sum(trials.records()):.0} | {convergence-fashion: sum(trials.within_15()):.0} of {convergence-fashion: sum(trials.records()):.0} |
+      | records within 5 % | {convergence-letters: sum(trials.within_5()):.0} | {convergence-power-plant: sum(trials.within_5()):.0} | {convergence-fashion: sum(trials.within_5()):.0} |
+      | final distance ÷ predicted noise floor | {convergence-letters: min(trials.final() / trials.floor()):.1} to {convergence-letters: max(trials.final() / trials.floor()):.1} | {convergence-power-plant: min(trials.final() / trials.floor()):.1} to {convergence-power-plant: max(trials.final() / trials.floor()):.1} | {convergence-fashion: min(trials.final() / trials.floor()):.1} to {convergence-fashion: max(trials.final() / trials.floor()):.1} |
+      | runs that converged | {convergence-letters: sum(trials.converged()):.0} | {convergence-power-plant: sum(trials.converged()):.0} | {convergence-fashion: sum(trials.converged()):.0} |
+      | runs that settled with a model error | {convergence-letters: sum(trials.settled()):.0} | {convergence-power-plant: sum(trials.settled()):.0} | {convergence-fashion: sum(trials.settled()):.0} |
+      | runs that failed | {convergence-letters: sum(trials.failed()):.0} | {convergence-power-plant: sum(trials.failed()):.0} | {convergence-fashion: sum(trials.failed()):.0} |
+  rates:
+    record: convergence-letters
+    text: |
+      | graph | rounds | asynchronous | with loss |
+      |---|---|---|---|
+      | ring | {-trials.rate("ring", "rounds"):.2} / {-trials.predicted_rate("ring", "rounds"):.2} | {-trials.rate("ring", "asynchronous"):.2} / {-trials.predicted_rate("ring", "asynchronous"):.2} | {-trials.rate("ring", "lossy"):.2} / {-trials.predicted_rate("ring", "lossy"):.2} |
+      | star | {-trials.rate("star", "rounds"):.2} / {-trials.predicted_rate("star", "rounds"):.2} | {-trials.rate("star", "asynchronous"):.2} / {-trials.predicted_rate("star", "asynchronous"):.2} | {-trials.rate("star", "lossy"):.2} / {-trials.predicted_rate("star", "lossy"):.2} |
+      | random 3-regular | {-trials.rate("regular", "rounds"):.2} / {-trials.predicted_rate("regular", "rounds"):.2} | {-trials.rate("regular", "asynchronous"):.2} / {-trials.predicted_rate("regular", "asynchronous"):.2} | {-trials.rate("regular", "lossy"):.2} / {-trials.predicted_rate("regular", "lossy"):.2} |
+      | complete | {-trials.rate("complete", "rounds"):.2} / {-trials.predicted_rate("complete", "rounds"):.2} | {-trials.rate("complete", "asynchronous"):.2} / {-trials.predicted_rate("complete", "asynchronous"):.2} | {-trials.rate("complete", "lossy"):.2} / {-trials.predicted_rate("complete", "lossy"):.2} |
+  models:
+    record: convergence-models
+    text: |
+      | models | first distance | final distance | runs that converged, of six |
+      |---|---|---|---|
+      | the default | {convergence-power-plant: (mean(trials.first("ring", "asynchronous")) + mean(trials.first("complete", "asynchronous"))) / 2:.3} | {convergence-power-plant: (mean(trials.final("ring", "asynchronous")) + mean(trials.final("complete", "asynchronous"))) / 2:.3} | {convergence-power-plant: (sum(trials.converged("ring", "asynchronous")) + sum(trials.converged("complete", "asynchronous"))):.0} |
+      | naive Bayes | {trials.first("naive Bayes"):.3} | {trials.final("naive Bayes"):.3} | {sum(trials.converged("naive Bayes")):.0} |
+      | all ignore their messages | {trials.first("deaf"):.3} | {trials.final("deaf"):.3} | {sum(trials.converged("deaf")):.0} |
+      | all halve their variance | {trials.first("half the variance"):.3} | {trials.final("half the variance"):.3} | {sum(trials.converged("half the variance")):.0} |
+      | the default, but one player ignores its messages | {trials.first("one deaf"):.3} | {trials.final("one deaf"):.3} | {sum(trials.converged("one deaf")):.0} |
+      | the default, with one network | {trials.first("one network"):.3} | {trials.final("one network"):.3} | {sum(trials.converged("one network")):.0} |
+      | five kinds | {trials.first("five kinds"):.3} | {trials.final("five kinds"):.3} | {sum(trials.converged("five kinds")):.0} |
+  scores:
+    record: convergence-scores
+    text: |
+      | rounds | letters | power plant | images |
+      |---|---|---|---|
+      | 1 | {trials.distance("letters", moves=1):.3} / {100 * trials.score("letters", moves=1):.1} | {trials.distance("power-plant", moves=1):.3} / {100 * trials.score("power-plant", moves=1):.1} | {trials.distance("fashion", moves=1):.3} / {100 * trials.score("fashion", moves=1):.1} |
+      | 2 | {trials.distance("letters", moves=2):.3} / {100 * trials.score("letters", moves=2):.1} | {trials.distance("power-plant", moves=2):.3} / {100 * trials.score("power-plant", moves=2):.1} | {trials.distance("fashion", moves=2):.3} / {100 * trials.score("fashion", moves=2):.1} |
+      | 4 | {trials.distance("letters", moves=4):.3} / {100 * trials.score("letters", moves=4):.1} | {trials.distance("power-plant", moves=4):.3} / {100 * trials.score("power-plant", moves=4):.1} | {trials.distance("fashion", moves=4):.3} / {100 * trials.score("fashion", moves=4):.1} |
+      | 12 | {trials.distance("letters", moves=12):.3} / {100 * trials.score("letters", moves=12):.1} | {trials.distance("power-plant", moves=12):.3} / {100 * trials.score("power-plant", moves=12):.1} | {trials.distance("fashion", moves=12):.3} / {100 * trials.score("fashion", moves=12):.1} |
+constants: 30 15 5

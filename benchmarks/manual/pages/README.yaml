@@ -10,6 +10,10 @@ tables:
       | [small images, two classes each, sparse graph](docs/results/benchmark.md#data-or-parameters-on-sparse-graphs) | {data-or-parameters: 100 * accuracy_within_budget("fashion", "base", "game"):.1} | **{data-or-parameters: 100 * accuracy_within_budget("fashion", "base", "relay"):.1}** for relaying rows; flooding the generators gives {data-or-parameters: 100 * accuracy_within_budget("fashion", "base", "flooding"):.1} with a third of the bytes |
       | [Fashion-MNIST, mild label skew](docs/results/images.md#label-skew) | {mild-skew: 100 * accuracy_mean():.1} with tuned settings | **88.6** for long federated training (published) |
       | [a table of letters, label skew](docs/results/tables.md#comparison-with-scikit-learn) | {default-tables: game("letters"):.1} | scikit-learn reaches {default-tables: sklearn_alone("letters"):.1} alone, and **{default-tables: sklearn_pooled("letters"):.1}** on the pooled rows |
+figures:
+  real-sites:
+    - 'own gain from {min(points.own_gain("unlimited")):+.1} to {max(points.own_gain("unlimited")):+.1}'
+    - 'with a budget, from {min(points.own_gain("private")):+.1} to {max(points.own_gain("private")):+.1}'
 published:
   Flower's replication of NIID-Bench: 88.6
   Dockhorn et al., table 1: 79.4 86.2

@@ -13,6 +13,17 @@ tables:
       | power plant, R² | {sklearn_alone("power-plant"):.1} | {game("power-plant"):.1} | {sklearn_pooled("power-plant"):.1} | {membership_auc_first("power-plant"):.2} |
       | concrete, R² | {sklearn_alone("concrete"):.1} | {game("concrete"):.1} | {sklearn_pooled("concrete"):.1} | {membership_auc_first("concrete"):.2} |
       | wages (CPS 1988), R² | {sklearn_alone("wages"):.1} | {game("wages"):.1} | {sklearn_pooled("wages"):.1} | {membership_auc_first("wages"):.2} |
+  sites:
+    record: real-sites
+    text: |
+      | table | scikit-learn alone | game | scikit-learn pooled | gain | gain at ε = 4 |
+      |---|---|---|---|---|---|
+      | churn | {sklearn_alone("churn", "unlimited"):.1} | {own_score("churn", "unlimited"):.1} | {sklearn_pooled("churn", "unlimited"):.1} | {own_gain("churn", "unlimited"):+.1±} | {own_gain("churn", "private"):+.1±} |
+      | heart disease | {sklearn_alone("heart", "unlimited"):.1} | {own_score("heart", "unlimited"):.1} | {sklearn_pooled("heart", "unlimited"):.1} | {own_gain("heart", "unlimited"):+.1±} | {own_gain("heart", "private"):+.1±} |
+      | jobs | {sklearn_alone("jobs", "unlimited"):.1} | {own_score("jobs", "unlimited"):.1} | {sklearn_pooled("jobs", "unlimited"):.1} | {own_gain("jobs", "unlimited"):+.1±} | {own_gain("jobs", "private"):+.1±} |
+      | Ames houses, R² | {sklearn_alone("houses", "unlimited"):.1} | {own_score("houses", "unlimited"):.1} | {sklearn_pooled("houses", "unlimited"):.1} | {own_gain("houses", "unlimited"):+.1±} | {own_gain("houses", "private"):+.1±} |
+      | salaries, R² | {sklearn_alone("salaries", "unlimited"):.1} | {own_score("salaries", "unlimited"):.1} | {sklearn_pooled("salaries", "unlimited"):.1} | {own_gain("salaries", "unlimited"):+.1±} | {own_gain("salaries", "private"):+.1±} |
+      | schools, R² | {sklearn_alone("schools", "unlimited"):.1} | {own_score("schools", "unlimited"):.1} | {sklearn_pooled("schools", "unlimited"):.1} | {own_gain("schools", "unlimited"):+.1±} | {own_gain("schools", "private"):+.1±} |
   pairs:
     record: column-pairs
     text: |
@@ -76,9 +87,7 @@ tables:
       | pooled | {mean_log_density("pooled"):.1±} | {auc_mean("pooled"):.3±} |
 figures:
   default-tables:
-    - 'costs {-own_gain("adult"):.1} points on Adult and {-own_gain("wine"):.1} on the wines'
-  real-sites:
-    - '{own_gain("heart"):+.1±} for hospitals, {own_gain("wages"):+.1±} for regions'
+    - 'own gain from {min(points.own_gain()):+.1} to {max(points.own_gain()):+.1}'
   tables-quality:
     - 'trees {100 * trees_in_training("adult"):.1} % and {100 * trees_in_held_out("adult"):.1} %'
     - 'CART {100 * cart_in_training("adult"):.1} % and {100 * cart_in_held_out("adult"):.1} %'

@@ -16,6 +16,7 @@ from ..plain_values import finite
 from ..reports.numbers import MISSING, size_text, with_error
 from ..storage.paths import RunPath
 from .columns.alone import with_alone_columns
+from .columns.arrow import array_of, table_of_rows
 from .columns.clock_columns import clocks_of, incomparable_columns
 from .columns.column_checks import measure_columns, require_columns
 from .columns.measures.section import built_in_measures
@@ -261,7 +262,7 @@ class Study:
         Each mean is taken over the trials that have a value for the metric. `NAME_count` is the number of these trials,
         and `NAME_error` is the standard error of the mean. The standard error is null for a single trial.
         """
-        return _table([self._mean(rows) for rows in rows_by(successful_trials(self), "point").values()])
+        return table_of_rows([self._mean(rows) for rows in rows_by(successful_trials(self), "point").values()])
 
     def difference(self, one: Mapping[str, Any], other: Mapping[str, Any], column: str | None = None) -> Difference:
         """Returns the mean of a column at one setting minus that at another, with its 95 % confidence interval.
@@ -358,7 +359,7 @@ class Study:
             differences = [a | {name: _less(a[name], b[name]) for name in self._averaged} for a, b in pairs]
             if trials[0][key] != value and differences:
                 means.append(self._mean(differences))
-        return _table(means)
+        return table_of_rows(means)
 
     def _mean(self, rows: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
         """Averages the trials of one setting over their seeds, and returns a row of the table `points`."""
@@ -573,9 +574,6 @@ def mean_words(row: Mapping[str, Any], name: str, *, digits: int = 2, unit: Unit
 
 # --- tables of Arrow --------------------------------------------------------------------------------------------------
 
-_LAST = ("seconds", "error")
-"""The columns that are placed last in the table of a study."""
-
 
 def tabulate(results: Iterable[Result], budgets: Sequence[Budget] = ()) -> tuple[pa.Table, pa.Table | None]:
     """Returns two tables: the trials ordered by trial number, and their curves.
@@ -583,31 +581,11 @@ def tabulate(results: Iterable[Result], budgets: Sequence[Budget] = ()) -> tuple
     The first table includes each trial's results within the `budgets`. The second is None if no trial has a curve.
     """
     trials = sorted(results, key=lambda result: result["row"]["trial"])
-    table = _table([trial["row"] | budget_columns(budgets, trial["curve"]) for trial in trials])
+    table = table_of_rows([trial["row"] | budget_columns(budgets, trial["curve"]) for trial in trials])
     curves = [(trial["row"]["trial"], trial["curve"]) for trial in trials if trial["curve"]]
     if not curves:
         return table, None
     columns: dict[str, Any] = {"trial": pa.array([n for n, c in curves for _ in c["time"]], pa.int64())}
     names = dict.fromkeys(name for _, curve in curves for name in curve)  # trials of earlier versions have fewer
-    columns |= {name: _column([v for _, c in curves for v in c.get(name, [None] * len(c["time"]))]) for name in names}
+    columns |= {name: array_of([v for _, c in curves for v in c.get(name, [None] * len(c["time"]))]) for name in names}
     return table, pa.table(columns)
-
-
-def _table(rows: Sequence[Mapping[str, Any]]) -> pa.Table:
-    """Builds a table from rows that may have different columns."""
-    names = dict.fromkeys(name for row in rows for name in row)
-    order = [*(n for n in names if n not in _LAST), *(n for n in _LAST if n in names)]
-    return pa.table({name: _column([row.get(name) for row in rows]) for name in order})
-
-
-def _column(values: Sequence[Any]) -> pa.Array:
-    """Builds a column of integers, floats, booleans or strings. Other or mixed values are encoded as JSON."""
-    present = [v for v in values if v is not None]
-    if present and all(isinstance(v, bool) for v in present):
-        return pa.array(values, pa.bool_())
-    whole = [v for v in present if not isinstance(v, float)]
-    if not all(type(v) is int and abs(v) < 1 << 63 for v in whole):
-        return pa.array([v if v is None or isinstance(v, str) else json.dumps(v) for v in values], pa.string())
-    if present and len(whole) == len(present):
-        return pa.array(values, pa.int64())
-    return pa.array([None if v is None else float(v) for v in values], pa.float64())

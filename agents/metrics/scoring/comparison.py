@@ -12,8 +12,8 @@ from numpy.typing import NDArray
 from ....games import Batch, BoundaryError, PlayerSpec, Space, SpaceError
 from ....games.player_spec import label_of
 from ...models.protocol import Array, GenerativeModel, HasClasses, HasLogDensity, has_numeric_target, predicted_classes
-from ...personal.own_population import class_counts, for_own_population
 from ..gains import ROUNDING, Gain, Gains, Rows
+from .own_population import class_counts, for_own_population
 from .regression import SquaredErrors, squared_errors
 from .remembered import evaluated
 from .scores import log_odds, own_label, thinned

@@ -11,13 +11,13 @@ from ....agents.metrics.gains import Rows
 from ....agents.metrics.scoring.baseline import train_alone
 from ....agents.metrics.scoring.comparison import model_metrics, own_predictor, prediction_metrics
 from ....agents.metrics.scoring.generator_scores import keeps_generator_scores
+from ....agents.metrics.scoring.own_population import WithOwnPrior, class_counts
 from ....agents.metrics.scoring.pooled_rows import pooled_held_out
 from ....agents.metrics.scoring.scores import most_densities, score_model, visible_rows, visible_variables
 from ....agents.models.ensemble.model import Ensemble
 from ....agents.models.exponential_family import ExponentialFamilyModel
 from ....agents.models.protocol import Array, GenerativeModel, HasByteDensity
 from ....agents.models.sampling import own_sources
-from ....agents.personal.own_population import WithOwnPrior, class_counts
 from ....agents.personal.rows import equalises_classes
 from ....agents.personal.training import train_personal
 from ....games import Batch, Game, PlayerSpec, Space

@@ -11,8 +11,8 @@ from typing import Any, get_args
 import numpy as np
 
 from ....agents import HasClasses
+from ....agents.metrics.scoring.own_population import for_own_population
 from ....agents.models.protocol import HasValues, predicted_classes
-from ....agents.personal.own_population import for_own_population
 from ....games import Batch, Dataset, Space, Variable
 from ....games.data.coding import Scale
 from ....games.data.errors import warn_misread

@@ -7,9 +7,9 @@ from typing import Any
 
 import numpy as np
 
+from ....agents.metrics.scoring.own_population import class_counts
 from ....agents.models.protocol import Array, lift_budget
 from ....agents.personal.building import build_personal, personal_model_of
-from ....agents.personal.own_population import class_counts
 from ....games import FleetGame, Game, Space, Variable
 from ....games.checks.personal_scope import personal_variables
 from ....games.model_traits import building_on_cpu

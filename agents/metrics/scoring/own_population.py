@@ -6,8 +6,8 @@ from typing import Any, final
 
 import numpy as np
 
-from ...games import Batch, Space
-from ..models.protocol import Array, HasClasses
+from ....games import Batch, Space
+from ...models.protocol import Array, HasClasses
 
 _NEGLIGIBLE = 1e-12
 """A model has not learned a class whose prior is smaller than this."""

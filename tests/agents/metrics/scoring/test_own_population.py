@@ -8,10 +8,10 @@ from scipy.special import softmax
 
 from nashgossip.agents import ExponentialFamilyModel, Source
 from nashgossip.agents.metrics.scoring.comparison import compare
+from nashgossip.agents.metrics.scoring.own_population import class_counts, for_own_population
 from nashgossip.agents.models.mixture.model import LowRankMixtureModel
 from nashgossip.agents.models.tables import JointTable, NaiveBayesModel
 from nashgossip.agents.models.trees.model import TreeModel
-from nashgossip.agents.personal.own_population import class_counts, for_own_population
 from nashgossip.games import Space, Variable, family_for
 
 LABEL = Variable("c", "categorical", categories=3)

@@ -116,7 +116,7 @@ def as_test_rows(data, file, **options):
 
 @cache
 def reader_of(run):
-    return _predictor(run, 0, None).reader
+    return _predictor(run, 0, None, None).reader
 
 
 def assert_same_rows(run, data, given, named, **test):

@@ -20,14 +20,14 @@ from .....trees import differences
 pytest.importorskip("pymetis")
 
 
-def ring(n, *, shuffled=True):
+def ring(n, *, shuffled=True, rows=lambda k: 3):
     graph, rng = (
         nx.empty_graph(np.random.default_rng(0).permutation(n).tolist() if shuffled else n),
         np.random.default_rng(1),
     )
     graph.add_edges_from(nx.cycle_graph(n).edges)
     family = Gaussian((1,))
-    return Game(attach_alpha(graph, 0.5), {k: PlayerSpec(family, data=rng.normal(size=(3, 1))) for k in graph})
+    return Game(attach_alpha(graph, 0.5), {k: PlayerSpec(family, data=rng.normal(size=(rows(k), 1))) for k in graph})
 
 
 def cut(game, homes):
@@ -41,6 +41,30 @@ def test_shuffled_ring_is_cut_in_few_places_and_keeps_the_sizes(players):
     assert cut(game, homes) <= 24 < 300 < cut(game, consecutive)
     assert Counter(homes.values()) == Counter(consecutive.values())
     assert homes == homes_of(game, deployment)
+
+
+@pytest.mark.parametrize(("players", "share"), [(12, 6), (64, 16), (397, 50)])
+def test_players_in_the_order_of_their_size_are_placed_by_their_work(players, share):
+    rows = np.geomspace(6000, 100, players).astype(int)
+    game = ring(players, shuffled=False, rows=rows.__getitem__)
+    deployment = Deployment(players_per_actor=share)
+    homes = list(homes_of(game, deployment).values())
+    loads = np.bincount(homes, rows + 3 * game.specs[0].samples)
+    assert loads.max() <= 1.02 * loads.mean()
+    assert Counter(homes) == Counter(deployment.homes(game.players).values())
+
+
+def test_a_very_large_player_shares_its_process_with_the_smallest():
+    rows = [50_000, 900, 800, 700, 10, 600, 500, 20, 400]
+    homes = homes_of(ring(9, shuffled=False, rows=rows.__getitem__), Deployment(players_per_actor=3))
+    assert homes[0] == homes[4] == homes[7]
+
+
+def test_balancing_moves_only_the_players_that_it_needs():
+    game = ring(40, shuffled=False, rows=lambda k: 5000 if k in (3, 4) else 3)
+    homes = homes_of(game, Deployment(players_per_actor=20))
+    assert homes[3] != homes[4]
+    assert cut(game, homes) <= 2 + 4
 
 
 def test_order_that_cuts_no_more_edges_is_kept(tmp_path):

@@ -45,7 +45,7 @@ class AsynchronousPlay:
     ) -> None:
         self._plan, self._host, self._failures, self._checkpointer = plan, host, failures, checkpointer
         self._outbox, self._thread = outbox, thread
-        self._clocks = WallClocks(plan.rate, self._pause, time.monotonic())
+        self._clocks = WallClocks(plan.rate, self._pause)
         self._playing: asyncio.Task[None] | None = None
         self._stopping = asyncio.Event()
         self._quick = False
@@ -165,33 +165,30 @@ def pause(player: Player, rate: float) -> float:
 class WallClocks:
     """One real-time clock per player, which ticks at the events of a Poisson process.
 
-    If the process cannot keep up, ticks are handled late, and only one tick per player is handled at a time. The
-    relative move rates of the players therefore still depend only on their clocks. When the process is behind by more
-    than the mean interval between ticks, all its clocks pause until it has caught up.
+    If the process cannot keep up, ticks are handled late, and only one tick per player is handled at a time. A clock
+    drops the ticks that are more than one mean interval late. In an overloaded process every player is therefore due
+    each time, and the players take turns.
 
     Arguments:
         rate: the mean number of ticks per second of each clock. If None, the players take turns without a pause.
         pause: a function that samples the seconds until a given player's next tick. It returns 0 if `rate` is None.
-        now: the time at the start, in seconds.
 
-    >>> clocks = WallClocks(None, pause=lambda player: 0.0, now=0.0)
+    >>> clocks = WallClocks(None, pause=lambda player: 0.0)
     >>> clocks.start(["a", "b"], 0.0)
     >>> clocks.due(0.0), clocks.due(0.0)
     (['a', 'b'], ['a', 'b'])
     """
 
-    def __init__(self, rate: float | None, pause: Callable[[Hashable], float], now: float) -> None:
-        self._rate, self._pause = rate, pause
-        self._behind = now
+    def __init__(self, rate: float | None, pause: Callable[[Hashable], float]) -> None:
+        self._pause = pause
+        self._slack = 0.0 if rate is None else 1.0 / rate
         self._queue: list[tuple[float, int, Hashable]] = []
         self._count = 0
 
     def start(self, players: Iterable[Hashable], now: float) -> None:
         """Starts the clocks of players."""
-        taking_turns = self._rate is None and self._queue  # a newcomer with a later time would miss turns
-        begin = self._queue[0][0] if taking_turns else self._time(now)
         for player in players:
-            self._schedule(player, begin)
+            self._schedule(player, now)
 
     def stop(self, *players: Hashable) -> None:
         """Stops the clocks of players."""
@@ -204,23 +201,17 @@ class WallClocks:
 
         The players are ordered by the time of their tick, and each player is listed at most once.
         """
-        slack = 0.0 if self._rate is None else 1.0 / self._rate
         ticked = []
-        while self._queue and self._queue[0][0] <= self._time(now):
+        while self._queue and self._queue[0][0] <= now:
             tick, _, player = heapq.heappop(self._queue)
             ticked.append((tick, player))
-            self._behind += max(0.0, self._time(now) - tick - slack)
         for tick, player in ticked:
-            self._schedule(player, tick)
+            self._schedule(player, max(tick, now - self._slack))
         return [player for _, player in ticked]
 
     def wait(self, now: float) -> float | None:
         """Returns the time until the next tick in seconds (at least 0), or None if no clock is running."""
-        return max(0.0, self._queue[0][0] - self._time(now)) if self._queue else None
-
-    def _time(self, now: float) -> float:
-        """Returns the clock time, which starts at 0 and excludes the periods in which the clocks were paused."""
-        return now - self._behind
+        return max(0.0, self._queue[0][0] - now) if self._queue else None
 
     def _schedule(self, player: Hashable, after: float) -> None:
         heapq.heappush(self._queue, (after + self._pause(player), self._count, player))

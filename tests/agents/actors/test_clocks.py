@@ -8,7 +8,7 @@ from nashgossip.agents.actors.asynchronous import WallClocks
 
 def drawn(rate: float, seed: int) -> WallClocks:
     rng = np.random.default_rng(seed)
-    return WallClocks(rate, lambda player: float(rng.exponential(1 / rate)), now=100.0)
+    return WallClocks(rate, lambda player: float(rng.exponential(1 / rate)))
 
 
 def ticks(clocks: WallClocks, now: float) -> list[object]:
@@ -31,7 +31,7 @@ def test_as_many_ticks_as_the_rate_says() -> None:
 
 def test_a_process_that_is_late_serves_each_player_once_at_a_time_and_loses_no_tick_within_a_period() -> None:
     pauses = {"a": 0.3, "b": 0.5}
-    clocks = WallClocks(1.0, pauses.__getitem__, now=0.0)
+    clocks = WallClocks(1.0, pauses.__getitem__)
     clocks.start(["a", "b"], 0.0)
     assert ticks(clocks, 0.29) == []
     assert clocks.wait(0.29) == pytest.approx(0.01)
@@ -39,21 +39,28 @@ def test_a_process_that_is_late_serves_each_player_once_at_a_time_and_loses_no_t
     assert ticks(clocks, 1.25) == ["a", "b", "a", "a"]  # at 0.6 and 1.0, 0.9, 1.2
 
 
-def test_the_clocks_of_a_process_that_is_more_than_a_period_behind_stop_until_it_has_caught_up() -> None:
-    clocks = WallClocks(1.0, lambda player: 1.0, now=0.0)
+def test_the_clocks_of_a_process_that_is_more_than_a_period_behind_drop_ticks() -> None:
+    clocks = WallClocks(1.0, lambda player: 1.0)
     clocks.start(["a"], 0.0)
     assert ticks(clocks, 50.0) == ["a", "a"]  # not fifty
     assert clocks.wait(50.0) == pytest.approx(1.0)
 
 
+def test_the_players_of_an_overloaded_process_take_turns() -> None:
+    clocks = drawn(20.0, 1)
+    clocks.start(range(16), 0.0)
+    for now in (8.0, 16.0, 24.0):  # A move takes half a second.
+        assert sorted(clocks.due(now)) == list(range(16))
+
+
 def test_without_rate_players_take_turns() -> None:
-    clocks = WallClocks(None, lambda player: 0.0, now=5.0)
+    clocks = WallClocks(None, lambda player: 0.0)
     clocks.start(["a", "b", "c"], 5.0)
     assert [clocks.due(5.0 + k) for k in range(3)] == [["a", "b", "c"]] * 3
 
 
 def test_who_joins_players_that_take_turns_has_its_turn_too() -> None:
-    clocks = WallClocks(None, lambda player: 0.0, now=0.0)
+    clocks = WallClocks(None, lambda player: 0.0)
     clocks.start(["a"], 0.0)
     assert clocks.due(0.5) == ["a"]
     clocks.start(["b"], 1.0)
@@ -61,7 +68,7 @@ def test_who_joins_players_that_take_turns_has_its_turn_too() -> None:
 
 
 def test_a_clock_that_is_stopped_ticks_no_more() -> None:
-    clocks = WallClocks(None, lambda player: 0.0, now=0.0)
+    clocks = WallClocks(None, lambda player: 0.0)
     assert clocks.wait(0.0) is None
     clocks.start(["a", "b"], 0.0)
     clocks.stop("a")

@@ -134,14 +134,14 @@ class Worker:
     def load(self, state: Mapping[str, Any]) -> None:
         """Restores those players of any worker's `state()` that are now in this process, and their messages."""
         names = {position: name for name, position in self._plan.positions.items()}
-        here = self._host.players
+        here = {self._plan.positions[name]: player for name, player in self._host.players.items()}
         for position, saved, log in state["players"]:
-            if (player := here.get(names[position])) is not None:
+            if (player := here.get(position)) is not None:
                 player.load(saved)
                 player.logged = log
         for sender, keys, content in state["messages"]:
-            own = [(serial, k, receiver) for serial, k, receiver in keys if names[receiver] in here]
-            self._open(KeyedMessage(names[sender], own, content))
+            if own := [(serial, k, receiver) for serial, k, receiver in keys if receiver in here]:
+                self._open(KeyedMessage(names[sender], own, content))
 
     def _read_inbox(self) -> None:
         while self.inbox:

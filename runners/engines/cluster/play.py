@@ -19,7 +19,7 @@ from ....agents.parts import require_parts
 from ....games import Game
 from ....topology import GraphSequence
 from ....topology._support.ignored import warn_unknown
-from ...network.settings import Network
+from ...network.settings import Network, edges_of
 from ..arguments import cluster_usage, is_simulated
 from ..local.loop import Timetable, require_times
 from ..local.simulation import Simulation
@@ -106,7 +106,7 @@ def cluster(
         require_mode(mode, deadline, changing=graphs is not None)
         network = network or Network()
         simulation = partial(Simulation, game, seed, network, graphs, timed=True, mode=mode, deadline=deadline)
-        yield from _in_simulated_time(game, seed, deployment, simulation, timetable)
+        yield from _in_simulated_time(game, seed, deployment, graphs, simulation, timetable)
         return
 
     warn_unknown("mode", mode, ("asynchronous", "synchronous"), treated_as="asynchronous")
@@ -127,16 +127,22 @@ def cluster(
 
 
 def _in_simulated_time(
-    game: Game, seed: int, deployment: Deployment, new_simulation: Callable[..., Simulation], timetable: Timetable
+    game: Game,
+    seed: int,
+    deployment: Deployment,
+    graphs: GraphSequence | None,
+    new_simulation: Callable[..., Simulation],
+    timetable: Timetable,
 ) -> Iterator[Observation]:
     resume = deployment.persistence.resume
     if resume is not None:
         require_resumable(resume, timetable.moves)
     # The actors are placed as for a new run, because each can load its players from any checkpoint.
     deployment = replace(deployment, rate=None, persistence=replace(deployment.persistence, resume=None))
+    edges = () if graphs is None else edges_of(game, graphs)
     with (
         _provided(game, deployment, timetable.moves) as deployment,
-        ActorPool(Layout(game, seed, deployment, simulated=True)) as pool,
+        ActorPool(Layout(game, seed, deployment, simulated=True, edges=edges)) as pool,
     ):
         yield from SimulatedRun(pool, new_simulation, timetable, resume)
 

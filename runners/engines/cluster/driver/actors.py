@@ -180,17 +180,16 @@ class ActorPool:
                 to this process, or to the run before it was resumed.
         """
         namespace, run = self._deployment.namespace, self._deployment.run
-        for index in indices:
-            if index in self.handles:
-                continue
-            until = time.monotonic() + _END_S
-            while self._exists(index):
-                if time.monotonic() > until:
-                    raise StartError(
-                        f"actor {index} of run {run} was killed, but is still alive after {_END_S:.0f} s; check its "
-                        "node, and continue with `nashgossip resume`"
-                    )
-                time.sleep(_RETRY_S / 10)
+        new = [index for index in indices if index not in self.handles]
+        until = time.monotonic() + _END_S
+        while new and (alive := self._existing(new)):
+            if time.monotonic() > until:
+                raise StartError(
+                    f"actor {alive[0]} of run {run} was killed, but is still alive after {_END_S:.0f} s; check its "
+                    "node, and continue with `nashgossip resume`"
+                )
+            time.sleep(_RETRY_S / 10)
+        for index in new:
             finder = partial(find_actor, namespace, run)
             plan: Any = Compact(self.layout.plan(index, find=finder, put=ray.put, restarted=was_restarted))
             if plan.nbytes > LARGE / 2:  # Ray discards large arguments, and could then not restart the actor.
@@ -203,13 +202,14 @@ class ActorPool:
         ray.kill(self.handles.pop(index))
         self._plans.pop(index, None)
 
-    def _exists(self, index: int) -> bool:
-        """Returns whether the actor with this number is alive or will be restarted.
+    def _existing(self, indices: Iterable[int]) -> list[int]:
+        """Returns those of the numbers whose actors are alive or will be restarted.
 
         `ray.get_actor` is unsuitable, because it also returns a dead actor if this process has held a handle to it.
         """
-        entry = {"name": f"{self._deployment.run}/{index}", "namespace": self._deployment.namespace}
-        return entry in list_named_actors(all_namespaces=True)
+        actors: list[Any] = list_named_actors(all_namespaces=True)
+        names = {actor["name"] for actor in actors if actor["namespace"] == self._deployment.namespace}
+        return [index for index in indices if f"{self._deployment.run}/{index}" in names]
 
     def why_silent(self, indices: Iterable[int]) -> str:
         """Diagnoses why these actors do not answer.
@@ -390,7 +390,7 @@ class ActorPool:
         except ActorUnavailableError as error:
             raise Lost(index, error, lives=True) from error
         except (RayActorError, OutOfMemoryError, NodeDiedError) as error:
-            raise Lost(index, error, forever=not self._exists(index)) from error
+            raise Lost(index, error, forever=not self._existing([index])) from error
         except ObjectLostError as error:  # A large result was lost, or the messages of a process that died in rounds.
             if self.layout.synchronous:
                 raise Rollback from error

@@ -36,6 +36,7 @@ class Layout:
         synchronous: whether the actors play in rounds.
         simulated: whether the actors play in simulated time. They then roll back together, as in rounds, and learn of
             other graphs from the scheduler.
+        edges: the edges of those other graphs.
 
     Attributes:
         homes: a mapping from each player to the number of its actor.
@@ -56,6 +57,7 @@ class Layout:
         *,
         synchronous: bool = False,
         simulated: bool = False,
+        edges: Iterable[tuple[Hashable, Hashable]] = (),
     ) -> None:
         self.deployment = deployment
         self.synchronous = synchronous or simulated
@@ -78,6 +80,10 @@ class Layout:
         for player, home in self.homes.items():
             self._members.setdefault(home, []).append(player)
         self.indices = sorted(self._members)
+        self._later_peers: dict[int, set[Hashable]] = {index: set() for index in self.indices}
+        for sender, receiver in edges:
+            self._later_peers[self.homes[sender]].add(receiver)
+            self._later_peers[self.homes[receiver]].add(sender)
         resume = deployment.persistence.resume or {}
         checkpoint, time = resume.get("checkpoint", 0), resume.get("time", 0)
         self.first_graph = self.saved_in(checkpoint) if synchronous else self.in_force(time)
@@ -158,14 +164,13 @@ class Layout:
         deployment = self.deployment
         here = [[row[self._positions[p]] for p in self._members[index]] for row in self._blueprints_by_graph]
         involved = {p for row in here for one in row for p in (one.name, *one.neighbours, *one.listeners)}
-        if self.simulated:
-            involved = set(self.homes)
+        involved |= self._later_peers[index]
         positions = {p: self._positions[p] for p in sorted(involved, key=self._positions.__getitem__)}
         storage, kept = deployment.storage, deployment.persistence.kept
         return HostPlan(
             index=index,
             blueprints_by_graph=here,
-            absent=self.absent,
+            absent=[absent & involved for absent in self.absent],
             homes={player: self.homes[player] for player in positions},
             positions=positions,
             rate=deployment.rate,

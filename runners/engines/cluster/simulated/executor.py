@@ -47,6 +47,7 @@ class ActorExecutor:
         self._dispatcher = Dispatcher(attempt)
         self._forecasts = self._dispatcher.forecasts  # A forecast is removed when it no longer holds.
         self._moves = dict.fromkeys(self._layout.homes, 0)
+        self._outdated = set(self._moves)  # The players whose forecasts must be requested.
         self._serial = 0
         self._offline: Collection[Hashable] = ()
         self._restored = WeakValueDictionary[Key, MessageHandle]()
@@ -90,6 +91,7 @@ class ActorExecutor:
             self._dispatcher.add(ReceiveStep(receiver, handle.key, in_transit))
             if receiver in self._forecasts and not self._forecasts[receiver].lasting:
                 del self._forecasts[receiver]
+                self._outdated.add(receiver)
 
     def connect(self, name: Hashable, connection: Connection, graph: int) -> None:
         """Queues the change of a player's edges."""
@@ -100,8 +102,9 @@ class ActorExecutor:
     def _forecast(self, name: Hashable) -> Forecast:
         """Returns a player's forecast. If it has none, all missing forecasts are fetched together."""
         if name not in self._forecasts:
-            for player in self._moves.keys() - self._forecasts.keys():
+            for player in self._outdated:
                 self._dispatcher.add(ForecastStep(player))
+            self._outdated.clear()
             self._dispatcher.wait_until(lambda: len(self._forecasts) == len(self._moves))
         return self._forecasts[name]
 
@@ -115,6 +118,7 @@ class ActorExecutor:
             self._dispatcher.add(ForecastStep(name))
         elif not forecast.lasting:
             del self._forecasts[name]
+            self._outdated.add(name)
         return sending
 
     def _next_serial(self) -> int:

@@ -89,6 +89,20 @@ def test_patience_ends_also_where_actors_that_are_called_again_stay_away() -> No
         assert {1, 2, 3} == set(asked)
 
 
+@pytest.mark.slow
+def test_the_named_actors_are_listed_once_for_a_start(monkeypatch: pytest.MonkeyPatch) -> None:
+    listings = []
+
+    def counted(**options: Any) -> Any:
+        listings.append(options)
+        return ray.util.list_named_actors(**options)
+
+    monkeypatch.setattr(sys.modules[ActorPool.__module__], "list_named_actors", counted)
+    with pool_of(Deployment(run="listed", cpus=0.25)) as pool:
+        pool.start(range(2))
+    assert len(listings) == 1
+
+
 def test_storage_that_fails_is_told_with_players_cause_and_remedy(tmp_path: Path) -> None:
     deployment = Deployment(run="full", storage=tmp_path, players_per_actor=2, cpus=0.25)
     store = CheckpointStore(tmp_path / "checkpoints", "actor-00000")

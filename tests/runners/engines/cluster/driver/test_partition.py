@@ -11,6 +11,7 @@ import pytest
 from nashgossip import Game, Gaussian, PlayerSpec, attach_alpha, play
 from nashgossip.runners import Cluster, Deployment
 from nashgossip.runners.engines.cluster.deployment import Persistence, Resources
+from nashgossip.runners.engines.cluster.driver.layout import Layout
 from nashgossip.runners.engines.cluster.driver.partition import HOMES, homes_of
 from nashgossip.runners.storage.checkpoints import CheckpointError
 
@@ -89,6 +90,11 @@ def test_resumed_run_keeps_its_assignment(tmp_path):
     (tmp_path / HOMES).write_text('{"homes": [0, 1]}')
     with pytest.raises(CheckpointError, match="is damaged .it does not fit the players and processes of the run"):
         homes_of(game, resumed)
+
+
+def test_an_actor_in_simulated_time_knows_only_its_players_and_their_peers():
+    layout = Layout(ring(40, shuffled=False), 1, Deployment(players_per_actor=1), simulated=True, edges=[(20, 5)])
+    assert list(layout.plan(5, find=None, put=None, restarted=None).homes) == [4, 5, 6, 20]
 
 
 def test_missing_metis_is_reported(monkeypatch):

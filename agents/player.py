@@ -32,7 +32,7 @@ from .forecast import Forecast, Work
 from .mailbox import Mailbox, Received
 from .messages import Message
 from .models.checkpoints import checkpoint_of, restore
-from .models.protocol import GenerativeModel, ModelError, Source, State
+from .models.protocol import GenerativeModel, ModelError, Source, State, WaitingFor
 from .models.sampling import own_sources
 from .player_loops import PlayerLoop, begin_move
 from .sender import Move
@@ -419,12 +419,14 @@ def move_together(players: Mapping[Hashable, Player], *, first: bool = False) ->
 
 
 def _learn(player: Player, number: int, loop: PlayerLoop) -> None:
-    player.learn(number)
+    with WaitingFor(lambda: [player.name]):
+        player.learn(number)
     loop.finish_with(player.model, "training")
 
 
 def _publish(player: Player, number: int, loop: PlayerLoop) -> Move:
-    move = player.publish(number)
+    with WaitingFor(lambda: [player.name]):
+        move = player.publish(number)
     loop.finish_with(player.model, "generating")
     return move
 

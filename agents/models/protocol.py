@@ -397,10 +397,15 @@ def _thread_pools(modules: int) -> list[Any]:
 _WAITING: "dict[int, WaitingFor]" = {}
 """The model call that each thread is waiting for, by thread id."""
 
+_ACTIVITY = {"time": perf_counter()}
+"""The time of the last call of `note_activity`."""
+
 
 @final
 class WaitingFor:
     """A context manager that records which players' models this thread is waiting for; see `busy_players`.
+
+    If blocks are nested, the innermost one counts.
 
     Arguments:
         players: a function that returns the names of the players whose models have not finished yet. It may be called
@@ -408,17 +413,33 @@ class WaitingFor:
         model: the model that is running, if there is only one.
     """
 
-    __slots__ = ("begun", "model", "number", "players", "steps")
+    __slots__ = ("_outer", "begun", "model", "number", "players", "steps")
 
     def __init__(self, players: Callable[[], Sequence[Hashable]], model: Any = None) -> None:
         self.players, self.model = players, model
         self.number, self.steps, self.begun = 0, 0, 0.0
 
     def __enter__(self) -> None:
+        note_activity()
+        self._outer: WaitingFor | None = _WAITING.get(get_ident())
         _WAITING[get_ident()] = self
 
     def __exit__(self, *_: object) -> None:
-        _WAITING.pop(get_ident(), None)
+        note_activity()
+        if self._outer is None:
+            _WAITING.pop(get_ident(), None)
+        else:
+            _WAITING[get_ident()] = self._outer
+
+
+def note_activity() -> None:
+    """Records that this process does not hang. The start and the end of a `WaitingFor` block do so too."""
+    _ACTIVITY["time"] = perf_counter()
+
+
+def inactive_seconds() -> float:
+    """Returns the seconds since the last call of `note_activity`."""
+    return perf_counter() - _ACTIVITY["time"]
 
 
 def busy_players() -> list[Hashable]:

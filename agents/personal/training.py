@@ -13,7 +13,15 @@ from ..deferred_calls import flush
 from ..exchange.parameters.fine_tuning import mixed_with_own_rows
 from ..models.ensemble.model import Ensemble
 from ..models.exponential_family import ExponentialFamilyModel
-from ..models.protocol import HasLogDensity, HasParameters, Source, WaitingFor, lift_budget, limited_threads
+from ..models.protocol import (
+    HasLogDensity,
+    HasParameters,
+    Source,
+    WaitingFor,
+    lift_budget,
+    limited_threads,
+    note_activity,
+)
 from ..models.sampling import own_sources
 from ..player import Player
 from ..streams import PURPOSES, keyed_stream
@@ -98,6 +106,7 @@ def _fit(
         if learns_weights(player) and can_validate:
             sources = validated_sources(sources, new_model, rng)
         for _ in range(calls):
+            note_activity()  # Each call may take as long as a move.
             model.learn(sources, rng)
 
 

@@ -4,8 +4,8 @@ import asyncio
 import os
 import pickle
 from collections.abc import Awaitable, Callable, Hashable, Mapping, Sequence
-from contextlib import nullcontext
 from dataclasses import replace
+from functools import partial
 from typing import Any, TypeVar, final
 
 import numpy as np
@@ -16,15 +16,23 @@ from ...topology import trust
 from ..garbage import space_out_collections
 from ..metrics.view_table import ViewTable, objects
 from ..metrics.views import mean_parameters, spending, view_player
-from ..models.protocol import ModelError, State, limit_process_threads
+from ..models.protocol import (
+    ModelError,
+    State,
+    WaitingFor,
+    busy_players,
+    inactive_seconds,
+    limit_process_threads,
+    note_activity,
+)
 from ..player import Player
-from ..player_loops import LoopProgress, begin_evaluation, loop_progress
+from ..player_loops import begin_evaluation, loop_progress
 from .asynchronous import AsynchronousPlay
 from .checkpointing import Checkpointer, ModelFailures
 from .compact import Compact
 from .host import Host
 from .packet_exchange import RoutedPackets
-from .plan import HostPlan, Report
+from .plan import HostPlan, Pulse, Report
 from .round_loop import RoundLoop, RoundProgress
 from .send_loop import SendLoop
 from .side_thread import SideThread
@@ -86,6 +94,7 @@ class PlayerActor:
         self._starting = asyncio.Lock()
         self._simulated: SimulatedPlay | None = None
         self._begun = plan.simulated or self._checkpointer.resume()
+        note_activity()
         if self._begun and not plan.synchronous and plan.restarted():
             self._gossip.start()
 
@@ -326,9 +335,9 @@ class PlayerActor:
                 self._failures.skip_or_raise(player.name, error)
             return None
 
-    async def loop_progress(self) -> LoopProgress | None:
-        """Returns how many players have finished the latest move or evaluation. It does not wait for them."""
-        return loop_progress()
+    async def pulse(self) -> Pulse:
+        """Returns what the actor is doing. It does not wait for a move, and may be called in any thread."""
+        return Pulse(busy_players(), inactive_seconds(), loop_progress())
 
     async def published(self) -> Any:
         """Returns the archive of messages that the players have delivered, or None if there is no archive."""
@@ -348,7 +357,7 @@ class PlayerActor:
             for name, player in players.items():
                 if name not in self._failures.aside and not player.serves:
                     try:
-                        with nullcontext() if self._simulated is None else self._simulated.busy_with(name):
+                        with WaitingFor(partial(list, [name])):
                             answers[name] = ask(player, *arguments)
                     except ModelError as error:
                         self._failures.skip_or_raise(name, error)

@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import final
 
 from ..metrics.views import spending
-from ..models.protocol import kind_of
+from ..models.protocol import kind_of, note_activity
 from ..player import Player
 from .checkpointing import Checkpointer, ModelFailures
 from .host import Host
@@ -67,6 +67,8 @@ class AsynchronousPlay:
         while not self._stopping.is_set() and self._failures.ended is None:
             wait = 0.0 if self._turns else self._clocks.wait(time.monotonic())
             if wait is None or wait > 0:
+                if not self._thread.busy:
+                    note_activity()
                 with suppress(TimeoutError):  # a sleep that `stop` cuts short
                     await asyncio.wait_for(self._stopping.wait(), 1.0 if wait is None else min(wait, 1.0))
             else:

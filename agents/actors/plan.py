@@ -4,7 +4,7 @@ import logging
 import traceback
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Literal, Protocol
+from typing import Any, Literal, NamedTuple, Protocol
 
 import numpy as np
 from numpy.typing import NDArray
@@ -13,6 +13,7 @@ from ..blueprint import Blueprint
 from ..messages import Message
 from ..metrics.views import PlayerView
 from ..models.protocol import ModelError
+from ..player_loops import LoopProgress
 from ..plugins import PluginError
 
 
@@ -221,3 +222,17 @@ class Report:
     aside: Mapping[Hashable, Failure] = field(default_factory=dict)
     restarted: int = 0
     positions: NDArray[np.int64] = field(default_factory=lambda: np.empty(0, np.int64))
+
+
+class Pulse(NamedTuple):
+    """What an actor is doing.
+
+    Arguments:
+        busy: the players whose call is running. There are several if their models are batched.
+        seconds: the time since a call last began or ended, or since the actor last waited for a player's clock.
+        loop: how many players have finished the latest move or evaluation.
+    """
+
+    busy: Sequence[Hashable]
+    seconds: float
+    loop: LoopProgress | None

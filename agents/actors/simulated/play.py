@@ -3,8 +3,7 @@
 import asyncio
 import warnings
 from collections import Counter
-from collections.abc import Hashable, Sequence
-from contextlib import AbstractContextManager
+from collections.abc import Sequence
 from typing import Any, final
 
 from ...garbage import allocating_in_bulk
@@ -14,7 +13,7 @@ from ..host import Host
 from ..plan import Failure, HostPlan, Store
 from ..side_thread import SideThread
 from .reliable_outbox import ReliableOutbox
-from .steps import Order, Pulse, Reply, Warned
+from .steps import Order, Reply, Warned
 from .worker import KeyedMessage, Worker
 
 
@@ -44,7 +43,7 @@ class SimulatedPlay:
         warnings.showwarning = self._keep_warning  # The process belongs to this run, and nobody reads its output.
 
     async def run(self, order: Order) -> Reply | None:
-        """Computes the steps of an order. Returns None if the attempt has ended, and `pulse` then gives the reason."""
+        """Computes the steps of an order. Returns None if the attempt has ended, and `check` then gives the reason."""
         if self._closed:
             return None
         self._replies = {number: one for number, one in self._replies.items() if number >= order.unanswered}
@@ -66,11 +65,11 @@ class SimulatedPlay:
             self._worker.inbox.extend(fetched)
             self._wake()
 
-    async def pulse(self) -> Pulse:
-        """Returns the progress, or raises the error that has ended the attempt."""
+    async def check(self) -> bool:
+        """Returns True, or raises the error that has ended the attempt."""
         if self._error is not None:
             raise self._error
-        return self._worker.pulse
+        return True
 
     async def save(self, number: int, time: float) -> bool:
         """Saves the checkpoint `number`, which belongs to the given time of the run, and returns True."""
@@ -93,10 +92,6 @@ class SimulatedPlay:
             return float(saved["time"])
 
         return await self._thread.run(lambda: set(map(load, stores)))
-
-    def busy_with(self, player: Hashable) -> AbstractContextManager[None]:
-        """Returns a block that counts as a step of a player, such as its measurement."""
-        return self._worker.busy_with(player)
 
     def close(self) -> None:
         """Ends the attempt. A step in progress is still finished."""

@@ -115,10 +115,3 @@ class Reply:
     forecasts: dict[Hashable, Forecast] = field(default_factory=dict)
     views: ViewTable | None = None
     warnings: list[Warned] = field(default_factory=list)
-
-
-class Pulse(NamedTuple):
-    """The number of steps that an actor has begun, and the player of the step in progress, if there is one."""
-
-    steps: int
-    busy: tuple[Hashable, ...]

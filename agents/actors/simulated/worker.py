@@ -2,9 +2,9 @@
 
 import time
 from collections import deque
-from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any, NamedTuple, final
 
 import numpy as np
@@ -15,6 +15,7 @@ from ...forecast import Outline
 from ...messages import Message
 from ...metrics.view_table import ViewTable
 from ...metrics.views import PlayerView, current_mean, view_player
+from ...models.protocol import WaitingFor
 from ...player import Player
 from ..host import Host
 from ..plan import HostPlan
@@ -26,7 +27,6 @@ from .steps import (
     Key,
     MoveStep,
     Order,
-    Pulse,
     ReceiveStep,
     Reply,
     Step,
@@ -73,7 +73,6 @@ class Worker:
 
     Attributes:
         inbox: the orders, in their sequence, and the messages of other actors. Another thread may append to it.
-        pulse: the progress. Another thread may read it.
     """
 
     def __init__(self, plan: HostPlan, host: Host) -> None:
@@ -84,7 +83,6 @@ class Worker:
         self._steps_left: dict[int, int] = {}  # by order
         self._views: dict[int, dict[Hashable, PlayerView]] = {}  # by order and player
         self.inbox: deque[Order | KeyedMessage] = deque()
-        self.pulse = Pulse(0, ())
 
     @property
     def has_work(self) -> bool:
@@ -106,19 +104,9 @@ class Worker:
                 self._post(sent, output)
             if time.monotonic() > until:
                 break
-        self.pulse = Pulse(self.pulse.steps, ())
         for order in [order for order, left in self._steps_left.items() if not left]:
             output.replies[order] = self._finish(order)
         return output
-
-    @contextmanager
-    def busy_with(self, player: Hashable) -> Iterator[None]:
-        """Counts a block as a step of a player."""
-        self.pulse = Pulse(self.pulse.steps + 1, (player,))
-        try:
-            yield
-        finally:
-            self.pulse = Pulse(self.pulse.steps, ())
 
     def state(self) -> dict[str, Any]:
         """Returns the players and the messages in transit to them. No step may be left."""
@@ -171,9 +159,9 @@ class Worker:
         with DeferredCalls():
             while self._queue and len(batch) < _TOGETHER:
                 order, step, message = self._queue.pop()
-                self.pulse = Pulse(self.pulse.steps + 1, (step.player,))
                 self._steps_left[order] -= 1
-                sent = self._compute(order, step, message)
+                with WaitingFor(partial(list, [step.player])):
+                    sent = self._compute(order, step, message)
                 if sent is None:
                     continue
                 batch.append(sent)

@@ -129,7 +129,8 @@ class Deployment:
         rate: the moves per second of each player's Poisson clock in asynchronous play. With None, players move without
             pause and nothing is predicted. Time is counted in moves, so the rate does not change predictions. If the
             machine cannot keep up, messages are late or replaced, and errors settle below the predicted floor.
-        patience: the timeout in seconds for a player's move or an actor's answer, after which the run is abandoned.
+        patience: the timeout in seconds for one player's move or evaluation, or for an actor's answer, after which the
+            run is abandoned. The time for which a player waits for its turn does not count.
         on_failure: what happens when a model raises an exception or a process dies. `fail` ends the run. `skip`
             continues without the affected players. `restart` rolls the affected players back to their last checkpoint.
         restarts: the limit on restarts of each process, and on restarts of the models in a process.

@@ -42,7 +42,7 @@ from ..provisioning import turn_to_start
 from ..ray_internals import actor_entry, reference_as_bytes
 from ..session import FEW_S, answers
 from .layout import Layout
-from .loop_poll import LoopPoll
+from .watchdog import PULSE_GROUP, Watchdog
 
 _RETRY_S = 0.2
 """The delay in seconds before a call to an unavailable actor is retried."""
@@ -56,6 +56,9 @@ _CONCURRENCY = 1000
 
 _SET_BACK = (OutOfStepError, RayError)
 """The errors that an actor raises in synchronous play if another actor has died, or if it was restarted itself."""
+
+_LOOPING = frozenset({"begin", "play_until", "measure_fields"})
+"""The methods of an actor that loop over its players."""
 
 _DONE = {
     "begin": "have started",
@@ -118,7 +121,7 @@ class ActorPool:
 
     def __init__(self, layout: Layout) -> None:
         self.layout, self._deployment = layout, layout.deployment
-        self._class = ray.remote(PlayerActor)
+        self._class = ray.remote(concurrency_groups={PULSE_GROUP: 1})(PlayerActor)
         self.handles: dict[int, Any] = {}
         self._plans: dict[int, Any] = {}  # references that keep large plans in the object store, for restarts
         requests = self._deployment.requests(layout.game.players)
@@ -151,6 +154,7 @@ class ActorPool:
         Raises:
             StartError: the resources for the actors did not become free, or an actor did not start in time, died while
                 starting, or cannot see the files of the run.
+            StallError: a first fit exceeded both the time limit of a move and that of the start.
             ModelError: a model failed.
         """
         new = [index for index in indices if index not in self.handles]
@@ -165,9 +169,10 @@ class ActorPool:
         try:
             if self._deployment.storage is not None:
                 self._require_storage(call("storage"), moves)
-                if self._deployment.start_timeout is None:  # The actors run, and the first fits may last like a move.
+                if self._deployment.start_timeout is None:  # The actors run, and their checkpoints may take long.
                     limit = max(limit, self._deployment.patience)
-            call("begin", patience=limit)
+            # A first fit also loads libraries, so it may take longer than a move.
+            call("begin", patience=limit, move_limit=max(limit, self._deployment.patience))
         except Silent as error:
             raise self._start_error(error.indices, len(indices), limit) from None
 
@@ -299,6 +304,7 @@ class ActorPool:
         *arguments: Any,
         on: Sequence[int] | None = None,
         patience: float,
+        move_limit: float | None = None,
         each: Callable[[int], tuple[Any, ...]] | None = None,
         lost: Callable[[Lost], bool],
     ) -> dict[int, Any]:
@@ -308,7 +314,9 @@ class ActorPool:
             method: the name of the method.
             arguments: the arguments that all actors get.
             on: the numbers of the actors, or None for all. Actors that do not exist are skipped.
-            patience: the timeout in seconds, which restarts whenever an actor answers.
+            patience: the timeout in seconds, which restarts whenever an actor answers. Except in `halt`, it does not
+                expire while a missing actor works through its players.
+            move_limit: the time limit for one call of a player, if it differs from `patience`.
             each: a function that returns the arguments for an actor number, in place of `arguments`.
             lost: a callback for each call that failed because the actor was dead or unreachable. It returns True to
                 retry the call, or False to continue without the result.
@@ -316,6 +324,7 @@ class ActorPool:
         Raises:
             ModelError, StoreError, Rollback: a model failed, a checkpoint could not be written or read, or a process
                 died in synchronous play; see `result`.
+            StallError: a call of a player exceeded its time limit.
             Silent: no actor answered for `patience` seconds. The exception lists all actors that are still missing.
         """
         wanted = [index for index in (self.handles if on is None else on) if index in self.handles]
@@ -330,17 +339,20 @@ class ActorPool:
         missed: list[int] = []  # These calls are retried together, after one pause.
         answered, retry = time.monotonic(), math.inf
         pause, announced = FEW_S, time.monotonic()
-        loops = LoopPoll(method, [self.handles[index] for index in wanted])
+        called = {index: self.handles[index] for index in wanted}
+        watchdog = Watchdog(called, patience, move_limit, shows_loops=method in _LOOPING)
         while calls or missed:
-            loops.poll()
+            watchdog.poll()
             now = time.monotonic()
             if now > announced + pause:
                 pause, announced = 2 * pause, now
                 counted = f"{len(results)} of {len(wanted)} processes {_DONE.get(method)}"
                 if results and method in _DONE:
                     self._deployment.persistence.say(counted)
-            seconds = min(answered + patience, retry, announced + pause, loops.due) - now
             if not ready:
+                may_expire = method == "halt" or watchdog.silent.issuperset([*calls.values(), *missed])
+                deadline = answered + patience if may_expire else math.inf
+                seconds = min(deadline, retry, announced + pause, watchdog.due) - now
                 with WaitingFor(partial(self.layout.hosted_by, *calls.values())):
                     ready = _all_ready(calls, seconds)
             if ready:
@@ -354,12 +366,12 @@ class ActorPool:
                         retry = min(retry, time.monotonic() + _RETRY_S)
                 else:
                     answered = time.monotonic()
-            elif time.monotonic() >= answered + patience:
+            elif time.monotonic() >= deadline:
                 raise Silent(*calls.values(), *missed)
             elif time.monotonic() >= retry:
                 calls |= {issue(index): index for index in missed}
                 missed, retry = [], math.inf
-        loops.close()
+        watchdog.close()
         return {index: results[index] for index in wanted if index in results}
 
     def result(self, index: int, call: Any) -> Any:

@@ -1,16 +1,15 @@
 """The response of a run to actors that die or stall."""
 
 from collections.abc import Callable, Hashable, Sequence
-from itertools import compress
-from time import perf_counter
 from typing import NoReturn, final
 
 import numpy as np
 from numpy.typing import NDArray
 
 from .....agents.actors.plan import Failure, Report
-from ..errors import PlayerLostError, StallError, named
+from ..errors import PlayerLostError, named
 from .actors import ActorPool, Lost, Rollback, reason_of
+from .watchdog import Watchdog, stall_error
 
 
 @final
@@ -29,8 +28,7 @@ class FailurePolicy:
         self.skipped: set[int] = set()
         self.aside: dict[Hashable, Failure | None] = {}
         self._layout, self._pool, self._deployment, self._tell = pool.layout, pool, pool.layout.deployment, tell
-        self._moves = np.full(len(pool.layout.game.graph), -1)  # -1 for a player that is not expected to move
-        self._since = np.zeros(len(self._moves))  # the time at which each player's moves last increased
+        self._watchdog = Watchdog(pool.handles, self._deployment.patience)
 
     def lost(self, error: Lost) -> bool:
         """Handles a call that failed because its actor was dead or unreachable, and returns whether to retry it.
@@ -106,30 +104,14 @@ class FailurePolicy:
             raise failure.error
         raise PlayerLostError("the processes of all players died; if memory is short, play fewer or smaller models")
 
-    def require_progress(self, moves: NDArray[np.int64], moving: NDArray[np.bool_]) -> None:
-        """Raises StallError if a player has made no move within the timeout `patience`.
-
-        `moves` holds the number of moves so far, `[N]`, and `moving` is a mask of the players that should be moving.
-        The timeout of a player that was not in the mask at the previous call starts now.
-        """
-        now = perf_counter()
-        self._since[moves > self._moves] = now
-        self._moves = np.where(moving, np.maximum(moves, self._moves), -1)
-        if (stuck := moving & (now - self._since > self._deployment.patience)).any():
-            self.give_up(list(compress(self._layout.game.players, stuck)))
-
-    def excuse(self, seconds: float) -> None:
-        """Gives every player `seconds` more time to move before the player counts as stalled.
-
-        This compensates for a period in which the players were deliberately paused.
-        """
-        self._since += seconds
+    def require_progress(self) -> None:
+        """Raises StallError if a move in asynchronous play exceeds `patience`, or an actor is silent for that long."""
+        self._watchdog.poll()
+        if self._watchdog.silent:
+            self.give_up(self._layout.players_of(*self._watchdog.silent))
 
     def give_up(self, players: Sequence[Hashable]) -> NoReturn:
         """Raises a StallError that names these players, and the cause if it is known."""
         homes = {self._layout.homes[player] for player in players}
         cause = self._pool.why_silent(homes & self._pool.handles.keys())
-        raise StallError(
-            f"{named(players)} did not move or answer for {self._deployment.patience:g} s"
-            + (f": {cause}" if cause else "; check its model, or raise play.patience if its moves take longer")
-        )
+        raise stall_error(players, self._deployment.patience, cause)

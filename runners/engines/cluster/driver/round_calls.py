@@ -51,7 +51,13 @@ class RoundCalls:
         while True:
             # Actors that have finished are called too, because one may die before its last packet has arrived.
             progress: dict[int, RoundProgress] = self._call(
-                "play_until", self._epoch, until, seconds, report, patience=self._patience + seconds
+                "play_until",
+                self._epoch,
+                until,
+                seconds,
+                report,
+                patience=self._patience + seconds,
+                move_limit=self._patience,
             )
             if all(one.finished for one in progress.values()):
                 return {index: one.report for index, one in progress.items() if one.report is not None}

@@ -2,7 +2,6 @@
 
 import contextlib
 import math
-import time
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from functools import partial
@@ -115,7 +114,7 @@ class Supervisor:
         if (moves >= self._saved.moves)[moving].all():
             self.counts.begin()
             return True
-        self._policy.require_progress(moves, moving)
+        self._policy.require_progress()
         return False
 
     def save(self, number: int | None = None, *, last: bool = False) -> bool:
@@ -154,7 +153,9 @@ class Supervisor:
         resting = list(self._pool.handles)
 
         def call_resting(method: str, *arguments: Any, patience: float = self._patience) -> dict[int, Any]:
-            return self._pool.call(method, *arguments, on=resting, patience=patience, lost=lambda error: False)
+            return self._pool.call(
+                method, *arguments, on=resting, patience=patience, move_limit=math.inf, lost=lambda error: False
+            )
 
         try:
             call_resting("halt", patience=_REST_S)
@@ -182,7 +183,6 @@ class Supervisor:
         """Switches to another graph after `done` rounds, and starts or ends actors as players join or leave."""
         needed = set(self._living(graph_index))
         waits = not self._synchronous and not needed <= self._pool.handles.keys()
-        began = time.perf_counter()
         # Halt the running players while new actors start. That takes seconds, in which the run could otherwise advance
         # past the time at which the new players leave again.
         if waits:
@@ -206,7 +206,6 @@ class Supervisor:
         if waits:
             self.call("introduce", on=joining)
             self.call("start")
-            self._policy.excuse(time.perf_counter() - began)
         leaving = before - set(self._living(graph_index))
         self.collect(partial(self.call, on=sorted(leaving)))
         self._end(leaving)
@@ -288,17 +287,17 @@ class Supervisor:
         """Polls the actors in asynchronous play, and switches to the next graph when it is due.
 
         Raises:
-            StallError: a player has made no move within the timeout `patience`.
+            StallError: a move has exceeded the timeout `patience`.
         """
-        present = self.poll(thorough=thorough)
+        self.poll(thorough=thorough)
         # Players keep moving while the graph is switched, so the time of the next change may have come by then.
         while (graph_index := self._layout.in_force(self.counts.time)) != self.graph_index:
             self.connect(graph_index)
-            present = self.poll()
+            self.poll()
             if not any(self._layout.absent):
                 break  # Graphs that change at every move would leave no time for observations.
         if not thorough:
-            self._policy.require_progress(self.counts.moves, present & self._views.seen)
+            self._policy.require_progress()
 
     def poll(self, *, rounds: int | None = None, thorough: bool = True) -> NDArray[np.bool_]:
         """Collects the actors' reports, advances the time, and returns a mask of the present and active players.

@@ -6,12 +6,12 @@ from functools import partial
 from typing import Any, final
 
 from .....agents.actors.simulated.play import SimulatedPlay
-from .....agents.actors.simulated.steps import Pulse
 from .....agents.models.protocol import WaitingFor
 from ..driver.actors import ActorPool, Lost, Rollback, Silent, ready_of
 from ..driver.failures import FailurePolicy
+from ..driver.watchdog import Watchdog
 
-_PULSE_S = 2.0
+_CHECK_S = 2.0
 """The seconds between two checks of the actors while the driver waits."""
 
 
@@ -27,8 +27,6 @@ class Attempt:
         self.policy = policy
         self.number = number
         self._patience = pool.layout.deployment.patience
-        self._pulses: dict[int, Pulse] = {}
-        self._changed: dict[int, float] = {}  # When each actor's pulse was last found changed.
 
     def call(self, method: str, *arguments: Any, **options: Any) -> dict[int, Any]:
         """Calls a method of `PlayerActor` on all actors; see `ActorPool.call`."""
@@ -54,7 +52,7 @@ class Attempt:
     def query(
         self, method: str, each: Callable[[int], tuple[Any, ...]] = lambda index: (), patience: float | None = None
     ) -> dict[int, Any]:
-        """Like `call`, but the patience applies to each player, and no answer is from a restarted actor."""
+        """Like `call`, but no answer is from a restarted actor."""
 
         def issue(index: int) -> Any:
             return getattr(self.pool.handles[index], method).remote(*each(index))
@@ -63,7 +61,7 @@ class Attempt:
         answers = {}
         while calls:
             finished = self.wait(calls, patience)
-            self.ask(SimulatedPlay.pulse, on=[calls[call] for call in finished])
+            self.ask(SimulatedPlay.check, on=[calls[call] for call in finished])
             for call in finished:
                 index = calls.pop(call)
                 try:
@@ -76,29 +74,19 @@ class Attempt:
     def wait(self, calls: Mapping[Any, int], patience: float | None = None) -> list[Any]:
         """Waits until some of the calls have finished, and returns these. `calls` gives the actor of each call."""
         began = time.monotonic()
+        patience = patience or self._patience
+        watchdog = Watchdog(self.pool.handles, patience)
         behind = sorted(set(calls.values()))
         while True:
             with WaitingFor(partial(self.pool.layout.hosted_by, *behind)):
-                if ready_of(calls, 1, min(_PULSE_S, self._patience / 4)):
+                if ready_of(calls, 1, min(_CHECK_S, self._patience / 4)):
                     return ready_of(calls, len(calls), 0.0)
-            self._require_progress(began, behind, patience or self._patience)
+            self.ask(SimulatedPlay.check)
+            watchdog.poll()
+            if watchdog.silent.issuperset(self.pool.handles) and time.monotonic() - began > patience:
+                self.policy.give_up(self.pool.layout.players_of(*behind))
 
     def allow_retry(self, error: Lost) -> None:
         """Applies the failure policy to a lost call, and returns only if its process has answered again."""
         self.policy.lost(error)
-        self.ask(SimulatedPlay.pulse, on=[error.index])
-
-    def _require_progress(self, waiting_since: float, waiting_for: Sequence[int], patience: float) -> None:
-        """Raises `StallError` if one step has exceeded the patience, or if no actor has begun a step for that long."""
-        pulses: dict[int, Pulse] = self.ask(SimulatedPlay.pulse)
-        now = time.monotonic()
-        for index, pulse in pulses.items():
-            if pulse != self._pulses.get(index):
-                self._changed[index] = now
-        self._pulses = pulses
-
-        unchanged = [index for index in pulses if now - self._changed[index] > patience]
-        if hanging := [player for index in unchanged for player in pulses[index].busy]:
-            self.policy.give_up(hanging)
-        if len(unchanged) == len(pulses) and now - waiting_since > patience:
-            self.policy.give_up(self.pool.layout.players_of(*waiting_for))
+        self.ask(SimulatedPlay.check, on=[error.index])

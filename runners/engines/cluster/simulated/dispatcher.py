@@ -124,7 +124,7 @@ class Dispatcher:
             self._send(index, order)
             return
         if reply is None:
-            self._attempt.ask(SimulatedPlay.pulse, on=[index])
+            self._attempt.ask(SimulatedPlay.check, on=[index])
             raise Rollback
         self._unanswered[index].remove(order.number)
         self.forecasts.update(reply.forecasts)

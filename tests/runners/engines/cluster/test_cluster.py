@@ -2,7 +2,6 @@
 
 import os
 import sys
-import threading
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
@@ -20,9 +19,7 @@ from nashgossip.agents import EstimatorModel, ExponentialFamilyModel, ModelError
 from nashgossip.games import Batch, Game, Gaussian, PlayerSpec, Space
 from nashgossip.games.families import synthetic_data, synthetic_family
 from nashgossip.runners import ENGINES, Deployment, Outcome, Resources, play
-from nashgossip.runners.engines.cluster import PlayerLostError, StallError, StartError
-from nashgossip.runners.engines.cluster.driver import round_calls
-from nashgossip.runners.engines.cluster.driver.actors import ActorPool
+from nashgossip.runners.engines.cluster import PlayerLostError, StartError
 from nashgossip.topology import attach_alpha, generate_graph
 
 from ....ray_runs import alive, end_session, free_cpus, ray_session, wait_until
@@ -61,19 +58,17 @@ class Failing:
         self._inner.load(state)
 
 
-class Troubled(Failing):
-    """Learns from its data and makes five moves; then its process dies, or it never returns."""
+class Dying(Failing):
+    """Learns from its data and makes five moves; then its process dies."""
 
-    def __init__(self, folder: Path, ends: str) -> None:
+    def __init__(self, folder: Path) -> None:
         super().__init__(folder, 10**9)
-        self._ends, self._learned = ends, 0
+        self._learned = 0
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
         self._learned += 1
-        if self._learned > 6 and self._ends == "dies":
-            os._exit(1)
         if self._learned > 6:
-            threading.Event().wait()
+            os._exit(1)
         super().learn(sources, rng)
 
 
@@ -231,63 +226,13 @@ class TestInOneSession:
     def test_a_player_whose_process_dies_is_named(self, mode: str, tmp_path: Path) -> None:
         with pytest.raises(PlayerLostError, match="the process of player 2 died; if memory is short, play fewer"):
             play(
-                with_models(partial(Troubled, tmp_path, "dies")),
+                with_models(partial(Dying, tmp_path)),
                 "ray",
                 seed=1,
                 moves=10_000,
                 mode=mode,
                 deployment=PAIRS,
             )
-
-    @pytest.mark.slow
-    def test_a_player_that_hangs_in_gossip_is_named(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        """The clock of patience goes on by 100 s whenever both others have moved, however long that takes."""
-        ticks = [[0, 0]]
-        monkeypatch.setattr(
-            "nashgossip.runners.engines.cluster.driver.failures.perf_counter", lambda: 100.0 * len(ticks)
-        )
-
-        def tick(record: Any) -> None:
-            moves = [view.moves for view in record.players[:2]]
-            if np.greater(moves, ticks[-1]).all():
-                ticks.append(moves)
-
-        game = with_models(partial(Troubled, tmp_path, "hangs"))
-        with pytest.raises(StallError, match="^player 2 did not move or answer for 600 s; check its model"):
-            play(game, "ray", seed=1, moves=10_000, deployment=PAIRS, on_record=tick)
-
-    @pytest.mark.slow
-    def test_a_player_that_hangs_in_rounds_is_named(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        """Patience is short only in the round in which it hangs."""
-        call = ActorPool.call
-
-        def hasty(*arguments: Any, patience: float, **options: Any) -> Any:
-            return call(*arguments, patience=patience / 1000, **options)
-
-        def hurry(record: Any) -> None:
-            if record.time == 5:
-                monkeypatch.setattr(ActorPool, "call", hasty)
-
-        game = with_models(partial(Troubled, tmp_path, "hangs"))
-        with pytest.raises(StallError, match="player .*2 did not move or answer for 600 s; check its model"):
-            play(game, "ray", seed=1, moves=10, mode="synchronous", deployment=PAIRS, on_record=hurry)
-
-    @pytest.mark.exhaustive
-    def test_players_that_wait_for_a_hanging_one_are_not_named(self, tmp_path, monkeypatch) -> None:
-        """Player 2 hangs in round 6, within the batch of rounds 5 to 8. Only that batch has a short timeout."""
-        call = ActorPool.call
-
-        def hasty(pool: ActorPool, method: str, *arguments: Any, patience: float, **options: Any) -> Any:
-            hangs = method == "play_until" and arguments[1] == 8
-            return call(pool, method, *arguments, patience=10.0 if hangs else patience, **options)
-
-        monkeypatch.setattr(ActorPool, "call", hasty)
-        monkeypatch.setattr(round_calls, "_BATCH_S", 1e6)
-        monkeypatch.setattr(round_calls, "_REPLY_AFTER", 1e-7)
-        game = with_models(partial(Troubled, tmp_path, "hangs"))
-        deployment = replace(PAIRS, checkpoint_seconds=1e9)
-        with pytest.raises(StallError, match="^player 2 did not move or answer for 600 s; check its model"):
-            play(game, "ray", seed=1, moves=8, every=4, mode="synchronous", deployment=deployment)
 
     @pytest.mark.slow
     def test_moves_without_pause_have_a_floor_once_they_were_made(self) -> None:

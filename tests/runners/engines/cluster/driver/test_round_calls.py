@@ -27,7 +27,7 @@ def scripted(clock, replies):
     """Returns the calls for a ring of four actors that reply after 400 s, and a list of the links of actor 0."""
     links = []
 
-    def call(method, *_, each=None, patience=None):
+    def call(method, *_, each=None, **limits):
         if method == "link":
             return links.append(each(0))
         clock.now += 400

@@ -16,6 +16,7 @@ from nashgossip.runners import Deployment, Duration, Link, Network, cluster, loa
 from nashgossip.runners.engines.checkpointing import Interrupted
 from nashgossip.runners.engines.cluster.deployment import Persistence
 from nashgossip.runners.engines.cluster.driver.actors import ActorPool
+from nashgossip.runners.engines.cluster.driver.watchdog import PULSE_GROUP
 from nashgossip.runners.engines.cluster.simulated.dispatcher import Dispatcher
 from nashgossip.runners.engines.published import PublishedBatches
 from nashgossip.runners.experiments.prepare import prepare
@@ -57,7 +58,7 @@ def actors():
                 ray.get(handles[index].become.remote(plan))
             else:
                 options = {"name": f"run/{index}", "namespace": "reused", "num_cpus": 0}
-                handles[index] = ray.remote(ReusedActor).options(**options).remote(plan)
+                handles[index] = ray.remote(concurrency_groups={PULSE_GROUP: 1}, **options)(ReusedActor).remote(plan)
             pool.handles[index] = handles[index]
 
     with ray_session(models=sys.modules[__name__]), pytest.MonkeyPatch.context() as patch:

@@ -250,7 +250,7 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
         "gain",
         "log_likelihood",
         unit=_ROW_NATS,
-        terminal=("gain", "over training alone, on own held-out or else test rows (nats per row)"),
+        terminal=("gain in nats", "log-likelihood per own held-out (or else test) row, over training alone"),
     ),
     *_gain("gain_auc", "gain in AUC", "auc", limits=FRACTION_DIFFERENCE),
     *_gain("gain_accuracy", "gain in accuracy", "accuracy", limits=FRACTION_DIFFERENCE, percent=True),

@@ -121,7 +121,7 @@ class ActorPool:
 
     def __init__(self, layout: Layout) -> None:
         self.layout, self._deployment = layout, layout.deployment
-        self._class = ray.remote(concurrency_groups={PULSE_GROUP: 1})(PlayerActor)
+        self._class = ray.remote(concurrency_groups={PULSE_GROUP: 1})(PlayerActor)  # type: ignore[call-overload]
         self.handles: dict[int, Any] = {}
         self._plans: dict[int, Any] = {}  # references that keep large plans in the object store, for restarts
         requests = self._deployment.requests(layout.game.players)

@@ -2,10 +2,11 @@
 
 from collections import deque
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, final, get_args
 
+from ..agents.metrics.finishing import CopySearch
 from ..agents.metrics.view_table import ViewTable
 from ..agents.releases import releases_of
 from ..games import Batch, FleetGame, Game, Prediction, Space, Variable
@@ -25,7 +26,7 @@ from .evaluation.columns import metric_names
 from .evaluation.conclusion import conclude
 from .evaluation.diagnosis.small_players import require_learner
 from .evaluation.outcome import Outcome
-from .evaluation.quality.copying import checks_copies
+from .evaluation.quality.copying import Searches, own_searches, searched_columns
 from .evaluation.quality.examiner import Examiner, Measurement
 from .evaluation.quality.gain_summary import CaresAbout
 from .evaluation.reference.prediction import monitor_of
@@ -223,6 +224,9 @@ class Playthrough:
             self._monitor.remember(record)
         self._monitor.measurements.extend(earlier_measurements)
         self._measurements = measurements or Measurements()
+        if isinstance(game, Game) and self._measurements.rows:
+            finishing = replace(self._measurements._finishing, columns=searched_columns(game))
+            self._measurements = replace(self._measurements, _finishing=finishing)
         self._observe = partial(
             engine._observe,
             game,
@@ -232,6 +236,7 @@ class Playthrough:
             keep_states=keep_states,
         )
         self._before: Mapping[Hashable, Batch | None] = {}  # the rows generated before the first move
+        self._first_searches: Searches = {}
         self._last: Observation | None = None
 
     @property
@@ -258,6 +263,7 @@ class Playthrough:
             require_learner(self._game, observed._views)
             if self._last is None and observed.time == 0:
                 self._before = observed.samples
+                self._first_searches = own_searches(self._game, observed, first=True)
             self._last = observed
             phase = monitor.phase
             record = monitor._read(observed)
@@ -295,6 +301,7 @@ class Playthrough:
             last,
             self._examiner,
             measurements=self._measurements,
+            first_searches=self._first_searches,
         )
         return replace(outcome, clock=self._clock, last=_with_list(outcome.last), cares_about=self._cares_about)
 
@@ -311,27 +318,24 @@ class Playthrough:
     def _state(self, *, with_trace: bool = False) -> dict[str, Any]:
         """Returns what the outcome needs beyond records and measurements, for a checkpoint.
 
-        These are the running sums from which senders are scored, and the first rows that are searched for copies.
+        These are the running sums from which senders are scored, and the results of the first search for copies.
         `with_trace` adds the trace, which then replaces `history` on resuming.
         """
-        before = {
-            str(player): {
-                "space": [asdict(variable) for variable in rows.space],
-                "arrays": [rows[n] for n in rows.space.names],
-            }
-            for player, rows in (self._before.items() if self._before and checks_copies(self._game) else ())
-            if rows is not None
-        }
+        copies = {str(player): searches for player, searches in self._first_searches.items()}
         trace = {"trace": self._monitor.trace._state()} if with_trace else {}
-        return {"late_means": self._monitor.late_means._state(), "before": before, **trace}
+        return {"late_means": self._monitor.late_means._state(), "copies": copies, **trace}
 
     def _load(self, state: Mapping[str, Any]) -> None:
         """Restores the `_state` that the run had at the last record of `history`."""
         self._monitor.late_means._load(state["late_means"])
         if "trace" in state:
             self._monitor.trace._load(state["trace"])
-        before = state["before"]
-        self._before = {player: _batch(**before[str(player)]) for player in self._game.players if str(player) in before}
+        if copies := state.get("copies"):
+            names = [player for player in self._game.players if str(player) in copies]
+            self._first_searches = {p: [CopySearch(*one) for one in copies[str(p)]] for p in names}
+        elif before := state.get("before"):  # Released versions saved the rows instead.
+            rows = {p: _batch(**before[str(p)]) for p in self._game.players if str(p) in before}
+            self._first_searches = own_searches(self._game, Observation(0.0, 0.0, 0, 0, (), samples=rows), first=True)
 
 
 def _require_graphs_until_end(traits: Traits, moves: int) -> None:

@@ -3,7 +3,7 @@
 import asyncio
 import os
 import pickle
-from collections.abc import Awaitable, Callable, Hashable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Container, Hashable, Mapping, Sequence
 from contextlib import nullcontext
 from dataclasses import replace
 from typing import Any, TypeVar, final
@@ -367,9 +367,9 @@ class PlayerActor:
                 fields.setdefault(name, {}).update(values)
         return fields
 
-    async def models(self) -> Compact:
+    async def models(self, skipped: Container[Hashable] = ()) -> Compact:
         """Returns the entries `model` and `ready` of each player's state by name. They suffice to generate rows."""
-        players = list(self._host.players.items())
+        players = [(name, player) for name, player in self._host.players.items() if name not in skipped]
         return await self._thread.run(
             lambda: Compact({name: {"model": p.model.state(), "ready": p.ready} for name, p in players})
         )

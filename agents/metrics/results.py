@@ -6,7 +6,6 @@ from typing import Literal, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from ..models.protocol import State
 from .gains import Gains
 
 FAILED = "the personal model failed:"
@@ -85,16 +84,7 @@ class BaselineResult:
     """The comparison of one player with its baseline. The comparison is computed where the player runs.
 
     Arguments:
-        gains: the gains over the baseline, on the player's held-out rows and on its test set.
-        states: the state of the player's model and the state of the baseline. The driver uses them to compare the two
-            models on further rows. The value is None if the model is expensive to train, or if the driver has no rows.
-            No privacy budget covers the state of the baseline.
-        noisy_state: the state of the baseline that was trained under the player's privacy budget. It is None if the
-            player has no budget, or if `states` is None.
-        generator: the comparison of the generator, if it completes that of a personal model; see `generator_scores`.
+        gains: the gains over the baseline, on the player's held-out rows and on its test set or the pooled rows.
     """
 
     gains: Gains
-    states: tuple[State, State] | None = None
-    noisy_state: State | None = None
-    generator: "BaselineResult | None" = None

@@ -130,7 +130,7 @@ MODULES: dict[str, str] = {
         "runners.evaluation.columns runners.evaluation.conclusion runners.evaluation.diagnosis.verdict "
         "runners.evaluation.player_outcome"
     ),
-    "runners.evaluation.pooled_gains": "runners.evaluation.quality.pooled_gains",
+    "runners.evaluation.pooled_gains": "agents.metrics.scoring.pooled_rows",
     "runners.evaluation.prediction": (
         "runners.evaluation.reference.prediction runners.evaluation.graph_summary runners._compat.released"
     ),

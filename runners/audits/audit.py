@@ -146,6 +146,8 @@ def audit_run(
     notes = [f"{note[0].upper()}{note[1:]}." for note in notes if audit.shadows]
     if only_first:
         notes.append(_ONLY_FIRST)
+        if (senders := len({one.sender for one in kept})) < len(game.specs):
+            notes.append(f"The run kept the messages of {senders:,} of {len(game.specs):,} players.")
     return replace(audit, notes=(*audit.notes, *notes), settings=written_content(directory.experiment))
 
 

@@ -6,8 +6,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ...agents.metrics.scoring.copies import equal_to_any
 from ...games import Batch
-from ..evaluation.quality.copying import equal_to_any
 from .auc import RowScores
 from .gaps import Groups, MaskedRows
 from .groups import by_group, numbered

@@ -4,11 +4,12 @@ Engines reach the scoring code only through this module.
 """
 
 import math
-from collections.abc import Callable, Hashable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Container, Hashable, Mapping, Sequence
+from dataclasses import dataclass, field
 from typing import Any, TypeAlias, final
 
 from ...agents import Player
+from ...agents.metrics.finishing import Finishing
 from ...agents.metrics.results import Baseline
 from ...games import Batch, Game
 from ...games.checks.personal_scope import has_personal
@@ -48,6 +49,7 @@ class Measurements:
     test: Batch | Mapping[Hashable, Batch | Sequence[Batch]] | None = None
     label: str = ""
     baseline: Baseline = "auto"
+    _finishing: Finishing = field(default=Finishing(), kw_only=True, repr=False)
 
     def __post_init__(self) -> None:
         if self.baseline not in ("auto", "cheap") and not isinstance(self.baseline, bool):
@@ -88,28 +90,37 @@ class Measurements:
         return last or (self.count > 2 and not first)
 
     def _function(
-        self, game: Game, *, first: bool, last: bool, streamed: bool = True, states: bool = True, pooled: bool = False
+        self,
+        game: Game,
+        absent: Container[Hashable],
+        *,
+        first: bool,
+        last: bool,
+        streamed: bool = True,
+        states: bool = True,
     ) -> MeasurePlayer:
         """Returns the function that measures each player of a game at one moment.
 
         Arguments:
+            absent: the players whose held-out rows are not pooled.
             first, last: whether this is the first or the last measurement of the run.
             streamed, states: as for `PlayerMeasurement`.
-            pooled: whether the function may hold the held-out rows of all players.
         """
         from ...agents.metrics.measuring import PlayerMeasurement
         from ...agents.metrics.scoring.pooled_rows import pooled_held_out
 
-        personal = has_personal(game)
+        needs_pool = last and any(self.test_of(player) is None for player in game.specs)
         return PlayerMeasurement(
             rows=self.rows,
             label=self.label,
             baseline=self.baseline,
             regret_steps=self.regret_steps if self.asks_regrets(first=first) else 0,
             figures=self.asks_figures(first=first, last=last),
+            first=first,
             last=last,
             streamed=streamed,
             states=states,
-            personal=personal,
-            pool=pooled_held_out(game) if pooled and personal and last else (),
+            personal=has_personal(game),
+            pool=pooled_held_out(game, absent) if needs_pool else (),
+            finishing=self._finishing,
         )

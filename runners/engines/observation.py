@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...agents import State
+from ...agents.metrics.finishing import Findings
 from ...agents.metrics.ragged import Ragged
 from ...agents.metrics.results import BaselineResult, RegretEstimate, Scores
 from ...agents.metrics.view_table import ViewTable
@@ -33,7 +34,8 @@ class Observation:
             dropped because the receiver was away or the sender had left.
         has_measurement: whether this observation includes a measurement; see `Measurements`. If not, `samples`,
             `figures`, `regret_estimates` and `scores` are empty.
-        samples: the rows that each player generated for the measurement.
+        samples: the rows that each player generated for the measurement. A run directory of more than 200 players gets
+            only a part of them.
         figures: each player's metrics by name; see `agents.metrics.measures`.
         regret_estimates: the estimated regret of each black-box model.
         scores: each player's scores on the test rows.
@@ -66,10 +68,11 @@ class Observation:
     simulated_time: float | None = None
     personal_states: Mapping[Hashable, State] = field(default_factory=dict)
     parameters: Mapping[Hashable, NDArray[Any]] = field(default_factory=dict, repr=False)
+    _findings: Mapping[Hashable, Findings] = field(default_factory=dict, repr=False)
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         # Released pickles lack these fields.
-        vars(self).update({"baselines": {}, "personal_states": {}, "parameters": {}, **state})
+        vars(self).update({"baselines": {}, "personal_states": {}, "parameters": {}, "_findings": {}, **state})
         if "close" in state:  # They also have another name for this field.
             vars(self)["has_measurement"] = vars(self).pop("close")
 

@@ -57,6 +57,7 @@ class PublishedBatches:
         stride: a publication is kept only if its sequence number is a multiple of `stride`.
         keep_first: whether each sender's earliest delivered publication is always among the kept ones.
         receivers: the players whose received batches are kept, or None for all.
+        senders: the players whose sent batches are kept, or None for all.
     """
 
     def __init__(
@@ -66,12 +67,14 @@ class PublishedBatches:
         stride: int = 1,
         keep_first: bool = False,
         receivers: Container[Hashable] | None = None,
+        senders: Container[Hashable] | None = None,
     ) -> None:
         self.limit = limit
         self._spaces = dict(spaces)
         self._stride = stride
         self._keep_first = keep_first
         self._receivers = receivers
+        self._senders = senders
         self._order = {player: k for k, player in enumerate(self._spaces)}
         # sender → (sequence, variables) → rows and receivers. Receivers may get different variables of one batch.
         self._held: dict[Hashable, dict[tuple[int, tuple[str, ...]], tuple[PublishedBatch, set[Hashable]]]] = {}
@@ -85,15 +88,18 @@ class PublishedBatches:
         *,
         keep_first: bool = False,
         receivers: Container[Hashable] | None = None,
+        senders: Container[Hashable] | None = None,
     ) -> "PublishedBatches":
         """Returns an empty archive for all players of a game."""
         spaces = {player: game.space(player) for player in game.players}
-        return PublishedBatches(spaces, limit, stride, keep_first, receivers)
+        return PublishedBatches(spaces, limit, stride, keep_first, receivers, senders)
 
-    def among(self, players: Container[Hashable]) -> "Callable[[], PublishedBatches]":
+    def among(self, players: Iterable[Hashable]) -> "Callable[[], PublishedBatches]":
         """Returns a function that creates an empty archive with this archive's settings, but for `players` only."""
-        spaces = {player: space for player, space in self._spaces.items() if player in players}
-        return partial(PublishedBatches, spaces, self.limit, self._stride, self._keep_first, self._receivers)
+        spaces = {p: self._spaces[p] for p in sorted(self._spaces.keys() & players, key=self._order.__getitem__)}
+        return partial(
+            PublishedBatches, spaces, self.limit, self._stride, self._keep_first, self._receivers, self._senders
+        )
 
     def covers(self, receiver: Hashable) -> bool:
         """Returns whether the archive keeps what a player receives."""
@@ -102,6 +108,8 @@ class PublishedBatches:
     def add(self, sender: Hashable, listener: Hashable, message: Message) -> None:
         """Records a delivery. Engines call this method as their `on_delivery` callback."""
         if not self.covers(listener) or message.sequence % self._stride:
+            return
+        if self._senders is not None and sender not in self._senders:
             return
         if isinstance(message.content, Batch):
             kept = PublishedBatch(sender, message.sequence, (listener,), message.content, message.packed)

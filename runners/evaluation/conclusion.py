@@ -29,7 +29,7 @@ from .monitor import WINDOW, Monitor
 from .outcome import Outcome, class_names_of
 from .player_outcome import PlayerOutcome
 from .quality.constant_answer import with_constant_answers
-from .quality.copying import copying_of
+from .quality.copying import Searches, copying_of, own_searches
 from .quality.examiner import Examiner
 from .reference.base import examine_present
 from .reference.costs import attack_name, honest_error, hostile_weight, privacy_figures
@@ -50,11 +50,13 @@ def conclude(
     examiner: Examiner | None = None,
     *,
     measurements: Measurements | None = None,
+    first_searches: Searches | None = None,
 ) -> Outcome:
     """Computes the `Outcome` of a finished run.
 
     `monitor` holds the records of the run, and `first` and `last` are the run's first and last observations. `examiner`
-    evaluates the rows that the players generated, and `measurements` holds their test rows.
+    evaluates the rows that the players generated, and `measurements` holds their test rows. `first_searches` are the
+    searches for copies before the first move, if they have been made.
     """
     phases = monitor.reference.phases
     if monitor.last is None:
@@ -71,7 +73,9 @@ def conclude(
     diagnosis = replace(diagnosis, signatures=(*uneven, *diagnosis.signatures))
     honest = _honest_figures(game, monitor, prediction)
     before = first.samples if first.time == 0 else {}
-    copying = copying_of(game, last.samples, before)
+    if first_searches is None:
+        first_searches = own_searches(game, first, first=True) if before else {}
+    copying = copying_of(game, last, first_searches)
     if copying is not None:
         diagnosis = replace(diagnosis, signatures=(*copying.signatures, *diagnosis.signatures))
     diagnosis = replace(diagnosis, signatures=(*diagnosis.signatures, *small_player_signatures(game, last._views)))

@@ -28,6 +28,9 @@ UNFULFILLED = "unfulfilled"
 It is separate from `INCOMPLETE`, because some engines would lose their stored models by playing the end again.
 """
 
+MODELS = "models"
+"""The folder of the final generators."""
+
 PERSONAL_MODELS = "personal"
 """The folder of a run that holds the trained personal models."""
 

@@ -1,11 +1,11 @@
-"""The file `scores.json`, which holds the scores that the driver computes after play."""
+"""The file `scores.json`, which holds the scores that are no part of the outcome."""
 
 from collections.abc import Iterable
 from dataclasses import asdict
 
 from ...games import Game
+from ..engines.observation import Observation
 from ..evaluation.outcome import Outcome
-from ..evaluation.quality.held_out_accuracy import held_out_accuracies
 from ..evaluation.quality.player_scores import PlayerScore
 from ..evaluation.quality.pooled_training import pooled_scores, pooling_obstacle
 from ..experiments.experiment import Experiment, ExperimentError, inputs_of
@@ -16,11 +16,21 @@ from .run import Run
 from .writer import RunWriter
 
 
-def keep_held_out_accuracies(run: Run, ready: Prepared, outcome: Outcome) -> None:
-    """Stores the accuracy of the classifiers that were not scored during play."""
-    if isinstance(ready.game, Game) and ready.experiment.data.where == "driver":
-        disjoint = not others_train_on_held_out_rows(ready.experiment, ready.game.players)
-        _write(run, held_out_accuracies(ready.game, outcome, disjoint=disjoint))
+def keep_held_out_accuracies(run: Run, ready: Prepared, last: Observation) -> None:
+    """Stores the scores of honest predictors without test rows or a baseline, or raises the failure of one."""
+    if not isinstance(ready.game, Game):
+        return
+    shares_rows = others_train_on_held_out_rows(ready.experiment, ready.game.players)
+    scores = []
+    for player, found in last._findings.items():
+        if ready.game.specs[player].conduct is not None:
+            continue
+        if found.failure is not None:
+            raise RuntimeError(f"the model of player {player} raised {found.failure}")
+        for rows, metrics in found.scores.items():
+            if rows == "held_out" or not shares_rows:
+                scores += [PlayerScore(str(player), "played", rows, *metric) for metric in metrics.items()]
+    _write(run, scores)
 
 
 def keep_pooled_scores(run: Run, ready: Prepared, outcome: Outcome) -> None:

@@ -57,6 +57,7 @@ from .run import Run
 from .samples import AnimationRecorder, draw_sheet, write_sheet
 from .showing.play_progress import showing_play
 from .trackers import Observer, PlayerMetrics, open_observers
+from .trained.finishing import measurements_for
 from .trained.personal import keep_personal
 from .trained.preprocessors import keep_preprocessors
 from .trained.stored_models import keep_models
@@ -353,6 +354,7 @@ class Session:
 
         in_checkpoint = "trace" in self._saved_evaluation()
         return replace(self._ready, engine=engine).playthrough(
+            measurements=measurements_for(self._ready, self._run.path),
             keep_states=self._traits.has_states and self._experiment.data.where == "driver",
             history=history() if resumed and not in_checkpoint else (),
             earlier_measurements=read_measurements(self._run.records) if resumed else (),
@@ -451,11 +453,11 @@ class Session:
             keep_models(self._run.folder, self._game, last)
         with self._optional("the personal models of this run cannot be loaded"):
             keep_personal(self._run.folder, self._game, last)
+        with self._optional("the accuracy on held-out rows is missing"):
+            keep_held_out_accuracies(self._run, self._ready, last)
 
     def _write_results(self, steps: Playthrough) -> Outcome:
         outcome = steps.outcome()
-        with self._optional("the accuracy on held-out rows is missing"):
-            keep_held_out_accuracies(self._run, self._ready, outcome)
         for name, error in self._files.write_results(outcome).items():
             self._write_failed |= isinstance(error, OSError)
             self._progress.say(unwritten(name, error), warning=True)

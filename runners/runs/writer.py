@@ -27,7 +27,7 @@ from ..storage.directory import REQUESTS, write_consent, write_requests
 from ..storage.journal import append_line
 from ..storage.paths import StorageError, remove_folder, set_aside
 from ..storage.releases import write_releases
-from .directory import DRIVER_SCORES, INCOMPLETE, PERSONAL_MODELS, SCHEMA_DRAFT, UNFULFILLED, WRITTEN
+from .directory import DRIVER_SCORES, INCOMPLETE, MODELS, PERSONAL_MODELS, SCHEMA_DRAFT, UNFULFILLED, WRITTEN
 from .provenance import FINDINGS, IGNORED, LEFT_OUT, about
 from .requests import Request, requests_in
 from .results import RESULTS, expected_errors
@@ -195,7 +195,7 @@ class RunWriter:
         Arguments:
             anew: whether the run restarts from the beginning, in which case its records are moved too.
         """
-        names = [*RESULTS, DRIVER_SCORES, _WORDS, "models", PERSONAL_MODELS]
+        names = [*RESULTS, DRIVER_SCORES, _WORDS, MODELS, PERSONAL_MODELS]
         if anew:
             names += ["records", WRITTEN]
         before = self._run.folder / _BEFORE

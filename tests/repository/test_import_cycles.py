@@ -111,7 +111,7 @@ CORE = [
     "agents",
     *(f"agents/models/{name}" for name in ("accounting", "checkpoints", "exponential_family", "protocol", "sampling")),
     *(f"agents/metrics/{name}" for name in ("declaration", "gains", "ragged", "recorded", "results")),
-    *(f"agents/metrics/{name}" for name in ("view_table", "views")),
+    *(f"agents/metrics/{name}" for name in ("finishing", "view_table", "views")),
     "agents/weighting/rules",
     "runners/engines",
     "runners/network/durations",

@@ -26,7 +26,7 @@ from ...player import Player
 from ...streams import stream
 from ..gains import Gains
 from ..results import Baseline, BaselineResult
-from .comparison import class_variable, compare
+from .comparison import class_variable, compare, scored_rows
 from .scores import model_failures, most_densities, visible_rows, visible_variables
 
 NO_ROWS = "there are no held-out or test rows; set data.holdout, or give a very small player more rows"
@@ -50,7 +50,7 @@ def compare_with_baseline(
     label: str = "",
     *,
     streamed: bool = True,
-    states: bool = True,
+    pool: Sequence[Batch] = (),
 ) -> BaselineResult:
     """Compares a player's model with its baseline, which is the same model trained on the private rows alone.
 
@@ -67,8 +67,7 @@ def compare_with_baseline(
         label: the class variable of the test rows.
         streamed: whether the player drew new private rows for each move. It applies only to a player with a data stream
             (`PlayerSpec.stream`).
-        states: whether to include the `state()` of both models in the result. The states are included only if the model
-            gets a baseline by default, and was not compared on test rows.
+        pool: the `pooled_held_out` rows. They replace missing test rows if the model gets a baseline by default.
     """
     if (obstacle := _obstacle(player, baseline, test)) is not None:
         return _unmeasured(obstacle)
@@ -81,10 +80,9 @@ def compare_with_baseline(
             gains = compare_on_own_rows(player, model, alone, held_out, own_label, test, label, noisy=noisy)
     except ModelError as error:
         return BaselineResult(Gains(note=error.cause))
-    tested = any(gain.rows == "test" for gain in gains.measured)
-    if not states or tested or not gets_baseline(model, "auto"):
-        return BaselineResult(gains)
-    return BaselineResult(gains, (model.state(), alone.state()), None if noisy is None else noisy.state())
+    if test is None and gets_baseline(model, "auto"):
+        gains = with_pooled_gains(gains, player, model, alone, pool, own_label, noisy=noisy)
+    return BaselineResult(gains)
 
 
 @lru_cache
@@ -112,6 +110,30 @@ def compare_on_own_rows(
         results.append(compare_on(parts, "test", label or None, most_densities(model.space)))
     notes = [one.note for one in results if one.note] if results else ["the test rows hold no variable of the model"]
     return Gains(tuple(gain for one in results for gain in one.measured), notes[0] if notes else None)
+
+
+def with_pooled_gains(
+    gains: Gains,
+    player: Player,
+    model: GenerativeModel,
+    alone: GenerativeModel,
+    pool: Sequence[Batch],
+    label: str | None,
+    *,
+    noisy: GenerativeModel | None = None,
+) -> Gains:
+    """Adds the comparison of two models on the held-out rows of all players. A failure becomes a note."""
+    if not pool or any(name not in player.spec.variables for name in pool[0].space.names):
+        return gains
+    try:
+        pooled = compare(model, alone, scored_rows(model, pool), "pooled", label, noisy=noisy)
+    except Exception as error:
+        pooled = Gains(note=f"the model raised {type(error).__name__}: {error}")
+    is_classifier = pooled.measured and not isinstance(model, HasLogDensity)  # It needs no note on its density.
+    note = gains.note
+    if pooled.note and not note and not is_classifier:
+        note = f"on the held-out rows of all players, {pooled.note}"
+    return Gains(gains.measured + pooled.measured, note)
 
 
 def train_alone(

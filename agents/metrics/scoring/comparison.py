@@ -10,8 +10,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, BoundaryError, PlayerSpec, Space, SpaceError
+from ....games.checks.personal_scope import personal_variables
 from ....games.player_spec import label_of
 from ...models.protocol import Array, GenerativeModel, HasClasses, HasLogDensity, has_numeric_target, predicted_classes
+from ...models.sampling import rows_over
 from ..gains import ROUNDING, Gain, Gains, Rows
 from .own_population import class_counts, for_own_population
 from .regression import SquaredErrors, squared_errors
@@ -103,6 +105,18 @@ def class_variable(model: GenerativeModel, spec: PlayerSpec) -> str | None:
     """Returns the name of the variable that a player's model classifies, or None if it is unknown."""
     label = own_label(model) or spec.label or label_of(model.space)
     return label if label in model.space.labels else None
+
+
+def scored_label(model: GenerativeModel, spec: PlayerSpec) -> str | None:
+    """Returns the variable that a player's personal model, or else its generator, predicts, or None."""
+    if spec.personal is None:
+        return class_variable(model, spec)
+    return personal_variables(spec)[1]
+
+
+def scored_rows(model: GenerativeModel, parts: Sequence[Batch]) -> list[Batch]:
+    """Restricts rows to the variables of a model."""
+    return [rows for part in parts if (rows := rows_over(model.space, part))]
 
 
 def auc_placements(scores: Array, positive: NDArray[np.bool_]) -> tuple[Array, Array]:

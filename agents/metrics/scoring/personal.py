@@ -1,7 +1,6 @@
 """The scores of a player's personal model, and its gains over the same model trained alone."""
 
 from collections.abc import Sequence
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import cast
 
@@ -16,9 +15,9 @@ from ...personal.training import train_personal
 from ...player import Player
 from ..gains import Gains
 from ..results import FAILED, FAILED_ALONE, Baseline, BaselineResult, Scores
-from .baseline import BASELINE_OFF, NO_ROWS, compare_on_own_rows, gets_baseline
-from .comparison import compare
-from .generator_scores import generator_stands_in, has_default_predictor, joined_scores
+from .baseline import BASELINE_OFF, NO_ROWS, compare_on_own_rows, gets_baseline, with_pooled_gains
+from .comparison import scored_rows
+from .generator_scores import generator_stands_in, has_default_predictor, joined_gains, joined_scores
 from .scores import score_model, visible_variables
 
 _CHEAP_VALUES = 1_000_000
@@ -33,17 +32,20 @@ class PersonalResult:
         baseline: the comparison with the same model trained alone. Its note says why anything is missing.
         scores: the scores on the test rows, or None.
         state: the `state()` of the trained model, or None.
+        model: the trained model at the end of the run, or None.
     """
 
     baseline: BaselineResult
     scores: Scores | None = None
     state: State | None = None
+    model: GenerativeModel | None = None
 
     def with_generator(self, scores: Scores | None, baseline: BaselineResult | None) -> "PersonalResult":
         """Returns the result, completed by whatever was measured of the generator; see `generator_scores`."""
         if baseline is None or not generator_stands_in(self.baseline.gains, baseline.gains):
             scores = joined_scores(self.scores, scores)
-        return PersonalResult(replace(self.baseline, generator=baseline), scores, self.state)
+        gains = self.baseline.gains if baseline is None else joined_gains(self.baseline.gains, baseline.gains)
+        return replace(self, baseline=BaselineResult(gains), scores=scores)
 
 
 def measure_personal(
@@ -66,8 +68,7 @@ def measure_personal(
         test, label: the player's test rows or None, and their class variable.
         last: whether this is the last measurement. Only then is there a baseline and a state.
         states: whether the result may hold model states.
-        pool: the `pooled_held_out` rows, if the player runs in the driver's process. A scikit-learn estimator is
-            compared on them here, because rebuilding it from its state would repeat its fit.
+        pool: the `pooled_held_out` rows, which replace missing test rows.
     """
     if (reason := _reason_to_skip(player, last=last, has_test=test is not None)) is not None:
         return _noted(reason)
@@ -84,8 +85,8 @@ def measure_personal(
     except Exception as error:
         return _noted(f"{FAILED} {type(error).__name__}: {error}")
     if (obstacle := _obstacle(player, model, baseline, test)) is not None:
-        return replace(_noted(obstacle), scores=scores, state=state)
-    return PersonalResult(_compared_with_alone(player, model, state, test, label, pool), scores, state)
+        return replace(_noted(obstacle), scores=scores, state=state, model=model)
+    return PersonalResult(_compared_with_alone(player, model, test, label, pool), scores, state, model)
 
 
 def _trained(player: Player, *, alone: bool = False) -> GenerativeModel:
@@ -112,7 +113,6 @@ def _reason_to_skip(player: Player, *, last: bool, has_test: bool) -> str | None
 def _compared_with_alone(
     player: Player,
     model: GenerativeModel,
-    state: State | None,
     test: Batch | Sequence[Batch] | None,
     label: str,
     pool: Sequence[Batch],
@@ -120,28 +120,17 @@ def _compared_with_alone(
     """Trains the same model on the private rows alone, and compares the two."""
     try:
         alone = _trained(player, alone=True)
-        held_out = [rows for part in player.spec.holdout_parts if (rows := rows_over(model.space, part))]
+        held_out = scored_rows(model, player.spec.holdout_parts)
         own_label = personal_variables(player.spec)[1]
         gains = compare_on_own_rows(player, model, alone, held_out, own_label, test, label)
         if gains.measured and not isinstance(model, HasLogDensity):
             gains = replace(gains, note=None)  # A classifier is not expected to have a log-density.
-        if state is not None and test is None:
-            gains = replace(gains, measured=gains.measured + _on_pool(player, model, alone, pool).measured)
-            return BaselineResult(gains, (state, alone.state()))
+        if test is None:
+            gains = with_pooled_gains(gains, player, model, alone, pool, own_label)
         return BaselineResult(gains)
     except Exception as error:
         note = f"{FAILED_ALONE} {type(error).__name__}: {error}"
         return BaselineResult(Gains(note=note))
-
-
-def _on_pool(player: Player, model: GenerativeModel, alone: GenerativeModel, pool: Sequence[Batch]) -> Gains:
-    """Compares two scikit-learn estimators on the pooled rows. Other models are left to the driver."""
-    has_all_variables = all(name in player.spec.variables for part in pool for name in part.space.names)
-    if has_all_variables and isinstance(cast("object", model), SklearnPredictor):
-        parts = [rows for part in pool if (rows := rows_over(model.space, part))]
-        with suppress(Exception):  # The driver then repeats the comparison, and reports its failure.
-            return compare(model, alone, parts, "pooled", personal_variables(player.spec)[1])
-    return Gains()
 
 
 def _noted(note: str) -> PersonalResult:

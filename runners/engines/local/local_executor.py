@@ -109,8 +109,7 @@ class LocalExecutor:
     ) -> dict[str, Any]:
         """Measures the players that are not absent. Each is measured completely, so that it predicts the others."""
         present = {name: player for name, player in self._players.items() if name not in absent}
-        pooled = not absent  # The rows of absent players do not count.
-        measure = measurements._function(self._game, first=first, last=last, streamed=not self._alone, pooled=pooled)
+        measure = measurements._function(self._game, absent, first=first, last=last, streamed=not self._alone)
         loop = begin_evaluation(max((player.moves for player in present.values()), default=0), len(present))
         fields: dict[str, Any] = {}
         for name, player in present.items():

@@ -6,6 +6,7 @@ better on these rows. Its accuracy is also known as the no-information rate.
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import cache, partial
 from statistics import fmean
 
 import numpy as np
@@ -52,7 +53,7 @@ def with_constant_answers(
 ) -> Iterator[PlayerOutcome]:
     """Yields the players with the scores of a constant answer on those of their rows that the driver has."""
     only_personal = has_personal(game)
-    pool = pooled_held_out(game)
+    on_pool = cache(partial(constant_metrics, pooled_held_out(game)))
     on_test: dict[int, dict[str, float]] = {}  # Thousands of players may share one test set.
     for player in players:
         spec = game.specs[player.player]
@@ -63,7 +64,7 @@ def with_constant_answers(
         by_rows: dict[Rows, dict[str, float]] = {"held_out": constant_metrics(spec.holdout_parts, label)}
         test = measurements.test_of(player.player)
         if test is None:
-            by_rows["pooled"] = constant_metrics(pool, label)
+            by_rows["pooled"] = on_pool(label)
         else:
             if id(test) not in on_test:
                 on_test[id(test)] = constant_metrics([test] if isinstance(test, Batch) else test, measurements.label)

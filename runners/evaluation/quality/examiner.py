@@ -25,7 +25,6 @@ from ....topology import UnanchoredError
 from ...engines.observation import Observation
 from .class_presence import ClassPresence
 from .grouped_gains import DesignEffects, with_design_effects
-from .pooled_gains import with_pooled_gains
 from .variety import COMPARED_ROWS, PrivateTexts, RealRows, Variety
 
 if TYPE_CHECKING:
@@ -201,8 +200,8 @@ class References:
         return ClassPresence(self.features, self.labels)
 
 
-_MOST_COMPARED = 200
-"""The largest number of players for which diversity is computed."""
+MOST_COMPARED = 200
+"""The largest number of players for which diversity is computed, and whose rows a run directory gets in full."""
 
 
 @final
@@ -274,7 +273,7 @@ class Examiner:
         They are normally sampled from the private rows of all players. If there is an evaluation classifier, they are
         sampled from the whole data set instead, and are represented by the classifier's features.
         """
-        if len(self.game.players) > _MOST_COMPARED:
+        if len(self.game.players) > MOST_COMPARED:
             return None
         references, specs = self.references, specs_of(self.game)
         if isinstance(references, References):
@@ -287,9 +286,13 @@ class Examiner:
         parts = [part for spec in specs for part in spec.parts if self.label in part.space]
         return RealRows.of(self.game, class_shares_among(parts, self.label) if parts else None)
 
+    @cached_property
+    def _positions(self) -> dict[Hashable, int]:
+        return {player: k for k, player in enumerate(self.game.players)}
+
     def predicted_of(self, player: Hashable) -> NDArray[np.float64] | None:
         """Returns the predicted class shares of one player, `[k]`, or None if there is no prediction."""
-        shares = None if self.predicted is None else self.predicted[list(self.game.players).index(player)]
+        shares = None if self.predicted is None else self.predicted[self._positions[player]]
         return None if shares is None or np.isnan(shares).any() else shares
 
     def own_classes(self, player: Hashable) -> list[int]:
@@ -339,7 +342,9 @@ class Examiner:
         """Computes the measurement from an observation that includes generated rows and player metrics."""
         players = tuple(self.game.players)
         samples = [observed.samples.get(p) for p in players]
-        shares = tuple(map(self.shares, samples))
+        counted = {p: found.shares for p, found in observed._findings.items() if found.shares is not None}
+        shares = tuple(counted[p] if p in counted else self.shares(observed.samples.get(p)) for p in players)
+        gains = {str(player): result.gains for player, result in observed.baselines.items()}
         distances = [
             None if measured is None or predicted is None else total_variation(measured, predicted)
             for measured, predicted in zip(shares, map(self.predicted_of, players), strict=True)
@@ -354,7 +359,7 @@ class Examiner:
             figures=tuple(observed.figures.get(p, {}) for p in players),
             scores=tuple(observed.scores.get(p) for p in players),
             varieties=tuple(map(self._variety, samples, shares)),
-            gains=with_design_effects(with_pooled_gains(self.game, observed.baselines), self._design_effects or {}),
+            gains=with_design_effects(gains, self._design_effects or {}),
         )
 
     @cached_property

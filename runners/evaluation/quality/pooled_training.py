@@ -9,7 +9,13 @@ import numpy as np
 from ....agents.blueprint import blueprints
 from ....agents.metrics.gains import Rows
 from ....agents.metrics.scoring.baseline import train_alone
-from ....agents.metrics.scoring.comparison import model_metrics, own_predictor, prediction_metrics
+from ....agents.metrics.scoring.comparison import (
+    model_metrics,
+    own_predictor,
+    prediction_metrics,
+    scored_label,
+    scored_rows,
+)
 from ....agents.metrics.scoring.generator_scores import keeps_generator_scores
 from ....agents.metrics.scoring.own_population import WithOwnPrior, class_counts
 from ....agents.metrics.scoring.pooled_rows import pooled_held_out
@@ -26,7 +32,6 @@ from ....games.model_traits import building_on_cpu
 from ...engines.measurements import Measurements
 from ..outcome import Outcome
 from .player_scores import PlayerScore
-from .pooled_gains import scored_label, scored_rows
 
 
 def pooled_scores(game: Game, outcome: Outcome, measurements: Measurements) -> Iterator[PlayerScore]:

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Hashable, Mapping
 from dataclasses import asdict
-from functools import partial
+from functools import cache, partial
 from typing import Any
 
 import numpy as np
@@ -20,6 +20,7 @@ from ...evaluation.outcome import Outcome
 from ...experiments.files.loading import load_stored
 from ...experiments.sections.model.personal import personal_of, personal_sections
 from ...storage.checkpoints import CheckpointStore
+from ...storage.model_files import ModelFiles, index_entry
 from ...storage.paths import RunPath
 from ...storage.stored import Stored
 from ..directory import PERSONAL_MODELS, RunDirectoryError
@@ -51,7 +52,7 @@ def load_personal(run: Stored | Outcome, player: Hashable) -> Any:
         specs = {} if run.examiner is None else run.examiner.game.specs
         player = _name_in_graph(player, {str(name): spec.owner for name, spec in specs.items()})
         _require_trained(player, list(trained), "this outcome")
-        spec, state = specs[trained[str(player)]], run.personal_states[trained[str(player)]]
+        spec, state = specs[trained[str(player)]], dict(run.personal_states[trained[str(player)]])
         new_model: Callable[[], Any] = partial(personal_model_of, spec, 0)
     else:
         stored = Run.existing(run)
@@ -66,7 +67,7 @@ def load_personal(run: Stored | Outcome, player: Hashable) -> Any:
                 space, label, state = (
                     Space(tuple(Variable(**v) for v in entry["space"])),
                     entry["label"],
-                    entry["state"],
+                    dict(ModelFiles(stored.path / PERSONAL_MODELS).state_of(entry)),
                 )
         except (LookupError, TypeError, ValueError) as error:
             raise RunDirectoryError(f"{store.folder} is damaged ({error}); restore it, or play the run again") from None
@@ -107,16 +108,17 @@ def stored_class_counts(run: Run, player: str) -> Array | None:
 
 
 def keep_personal(run: RunPath, game: Game | FleetGame, last: Observation) -> None:
-    """Writes the personal models of the last observation, and the class counts of the players, to `personal/`.
+    """Writes the index of the personal models, and the class counts of the players, to `personal/`.
 
     They are kept apart from `models/`, because no privacy budget covers them.
     """
     if not isinstance(game, Game):
         return
+    described = cache(lambda space: [asdict(variable) for variable in space])
     players = {}
     for player, state in last.personal_states.items():
         space, label = personal_variables(game.specs[player])
-        players[str(player)] = {"space": [asdict(variable) for variable in space], "label": label, "state": state}
+        players[str(player)] = {"space": described(space), "label": label, **index_entry(state)}
     counts = {}
     for player, spec in game.specs.items():
         if (own := class_counts(spec.parts, stored_label(spec))) is not None:

@@ -26,14 +26,14 @@ from ...experiments.players import model_factories
 from ...experiments.sections.model.devices import on_present_devices
 from ...experiments.sections.player_names import by_player
 from ...storage.checkpoints import CheckpointStore, stores_in
+from ...storage.model_files import ModelFiles, index_entry
 from ...storage.paths import RunPath
+from ..directory import MODELS
 from ..run import Run
 from .conditions import rows_given
 from .preprocessors import read_columns, read_preprocessors
 from .synthetic import GenerationError
 from .within_rules import rows_within_rules
-
-_MODELS = "models"
 
 _GENERATE = 1041
 """The key of the random stream for generated rows."""
@@ -44,7 +44,7 @@ _AT_ONCE = 10_000
 
 @allocating_in_bulk()
 def keep_models(run: RunPath, game: Game | FleetGame, last: Observation) -> None:
-    """Writes the model of each player, and its variables, to `models/`.
+    """Writes the index of `models/`, with each player's variables, and its model unless that has a file already.
 
     `last` is the last observation. It must hold the players' states or, for a fleet, their mean parameters.
     """
@@ -54,6 +54,8 @@ def keep_models(run: RunPath, game: Game | FleetGame, last: Observation) -> None
         spec = PlayerSpec(game.family) if isinstance(game, FleetGame) else game.specs[player]
         if last.mean_parameters is not None:
             state: Any = {"mean": np.asarray(last.mean_parameters[k], np.float64), "steps": 0}
+        elif (found := last._findings.get(player)) and found.generator is not None:
+            state = found.generator
         else:
             state = _model_state(last.states.get(player))
         players.append(
@@ -64,11 +66,11 @@ def keep_models(run: RunPath, game: Game | FleetGame, last: Observation) -> None
                 "label": stored_label(spec),
                 "commons": spec.commons,
                 "encoders": dict(spec.encoders),
-                "state": state,
+                **index_entry(state),
             }
         )
     described = [[asdict(variable) for variable in space] for space in spaces]
-    CheckpointStore(run, _MODELS, kept=1).save({"spaces": described, "players": players}, 0)
+    CheckpointStore(run, MODELS, kept=1).save({"spaces": described, "players": players}, 0)
 
 
 def stored_label(spec: PlayerSpec) -> str | None:
@@ -83,7 +85,7 @@ def stored_players(
 
     `needs` lists the prefixes of the keys whose input files must be present.
     """
-    models = CheckpointStore(run.folder, _MODELS)
+    models = CheckpointStore(run.folder, MODELS)
     experiment, notes = on_present_devices(load_stored(run.folder, needs=needs))
     if models.numbers():
         return experiment, *_from_models(run, experiment, models.load(0)), notes
@@ -182,22 +184,23 @@ def _from_models(
     """
     spaces = [[Variable(**{**v, "shape": tuple(v["shape"])}) for v in space] for space in tree["spaces"]]
     names, players = [entry["name"] for entry in tree["players"]], []
+    files = ModelFiles(run.path / MODELS)
+    settings = by_player(experiment.model.players, names, "model.players")
     for k, entry in enumerate(tree["players"]):
-        latents = _latents(experiment, names, k)
+        latents = _latents(experiment, settings.get(entry["name"], {}))
         space = Space(tuple(v for v in spaces[entry["space"]] if v.name not in latents))  # the model adds these itself
         new_model = partial(_new_model, experiment, names, k, space, entry)
-        described = entry["state"], entry["label"], entry.get("encoders", {})  # released versions had no encoders
+        described = files.state_of(entry), entry["label"], entry.get("encoders", {})  # Early versions had none.
         players.append(StoredPlayer(k, entry["name"], entry["owner"], space, new_model, *described, latents))
     return players, read_columns(run.folder, read_preprocessors(run.folder, experiment, names))
 
 
-def _latents(experiment: Experiment, names: list[str], k: int) -> frozenset[str]:
-    """Returns the names of the latent variables of player number k.
+def _latents(experiment: Experiment, own: Mapping[str, Any]) -> frozenset[str]:
+    """Returns the names of the latent variables of a player, given its `own` entry in `model.players`.
 
     They are read from the options of the player's model. If the option `generator` names a second model that generates
     the rows, the latent variables of that model are included too.
     """
-    own = by_player(experiment.model.players, names, "model.players").get(names[k], {})
     options = {**experiment.model.options, **own.get("options", {})}
     beside = (options.get("generator") or {}).get("options") or {}
     return frozenset((*(options.get("latents") or ()), *(beside.get("latents") or ())))

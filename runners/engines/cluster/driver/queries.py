@@ -6,9 +6,10 @@ from typing import Any, TypeAlias, final
 import ray
 
 from .....agents import Player, State
+from .....agents.metrics.finishing import Findings
 from .....games import Batch
 from .....games.exchange.settings import merges_parameters
-from ...measurements import Measurements
+from ...measurements import Measurements, MeasurePlayer
 from .layout import Layout
 
 Call: TypeAlias = Callable[..., Mapping[int, Any]]
@@ -30,6 +31,7 @@ class Queries:
         self._layout = layout
         self._measurements = measurements
         self._moves = moves
+        self._findings: Mapping[Hashable, Findings] = {}  # of the latest measurement
         reads_parameters = merges_parameters(layout.game.exchange) and layout.deployment.source is None
         self.measures_at_start = bool(measurements.rows) or measurements.test is not None or reads_parameters
 
@@ -44,11 +46,14 @@ class Queries:
         """Measures each player that is not absent, and returns the fields of an `Observation`."""
         deployment = self._layout.deployment
         states = deployment.source is None  # A driver without rows gets only aggregates.
-        measure = self._measurements._function(self._layout.game, first=first, last=last, states=states)
+        function = self._measurements._function(self._layout.game, absent, first=first, last=last, states=states)
+        shared = ray.put(function)  # It may hold the pooled rows.
         personal = sum(spec.personal is not None for spec in self._layout.game.specs.values())
 
         # Ray sends this function by value, with all that it refers to: it must not refer to `self`.
-        def ask(player: Player, tests: Mapping[Hashable, int], *rows: Batch | Sequence[Batch]) -> dict[str, Any]:
+        def ask(
+            player: Player, measure: MeasurePlayer, tests: Mapping[Hashable, int], *rows: Batch | Sequence[Batch]
+        ) -> dict[str, Any]:
             if player.name in absent:
                 return {}
             test = rows[tests[player.name]] if player.name in tests else None
@@ -57,19 +62,28 @@ class Queries:
         def arguments(index: int) -> tuple[Any, ...]:
             tests = self._tests.get(index, {})
             distinct = list(dict.fromkeys(tests.values()))  # Ray resolves only references that are arguments themselves
-            return ask, {p: distinct.index(rows) for p, rows in tests.items()}, *distinct
+            return ask, shared, {p: distinct.index(rows) for p, rows in tests.items()}, *distinct
 
         # A requested baseline repeats all moves of a player within this one call.
         repeated = self._moves if last and self._measurements.baseline is True else 0
         repeated += 0 if first else personal  # One actor may have to train all personal models.
         answers = call("measure_fields", each=arguments, patience=deployment.patience * (1 + repeated)).values()
         names = dict.fromkeys(name for answer in answers for name in answer)
-        return {name: self._in_order(answer.get(name, {}) for answer in answers) for name in names}
+        fields = {name: self._in_order(answer.get(name, {}) for answer in answers) for name in names}
+        self._findings = fields.get("_findings", {})
+        return fields
 
     def states(self, call: Call) -> dict[Hashable, State]:
-        """Returns `Observation.states`."""
-        method = "state" if self._layout.deployment.persistence.whole_states else "models"
-        return self._in_order(call(method).values())
+        """Returns `Observation.states`. Models that their players have stored are not fetched, but loaded on demand."""
+        if self._layout.deployment.persistence.whole_states:
+            return self._in_order(call("state").values())
+        stored = {
+            player: {"model": found.generator, "ready": True}
+            for player, found in self._findings.items()
+            if found.generator is not None
+        }
+        answers = call("models", each=lambda index: (stored.keys() & self._layout.hosted_by(index),))
+        return self._in_order([stored, *answers.values()])
 
     def _in_order(self, parts: Iterable[Mapping[Hashable, Any]]) -> dict[Hashable, Any]:
         answers: dict[Hashable, Any] = {}

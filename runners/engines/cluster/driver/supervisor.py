@@ -402,7 +402,7 @@ class Supervisor:
         if first and not self._queries.measures_at_start:
             return {}
         self.collect()
-        fields = self._queries.measure(self.call, first=first, last=last)
+        fields = self._queries.measure(self.call, self._layout.absent[self.graph_index], first=first, last=last)
         if self._measurements.rows:
             fields["samples"] = dict.fromkeys(self._game.players) | fields.get("samples", {})
         return fields

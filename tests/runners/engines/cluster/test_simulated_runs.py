@@ -51,7 +51,7 @@ def results_of(folder):
     return {
         "summary": json.loads((path / "summary.json").read_text()) | {"runner": None, "seconds": None},
         **{table: rows(path, table) for table in ("run", "players", "measurements")},
-        "models": CheckpointStore(path, "models").load(0),
+        "models": [player.state and dict(player.state) for player in stored_players(Run.existing(path))[1]],
     }
 
 

@@ -8,16 +8,23 @@ import pytest
 from scipy.stats import binom
 
 from nashgossip.agents import NaiveBayesModel
+from nashgossip.agents.metrics.scoring.copies import relayed_copies
 from nashgossip.games import Batch, Game, PlayerSpec, Space, Variable
 from nashgossip.games.data.partition.private_rows import by_variables
 from nashgossip.games.metadata.columns import Column
 from nashgossip.games.player_spec import without_rows
 from nashgossip.runners import build_game, load_experiment
-from nashgossip.runners.evaluation.quality.copying import copying_of
+from nashgossip.runners.engines.observation import Observation
+from nashgossip.runners.evaluation.quality import copying
 from nashgossip.topology import attach_alpha, generate_graph
 
 SPACE = Space((Variable("ward", "categorical", categories=3), *(Variable(name, "real") for name in "abc")))
 G = attach_alpha(generate_graph("complete", n=2), 0.5)
+
+
+def copying_of(game, last, first=None):
+    first, last = (Observation(0.0, 0.0, 0, 0, (), samples=samples or {}) for samples in (first, last))
+    return copying.copying_of(game, last, copying.own_searches(game, first, first=True))
 
 
 def rows(n, rng, decimals=2):
@@ -66,6 +73,18 @@ def test_first_messages_and_relayed_rows_are_searched():
     assert "that it generated before the first move, against 0.0% of its 40 held-out rows" in early
     assert "player 1" in relayed
     assert "that other players generated at the end" in relayed
+
+
+def test_one_pass_for_relayed_rows_counts_what_a_search_for_each_owner_would():
+    rng = np.random.default_rng(4)
+    game, private = game_of(rng, decimals=0)
+    generated = {sender: rows(60, rng, decimals=0) for sender in (1, 0, "relay")}
+    found = dict(relayed_copies(copying.searched_columns(game), game.specs, generated))
+    for owner in G:
+        others = {tuple(row) for p, own in generated.items() if p != owner for row in own.matrix(SPACE.names)}
+        hits = sum(tuple(row) in others for row in private[owner].matrix(SPACE.names))
+        assert 0 < hits < 160
+        assert found[owner].counts[:2] == (hits, 160)
 
 
 def test_times_of_one_day_are_equal_in_a_column_of_dates():

@@ -118,7 +118,7 @@ def _allocate_actors(with_actors: Mapping[int, Experiment], jobs: int | None, pl
 
 def _actor_needs(deployment: Deployment, players: Sequence[Any]) -> Needs:
     settings = [f"cluster.players_per_actor={deployment.players_per_actor}", f"cluster.cpus={deployment.cpus:.4f}"]
-    if deployment.on_failure == "restart":  # A trial saves no checkpoints. If it fails, a resumed study replays it.
+    if deployment.on_failure == "restart":  # A trial saves no checkpoints. It is retried from its start.
         settings.append("cluster.on_failure=fail")
     return Needs(cpus=0.0, actors=Counter(deployment.requests(players).values()), settings=tuple(settings))
 

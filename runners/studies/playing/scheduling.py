@@ -2,8 +2,10 @@
 
 import contextlib
 import os
-from collections import Counter, deque
+import time
+from collections import Counter
 from collections.abc import Callable, Generator, Mapping, Sequence
+from functools import partial
 from typing import Any, TypeAlias
 
 from ....agents.models.protocol import limit_process_threads
@@ -12,18 +14,23 @@ from ....topology._support.machine_limits import usable_cpus
 from ....topology._support.names import script_definitions, using_definitions
 from ...engines.cluster.cluster_state import survey
 from ...engines.cluster.deployment import Deployment
-from ...engines.cluster.nodes import Request
+from ...engines.cluster.nodes import Node, Request
 from ...engines.cluster.placement import find_shortage
 from ...engines.cluster.session import nodes_to_start, ray_session
 from ..definition.study_file import StudyError
+from ..log import warn
 from ..planning.plans import Plans
 from ..planning.trials import Trial
 from ..results import Result
-from .resources import Allocation, Needs, allocate
-from .single_trial import play_trial
+from .backlog import Backlog
+from .resources import Needs, allocate
+from .single_trial import LOST, play_trial
 
 _Launch: TypeAlias = Callable[[Trial, Needs], Any]
 """A function that starts a trial as a Ray task, and returns the reference to its result."""
+
+_SURVEY_S = 2.0
+"""The interval, in seconds, at which a study looks for nodes that have joined or left."""
 
 
 def play_all(
@@ -32,8 +39,9 @@ def play_all(
     """Plays the trials, and yields the result of each when it ends.
 
     Trials run as Ray tasks: in the open Ray session, on the named cluster, or on a local cluster that ends with the
-    study. They start in order, each as soon as its resources are free. A trial fails if it raises an exception or its
-    process dies, and the others continue. With a single job, trials are played in this process instead.
+    study. They start in order, each as soon as its resources are free. With a single job, trials are played in this
+    process instead. A trial that raises an exception fails, and the others continue. A trial that loses a process is
+    retried first; see `Backlog`.
 
     Arguments:
         plans: the stage of the study to which the trials belong.
@@ -53,10 +61,9 @@ def play_all(
     _require_portable({f"the study metric {name!r}": entry for name, entry in measures.items()} | definitions)
     workers = None if _have_actors(plans, trials) else local_jobs
     with ray_session(Deployment(address, workers=workers)):
-        allocation = allocate(plans, trials, jobs=jobs, serial=False)
-        limit = jobs or max(local_jobs, int(sum(node.cpus for node in allocation.cluster_nodes())))
+        backlog = Backlog(trials, partial(allocate, plans, jobs=jobs, serial=False))
         launch = _launcher(plans, measures, definitions)
-        yield from _TaskQueue(trials, launch, allocation, limit).results()
+        yield from _TaskQueue(backlog, launch, jobs, local_jobs).results()
 
 
 def joins_cluster(address: str | None, jobs: int | None, trials: Sequence[Trial]) -> bool:
@@ -90,9 +97,13 @@ def _play_here(
     with contextlib.ExitStack() as stack:
         if _have_actors(plans, trials):
             stack.enter_context(ray_session(Deployment(address, workers=None)))
-        allocation = allocate(plans, trials, jobs=jobs, serial=True)
-        for trial in trials:
-            yield play_trial(plans.base, allocation.applied_to(trial), measures, curves=plans.file.curves)
+        backlog = Backlog(trials, partial(allocate, plans, jobs=jobs, serial=True))
+        while backlog.waiting:
+            backlog.fit_to_cluster()
+            trial = backlog.waiting.popleft()
+            result = play_trial(plans.base, backlog.allocation.applied_to(trial), measures, curves=plans.file.curves)
+            if not backlog.retry(trial, result):
+                yield result
 
 
 def _launcher(plans: Plans, measures: Mapping[str, Any], definitions: Mapping[str, Any]) -> _Launch:
@@ -104,6 +115,7 @@ def _launcher(plans: Plans, measures: Mapping[str, Any], definitions: Mapping[st
         with using_definitions(received):
             return play_trial(*arguments, **options)
 
+    # Ray's own retries would be silent, and would miss a trial that has lost only an actor.
     task: Any = ray.remote(max_retries=0)(trusting(play_remote_trial))
     sent_definitions = ray.put(definitions)
     sent_base = ray.put(dict(plans.base))
@@ -118,18 +130,21 @@ def _launcher(plans: Plans, measures: Mapping[str, Any], definitions: Mapping[st
 
 
 class _TaskQueue:
-    """Starts trials as Ray tasks in their order, at most `limit` at a time.
+    """Starts trials as Ray tasks in their order, at most `jobs` at a time.
+
+    Without `jobs`, the limit is the largest number of CPUs that the cluster has had, and at least `least_jobs`.
 
     If any trial has actors or a GPU, a further trial starts only when its resources are free. Otherwise Ray schedules
     the tasks by their resources, and pending tasks make an autoscaler add nodes.
     """
 
-    def __init__(self, trials: Sequence[Trial], launch: _Launch, allocation: Allocation, limit: int) -> None:
+    def __init__(self, backlog: Backlog, launch: _Launch, jobs: int | None, least_jobs: int) -> None:
+        self._backlog = backlog
         self._launch = launch
-        self._allocation = allocation
-        self._limit = limit
-        self._nodes = allocation.provided
-        self._waiting = deque(map(allocation.applied_to, trials))
+        self._jobs = jobs
+        self._most_cpus = least_jobs
+        self._nodes = backlog.allocation.provided
+        self._survey_due = 0.0
         self._running: dict[Any, Trial] = {}
         self._taken = Counter[Request]()
 
@@ -138,33 +153,61 @@ class _TaskQueue:
         import ray
 
         try:
-            self._start_those_that_fit()
-            while self._running:
-                (done,), _ = ray.wait(list(self._running))
-                trial = self._running.pop(done)
-                self._taken -= self._allocation.needs_at(trial.point).demand
+            while self._running or self._backlog.waiting:
+                if not self._running:
+                    self._backlog.fit_to_cluster()
                 self._start_those_that_fit()
-                yield _result_of(done, trial)
+                ended, _ = ray.wait(list(self._running), timeout=_SURVEY_S)
+                for task in ended:
+                    trial = self._running.pop(task)
+                    self._taken -= self._backlog.allocation.needs_at(trial.point).demand
+                    result = _result_of(task, trial)
+                    if self._backlog.retry(trial, result):
+                        continue
+                    if self._running:  # The free CPU does not wait until the result is stored.
+                        self._start_those_that_fit()
+                    yield result
         finally:
             for task in self._running:
                 ray.cancel(task, force=True)  # The actors of a trial end with its process.
 
     def _start_those_that_fit(self) -> None:
-        # Nodes may have been lost. An autoscaler replaces them.
-        if self._allocation.needs and (state := survey()).autoscaler is None:
-            self._nodes = state.nodes
-        while self._waiting and len(self._running) < self._limit:
-            needs = self._allocation.needs_at(self._waiting[0].point)
-            if not self._has_room_for(needs):
-                return
-            trial = self._waiting.popleft()
+        backlog = self._backlog
+        if backlog.allocation.needs or time.monotonic() >= self._survey_due:
+            self._update_nodes()
+        while backlog.waiting and self._has_room():
+            needs = backlog.next_needs
+            trial = backlog.waiting.popleft()
             self._taken.update(needs.demand)
-            self._running[self._launch(trial, needs)] = trial
+            self._running[self._launch(backlog.allocation.applied_to(trial), needs)] = trial
 
-    def _has_room_for(self, needs: Needs) -> bool:
-        if not self._allocation.needs or not self._running:
+    def _update_nodes(self) -> None:
+        state = survey()
+        self._survey_due = time.monotonic() + _SURVEY_S
+        cpus = _cpus_of(state.nodes)
+        if state.autoscaler is not None and cpus < _cpus_of(self._nodes):
+            return  # The autoscaler replaces lost nodes only if trials keep asking for them.
+        if not cpus and _cpus_of(self._nodes):
+            warn("the cluster has no CPU left; the study waits for a node to join")
+        self._nodes = state.nodes
+        self._most_cpus = max(self._most_cpus, cpus)
+
+    def _has_room(self) -> bool:
+        backlog = self._backlog
+        if not self._running:
             return True
-        return find_shortage(self._taken + needs.demand, self._nodes) is None
+        if len(self._running) >= (self._jobs or self._most_cpus):
+            return False
+        # A last attempt runs alone, so that no trial fails because another one exhausts the memory of their node.
+        # Only last attempts wait behind it.
+        if backlog.is_last_attempt(backlog.waiting[0]):
+            return False
+        demand = self._taken + backlog.next_needs.demand
+        return not backlog.allocation.needs or find_shortage(demand, self._nodes) is None
+
+
+def _cpus_of(nodes: Sequence[Node]) -> int:
+    return int(sum(node.cpus for node in nodes))
 
 
 def _result_of(task: Any, trial: Trial) -> Result:
@@ -173,7 +216,10 @@ def _result_of(task: Any, trial: Trial) -> Result:
     try:
         result: Result = ray.get(task)
     except ray.exceptions.WorkerCrashedError:
-        return trial.failure("its process died")
+        return trial.failure("its process died") | {LOST: True}
+    except (ray.exceptions.NodeDiedError, ray.exceptions.ObjectLostError):
+        return trial.failure("its node was lost") | {LOST: True}
     except ray.exceptions.RayError as error:
-        return trial.failure(f"{type(error).__name__}: {' '.join(str(error).split())}")
+        lost = isinstance(error, ray.exceptions.OutOfMemoryError)
+        return trial.failure(f"{type(error).__name__}: {' '.join(str(error).split())}") | {LOST: lost}
     return result

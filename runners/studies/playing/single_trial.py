@@ -19,6 +19,7 @@ from ....agents.metrics.results import FAILED as FAILED_PERSONAL
 from ....agents.personal.trial_fit import require_fit
 from ....games import FleetGame, Game
 from ....topology._support.ignored import IgnoredSettingWarning
+from ...engines.cluster.errors import PlayerLostError, StartError
 from ...engines.published import PublishedBatches
 from ...evaluation.columns import REGRESSION_COLUMNS, examined_players
 from ...evaluation.quality.honest_scores import honest_measurements
@@ -55,6 +56,9 @@ STOP = "stop"
 
 The exception is returned instead of raised, because Ray would log a raised exception.
 """
+
+LOST = "lost"
+"""The key that marks the result of a trial whose processes died or did not start. A retry may succeed."""
 
 _REPLACEABLE = {
     "spectral_gap",
@@ -133,6 +137,8 @@ def play_trial(
         return {STOP: error}
     except Exception as error:
         row |= {"outcome": FAILED, "error": f"{type(error).__name__}: {error}"}
+        if isinstance(error, PlayerLostError | StartError) or type(error).__module__ == "ray.exceptions":
+            optional[LOST] = True
     row["seconds"] = round(time.perf_counter() - begun, 4)
     if row["seconds"] > _LARGE:
         gc.collect()

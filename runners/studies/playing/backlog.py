@@ -1,0 +1,57 @@
+"""The trials that wait to be played, including those that are retried after the loss of a process."""
+
+from collections import Counter, deque
+from collections.abc import Callable, Sequence
+from typing import final
+
+from ...engines.cluster.placement import find_shortage
+from ...engines.cluster.session import nodes
+from ..log import warn
+from ..planning.trials import Trial
+from ..results import Result
+from .resources import Allocation, Needs
+from .single_trial import LOST
+
+RETRIES = 3
+"""How often a trial is repeated after it has lost a process."""
+
+
+@final
+class Backlog:
+    """The `waiting` trials in the order of their start, and the `allocation` that `allocate` has given them."""
+
+    def __init__(self, trials: Sequence[Trial], allocate: Callable[[Sequence[Trial]], Allocation]) -> None:
+        self.waiting = deque(trials)
+        self.allocation = allocate(trials)
+        self._allocate = allocate
+        self._retries = Counter[int]()
+
+    @property
+    def next_needs(self) -> Needs:
+        """The needs of the first waiting trial."""
+        return self.allocation.needs_at(self.waiting[0].point)
+
+    def fit_to_cluster(self) -> None:
+        """Divides the cluster anew if it has become too small for the next trial. No trial may be running."""
+        if self.allocation.needs and find_shortage(self.next_needs.demand, nodes()) is not None:
+            warn("the cluster has become too small for the next trial, so its resources are divided anew")
+            self.allocation = self._allocate(self.waiting)
+
+    def retry(self, trial: Trial, result: Result) -> bool:
+        """Queues a trial again if it was lost and has a retry left, and returns whether it did.
+
+        The entry `LOST` is removed from the result.
+        """
+        if not result.pop(LOST, False) or self.is_last_attempt(trial):
+            return False
+        self._retries[trial.number] += 1
+        warn(f"retry {self._retries[trial.number]} of {RETRIES} for {trial}: {result['row']['error']}")
+        if self.is_last_attempt(trial):
+            self.waiting.append(trial)  # It will run alone, and must not hold up the others.
+        else:
+            self.waiting.appendleft(trial)
+        return True
+
+    def is_last_attempt(self, trial: Trial) -> bool:
+        """Returns whether a trial has no retry left."""
+        return self._retries[trial.number] == RETRIES

@@ -184,6 +184,7 @@ class ModelTraits:
         forgets: whether the model is an exponential family with a constant step size of 1.
         rows_needed: the number of private rows below which the model's privacy noise exceeds the signal; 0 if unknown.
         model_class: the class of the model.
+        parameter_bytes: the size of the parameters of the model's torch modules; 0 if unknown.
     """
 
     name: str
@@ -198,6 +199,7 @@ class ModelTraits:
     forgets: bool = False
     rows_needed: int = 0
     model_class: type = object
+    parameter_bytes: int = 0
 
     @staticmethod
     def of(model: Any) -> "ModelTraits":
@@ -216,6 +218,7 @@ class ModelTraits:
             forgets=isinstance(step := getattr(model, "step", None), StepSize) and step == StepSize(),
             rows_needed=getattr(model, "rows_needed", 0),
             model_class=type(model),
+            parameter_bytes=_parameter_bytes(model),
         )
 
     @staticmethod
@@ -230,6 +233,13 @@ class ModelTraits:
             stratifies=getattr(model_class, "stratifies", False) is True,
             model_class=model_class,
         )
+
+
+def _parameter_bytes(model: Any) -> int:
+    """Returns the size of the torch parameters of a model and of its attributes. Lazy parameters count as empty."""
+    parts = (model, *getattr(model, "__dict__", {}).values())
+    parameters = {one for part in parts if is_instance(part, "torch.nn", "Module") for one in part.parameters()}
+    return sum(one.data.nbytes for one in parameters)
 
 
 def require_adapted(model: Any) -> None:
@@ -302,6 +312,11 @@ class ModelFactory:
         No model is built.
         """
         return self._device or (self.traits.device if "traits" in vars(self) else None)
+
+    @property
+    def known_traits(self) -> ModelTraits | None:
+        """The traits of the models, or None if a model would have to be built to read them."""
+        return vars(self).get("traits")
 
     @cached_property
     def traits(self) -> ModelTraits:

@@ -2,10 +2,14 @@
 
     python benchmarks/timing/default_games.py letters fashion heart --beside OTHER/bin/nashgossip
     python benchmarks/timing/default_games.py letters --tenfold nothing players rows columns
+    python benchmarks/timing/default_games.py letters fashion sites ring digits-hvae --memory --set play.moves=3
 
 `letters` has 200 rows of 16 columns for each of 40 players on a 4-regular graph, and `fashion` has 100 images of
 Fashion-MNIST for each. `heart` has one file for each of four hospitals. `--tenfold` multiplies one size by ten. Further
 rows and columns of letters are copies with noise, and images are enlarged, so their accuracy means little.
+`sites` has 80 rows of 7 columns for each player, messages of 150 rows, 200 test rows and no personal model.
+
+`--memory` plays on Ray, and prints only the announced and the measured memory. It also takes any experiment as a game.
 
 The yardstick is the time that one core needs to fit scikit-learn's extra trees to the pooled rows, once for each
 player. CPU time and memory (the proportional set size) cover all processes of the command. The times for 16 and 64
@@ -19,6 +23,7 @@ import itertools
 import json
 import math
 import os
+import re
 import sys
 import tempfile
 import time
@@ -64,13 +69,17 @@ class Usage(NamedTuple):
 
 def main() -> None:
     """Runs each case with each program in turn."""
-    writers = {"letters": _letters, "fashion": _fashion, "heart": _heart}
+    writers = {"letters": _letters, "fashion": _fashion, "heart": _heart, "sites": _sites}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("games", nargs="+", choices=writers)
+    parser.add_argument("games", nargs="+", help=", ".join(writers))
     parser.add_argument("--tenfold", nargs="+", default=["nothing"], choices=["nothing", "players", "rows", "columns"])
     parser.add_argument("--players", type=int, default=40)
     parser.add_argument("--beside", type=Path, help="the executable of another version")
+    parser.add_argument("--memory", action="store_true", help="compare the announced with the measured memory")
+    parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE", help="a setting of every run")
     given = parser.parse_args()
+    if not given.memory and not writers.keys() >= set(given.games):
+        parser.error(f"without --memory, the games are {', '.join(writers)}")
     if "heart" in given.games and given.tenfold != ["nothing"]:
         parser.error("the hospitals have only one size")
     programs = {"this": [sys.executable, "-m", "nashgossip"]}
@@ -80,17 +89,33 @@ def main() -> None:
     for game, tenfold in itertools.product(given.games, given.tenfold):
         with tempfile.TemporaryDirectory() as scratch:
             players = given.players * (10 if tenfold == "players" else 1)
-            case = writers[game](Path(scratch), players, tenfold)
-            yardstick = _yardstick(case)
+            folder = Path(scratch)
+            case = writers[game](folder, players, tenfold) if game in writers else None
+            arguments = case.arguments if case else [os.path.abspath(game) if os.path.exists(game) else game]
+            measure = _memory if given.memory else partial(_measured, case=case, yardstick=_yardstick(case))
             for version, program in programs.items():
                 rows.append({"game": game, "tenfold": tenfold, "version": version})
-                rows[-1] |= _measured(program, case, Path(scratch), yardstick)
+                rows[-1] |= measure([*program, "run", *arguments, *(f"--set={one}" for one in given.set)], folder)
                 print(rows[-1], file=sys.stderr, flush=True)
     print(pd.DataFrame(rows).to_csv(index=False, float_format="%.4g"), end="")
 
 
-def _measured(program: Sequence[str], case: Case, folder: Path, yardstick: float) -> dict[str, float]:
-    usage = _run([*program, "run", *case.arguments, "--json"], folder)
+def _memory(command: Sequence[str], folder: Path) -> dict[str, float]:
+    usage = _run([*command, "--runner", "ray", "--address", "local"], folder)
+    log = " ".join((folder / "errors").read_text("utf-8").split())
+    players, actors, size, unit = re.findall(r"(\d+) players? in (\d+) process\w*: about ([\d.]+) ([MG]B)", log)[0]
+    announced = float(size) * {"MB": 1e6, "GB": 1e9}[unit]
+    return {
+        "players": int(players),
+        "actors": int(actors),
+        "announced_gigabytes": announced / 1e9,
+        "gigabytes": usage.memory / 1e9,
+        "ratio": announced / usage.memory,
+    }
+
+
+def _measured(command: Sequence[str], folder: Path, case: Case, yardstick: float) -> dict[str, float]:
+    usage = _run([*command, "--json"], folder)
     summary = json.loads((folder / "output").read_text("utf-8"))
     results = {
         "seconds": usage.seconds,
@@ -173,6 +198,17 @@ def _fashion(folder: Path, players: int, tenfold: str) -> Case:
         x = zoom(x, (1, 10**0.5, 10**0.5), order=1)
     np.savez(folder / "fashion.npz", x=x, y=rows["label"])
     return Case(["fashion.npz", "--label", "y", *_graph(players)], players, x.reshape(len(x), -1), rows["label"])
+
+
+def _sites(folder: Path, players: int, tenfold: str) -> Case:
+    rows = 80 * players * (10 if tenfold == "rows" else 1)
+    x = np.random.default_rng(0).normal(size=(rows + 200, 60 if tenfold == "columns" else 6)).cumsum(axis=1).round(2)
+    y = x[:, 0] > x[:, -1]
+    table = pd.DataFrame(x).add_prefix("x").assign(y=y)
+    table[:rows].assign(site=np.arange(rows) % players).to_csv(folder / "sites.csv", index=False)
+    table[rows:].to_csv(folder / "test.csv", index=False)
+    arguments = ["sites.csv", "--label", "y", "--player", "site", "--set=data.test.file=test.csv", *_graph(players)]
+    return Case([*arguments, "--set=play.samples=150", "--set=model.personal.kind=null"], players, x, y)
 
 
 def _heart(folder: Path, players: int, tenfold: str) -> Case:

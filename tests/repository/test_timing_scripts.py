@@ -221,6 +221,13 @@ def test_default_games(output_here):
     assert 100 / 26 < float(row["accuracy"]) <= 100
 
 
+def test_announced_memory(output_here):
+    text = output_here("default_games", "sites", "--memory", "--players=5", "--set=cluster.players_per_actor=3")
+    (row,) = csv.DictReader(text.splitlines())
+    assert (row["players"], row["actors"]) == ("5", "2")
+    assert float(row["ratio"]) > 0
+
+
 SMALL_SIMULATION = ("topology.arguments.n=6", "data={source: digits, train_rows: 60}", "play.moves=2")
 
 

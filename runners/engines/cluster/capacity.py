@@ -1,12 +1,15 @@
-"""Estimates of the memory and the time that a cluster needs to start a run."""
+"""Estimates of the memory and the time that a cluster needs for a run."""
 
+import logging
 import math
 import sys
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 
 from rich.filesize import decimal
 
-from ....games import Game
+from ....games import Game, PlayerSpec
+from ....games.model_traits import ModelFactory, tags_of
+from ..published import PublishedBatches
 from .deployment import Deployment
 from .errors import TooLargeError
 from .nodes import MIB, RESOLUTION, Node, Request, StartEstimate, rounded
@@ -54,6 +57,23 @@ Without torch, the measured costs are 60 to 69 MiB and 1.2 to 1.5 s. With torch,
 excluding the neural networks. A worker of a local Ray needs about 0.5 s less; see `launcher`.
 """
 
+DRIVER_BYTES = 330 * MIB
+RAY_BYTES = 170 * MIB
+"""The memory of the driver, with the library files that all processes share, and of Ray's services on one node.
+
+These and the following sizes were measured with `benchmarks/timing/default_games.py --memory`.
+"""
+
+_FITTING_PROCESS_BYTES = 170 * MIB
+"""The memory of a worker with the libraries and the work arrays of the default generators or of a personal model."""
+
+_FITTED_BYTES = 300_000
+_FITTED_BYTES_PER_VALUE = 5_000
+"""The memory of a default generator and of its checkpoint, and the increase for each value of a row."""
+
+_PARAMETER_COPIES = 10
+"""A network has weights, gradients and two moments of Adam. A checkpoint briefly holds three of them twice."""
+
 PLAYER_BYTES = 55_000
 """The estimated memory of one player in bytes, excluding its rows, its messages and its process.
 
@@ -73,55 +93,99 @@ PROCESSES_PER_CPU = 100
 
 
 def estimate_start(game: Game, deployment: Deployment, cpus: float, moves: int = 1) -> StartEstimate:
-    """Estimates the memory and the time that are needed to start a game's actors on `cpus` CPUs.
+    """Estimates the peak memory of a run of `moves` moves, and the time to start its actors on `cpus` CPUs.
 
-    The memory includes the messages that are stored during a run of `moves` moves.
+    The memory is the sum over the driver, Ray's services on one node, and the actors with their rows, messages and
+    models. The size of a model is known for the default generators, and for torch modules other than language models.
+    Activations, personal models, test rows and the samples of measurements are not sized.
     """
-    processes = len(set(deployment.homes(game.players).values()))
-    neural = "torch" in sys.modules and any(spec.model is not None for spec in game.specs.values())
-    base, seconds = PROCESS_COSTS[neural]
-    kept = deployment.persistence.kept
-    rows = sum(_bytes_of_rows(game, player, 0 if kept is None else kept.limit, moves) for player in game.players)
-    memory = processes * base + len(game.players) * PLAYER_BYTES + rows
-    building = len(game.players) * (PLAYER_SECONDS[0] + PLAYER_SECONDS[1] / min(processes, max(cpus, 1.0)))
-    return StartEstimate(processes, len(game.players), memory, seconds * max(1.0, processes / cpus) + building)
+    homes = deployment.homes(game.players)
+    processes = len(set(homes.values()))
+    specs = game.specs.values()
+    neural = "torch" in sys.modules and any(spec.model is not None for spec in specs)
+    process, seconds = PROCESS_COSTS[neural]
+    if any(spec.personal is not None or _is_like_default(spec) for spec in specs):
+        process = max(process, _FITTING_PROCESS_BYTES)
+    players = sum(map(_bytes_of_player, specs)) + _bytes_of_messages(game, homes, deployment.persistence.kept, moves)
+    memory = DRIVER_BYTES + RAY_BYTES + processes * process + players
+
+    # The driver is not part of the memory that Ray reports. All but Ray and its bare workers may be 1.5 times too high.
+    uncertain = players + processes * (process - PROCESS_COSTS[False][0])
+    margin = DRIVER_BYTES + uncertain // 3
+    building = len(homes) * (PLAYER_SECONDS[0] + PLAYER_SECONDS[1] / min(processes, max(cpus, 1.0)))
+    return StartEstimate(processes, len(homes), memory, seconds * max(1.0, processes / cpus) + building, margin)
 
 
-def _bytes_of_rows(game: Game, player: Hashable, kept: int, moves: int) -> int:
-    """Estimates the memory, in bytes, of all rows that one player holds.
+def _is_like_default(spec: PlayerSpec) -> bool:
+    """Returns whether the model fits whole messages at once, as the default generators of tables and arrays do."""
+    if not isinstance(spec.model, ModelFactory):
+        return False
+    traits = spec.model.known_traits
+    return tags_of(spec.model.source if traits is None else traits.model_class).few_exchanges
 
-    These are its private rows, the messages from its neighbours, and the batches that it keeps for an audit. A message
-    or a batch counts twice if it gets replaced, because the old and the new one briefly coexist.
-    """
-    spec, heard = game.specs[player], 0
-    for other in (game.specs[j] for j in game.graph.pred[player] if j != player):
-        if (most := spec.gossip.keeps.budget or other.samples * (spec.gossip.keeps.window or 0)) > 0:
-            heard += 2 * most
-        else:  # Every message is kept.
-            every = (other if other.gossip.pushes else spec).gossip.every
-            heard += other.samples * (1 if every is None else 1 + moves // every)
-    row = sum(math.prod(v.shape) * v.dtype.itemsize for v in game.space(player))
-    return row * (spec.rows + heard + 2 * kept * spec.samples)
+
+def _bytes_of_player(spec: PlayerSpec) -> int:
+    """Estimates the memory of a player's model, and of its private rows in the actor and in the driver."""
+    total = PLAYER_BYTES + 2 * spec.rows * _bytes_of_row(spec)
+    if _is_like_default(spec):
+        total += _FITTED_BYTES + _FITTED_BYTES_PER_VALUE * sum(variable.size for variable in spec.variables)
+    if isinstance(spec.model, ModelFactory) and (traits := spec.model.known_traits) is not None:
+        total += _PARAMETER_COPIES * traits.parameter_bytes
+    return total
+
+
+def _bytes_of_messages(game: Game, homes: Mapping[Hashable, int], kept: PublishedBatches | None, moves: int) -> int:
+    """Estimates the memory of the messages in mailboxes, and of those that are kept for an audit."""
+    total = 0
+    for sender, spec in game.specs.items():
+        copies: dict[Hashable, int] = {}
+        for receiver in game.graph.succ[sender].keys() - {sender}:
+            other = game.specs[receiver]
+            # The receivers in one process share a message, unless each has its own sample or selection of rows.
+            is_own = spec.gossip.fresh or other.gossip.keeps.budget
+            holder = (homes[receiver], receiver if is_own else None)
+            copies[holder] = max(copies.get(holder, 0), _stored_rows(spec, other, moves))
+        rows = sum(copies.values())
+        if kept is not None and copies:
+            rows += min(kept.limit, moves + 1) * spec.samples * (len(copies) + 1)  # The driver collects a copy.
+        total += rows * _bytes_of_row(spec)
+    return total
+
+
+def _stored_rows(sender: PlayerSpec, receiver: PlayerSpec, moves: int) -> int:
+    """Returns the most rows of one sender in a mailbox. Rows that get replaced count twice, as old and new coexist."""
+    keeps = receiver.gossip.keeps
+    if most := keeps.budget or sender.samples * (keeps.window or 0):
+        return 2 * most
+    every = (sender if sender.gossip.pushes else receiver).gossip.every
+    return sender.samples * (1 if every is None else 1 + moves // every)
+
+
+def _bytes_of_row(spec: PlayerSpec) -> int:
+    return sum(variable.size * variable.dtype.itemsize for variable in spec.variables)
 
 
 def require_room(estimate: StartEstimate, resources: Mapping[str, float]) -> None:
-    """Refuses a run that exceeds the available resources.
+    """Refuses a run that exceeds the available resources, and warns if it does so only within the estimate's margin.
 
     Arguments:
         estimate: the resources that the run needs.
         resources: the available resources, as `ray.cluster_resources()` returns them. The key `CPU` holds the number of
-            CPUs, and the key `memory` holds the memory in bytes.
+            CPUs, and the keys `memory` and `object_store_memory` together hold the memory in bytes.
 
     Raises:
         TooLargeError: the run needs too much memory, or more than `PROCESSES_PER_CPU` processes per CPU.
     """
-    cpus, memory = resources.get("CPU", 1.0), resources.get("memory", math.inf)
+    cpus = resources.get("CPU", 1.0)
+    memory = resources.get("memory", math.inf) + resources.get("object_store_memory", 0.0)
     most = int(PROCESSES_PER_CPU * cpus)
-    if estimate.memory > memory:
+    if estimate.memory - estimate.margin > memory:
         lack = f"only {decimal(int(memory))} of memory is available"
     elif estimate.processes > most:
         lack = f"{cpus:g} CPUs take at most {most} processes ({PROCESSES_PER_CPU} each)"
     else:
+        if estimate.memory > memory:
+            logging.getLogger(__name__).warning("%s; the available %s may not suffice", estimate, decimal(int(memory)))
         return
     raise TooLargeError(
         f"{estimate}, but {lack}; put more players into one process (cluster.players_per_actor), play fewer players, "

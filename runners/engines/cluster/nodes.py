@@ -122,13 +122,15 @@ MIB = 2**20
 class StartEstimate:
     """The estimated cost of starting a run's actors.
 
-    `memory` is in bytes. `seconds` is the start-up time if the CPUs are otherwise idle.
+    `memory` is the peak of the whole run in bytes; see `estimate_start`. The run may still fit if up to `margin` of
+    these bytes are lacking. `seconds` is the start-up time if the CPUs are otherwise idle.
     """
 
     processes: int
     players: int
     memory: int
     seconds: float
+    margin: int = 0
 
     def __str__(self) -> str:
         players, processes = (

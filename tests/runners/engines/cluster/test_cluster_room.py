@@ -9,14 +9,17 @@ import pytest
 import ray
 from typer.testing import CliRunner
 
+from nashgossip.agents.models.trees.model import TreeModel
 from nashgossip.games import Game, Gaussian, Gossip, PlayerSpec
 from nashgossip.runners import Deployment
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.engines.cluster.capacity import (
+    DRIVER_BYTES,
     PLAYER_BYTES,
     PLAYER_SECONDS,
     PROCESS_COSTS,
     PROCESSES_PER_CPU,
+    RAY_BYTES,
     estimate_start,
     require_room,
 )
@@ -39,7 +42,8 @@ def test_a_process_and_a_player_have_their_costs() -> None:
     found = estimate_start(game_of(40), Deployment(players_per_actor=4), cpus=2)
     memory, seconds = PROCESS_COSTS[False]
     assert (found.processes, found.players) == (10, 40)
-    assert found.memory == 10 * memory + 40 * (PLAYER_BYTES + 8 * (1 + 2 * 2))
+    messages = 40 + 20  # Half of the players send to two processes.
+    assert found.memory == DRIVER_BYTES + RAY_BYTES + 10 * memory + 40 * (PLAYER_BYTES + 2 * 8) + messages * 2 * 8
     assert found.seconds == pytest.approx(5 * seconds + 40 * PLAYER_SECONDS[0] + 20 * PLAYER_SECONDS[1])
     three, many = (estimate_start(game_of(3), Deployment(), cpus).seconds for cpus in (3, 64))
     assert many == three  # more CPUs do not start one faster
@@ -47,14 +51,48 @@ def test_a_process_and_a_player_have_their_costs() -> None:
 
 def test_rows_messages_and_kept_batches_are_reckoned_in() -> None:
     few, many = (estimate_start(game_of(3, *size), Deployment(), 1) for size in ((1, 1), (1001, 101)))
-    assert many.memory - few.memory == 3 * 8 * (1000 + 2 * 2 * 100)
+    assert many.memory - few.memory == 3 * 8 * (2 * 1000 + 2 * 2 * 100)
     plain = game_of(3)
     for every, messages in ((1, 101), (10, 11), (None, 1)):
         gossip = Gossip(memory="accumulate", every=every)
         growing = Game(plain.graph, {p: replace(s, gossip=gossip) for p, s in plain.specs.items()})
         assert estimate_start(growing, Deployment(), 1, moves=100).memory - few.memory == 3 * 8 * 2 * (messages - 2)
     kept = Deployment(persistence=Persistence(kept=PublishedBatches.of(game_of(3), 5)))
-    assert estimate_start(game_of(3), kept, 1).memory - few.memory == 3 * 8 * 2 * 5
+    assert estimate_start(game_of(3), kept, 1, moves=9).memory - few.memory == 3 * 8 * (2 + 1) * 5
+
+
+def memory_with(model, players: int = 3) -> int:
+    plain = game_of(players)
+    spec = PlayerSpec(model=model, data=plain.specs[0].data, samples=1)
+    game = Game(plain.graph, dict.fromkeys(plain.graph, spec))
+    return estimate_start(game, Deployment(players_per_actor=players), 1).memory
+
+
+def test_a_default_generator_is_larger_than_a_gaussian() -> None:
+    few, many = (memory_with(lambda: TreeModel(Gaussian((1,)).space), players) for players in (3, 4))
+    assert many - few > 2 * PLAYER_BYTES
+
+
+@pytest.mark.slow
+def test_a_network_counts_with_its_gradients_and_its_optimiser() -> None:
+    torch = pytest.importorskip("torch")
+
+    def with_network(width: int) -> TreeModel:
+        model = TreeModel(Gaussian((1,)).space)
+        model.network = torch.nn.Sequential(torch.nn.Linear(width, 1), torch.nn.LazyLinear(1))
+        return model
+
+    assert memory_with(lambda: with_network(1001)) - memory_with(lambda: with_network(1)) >= 3 * 4 * 4000
+
+
+def test_a_run_that_may_fit_gets_only_a_warning(caplog: pytest.LogCaptureFixture) -> None:
+    estimate = estimate_start(game_of(3), Deployment(), 1)
+    require_room(estimate, {"memory": estimate.memory - 10, "object_store_memory": 10})
+    assert not caplog.text
+    require_room(estimate, {"memory": estimate.memory - DRIVER_BYTES})
+    assert "may not suffice" in caplog.text
+    with pytest.raises(TooLargeError):
+        require_room(estimate, {"memory": estimate.memory - estimate.margin - 1})
 
 
 def test_the_estimate_says_players_processes_memory_and_time() -> None:

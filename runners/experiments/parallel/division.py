@@ -1,6 +1,7 @@
 """Divides the players of a game among Ray actors on this machine, if that is faster than one process."""
 
 import math
+from bisect import bisect_right
 from dataclasses import dataclass
 
 from ....games import Game
@@ -19,12 +20,8 @@ LEAST_SECONDS = 40.0
 LEAST_PROCESS_SECONDS = 2.0
 """The work that justifies a further process."""
 
-_RAY_BYTES = 600_000_000
-_ACTOR_BYTES = 300_000_000
-"""The memory of Ray's own processes, and of an actor with the libraries and the work arrays of the default models."""
-
-_COPIES = 2
-"""The factor on the players' memory for the checkpoints, the object store and the final states in the driver."""
+_HEADROOM = 1.6
+"""The factor on the estimated memory, which may be too low, and here lacks the messages that a run keeps for audits."""
 
 
 @dataclass(frozen=True)
@@ -71,7 +68,7 @@ def divide_players(experiment: Experiment, game: Game, machine: Machine) -> Divi
     if machine.cpus < 2:
         return OneProcess("only one CPU is available")
     players = len(costs)
-    room = _processes_in_memory(experiment, game, machine.memory)
+    room = _processes_in_memory(experiment, game, machine)
     if room < min(2, players):
         return OneProcess("the free memory is too small for more")
     most = max(1, min(machine.cpus, room, int(seconds / LEAST_PROCESS_SECONDS)))
@@ -82,10 +79,14 @@ def divide_players(experiment: Experiment, game: Game, machine: Machine) -> Divi
     return Division(math.ceil(players / share), share, seconds)
 
 
-def _processes_in_memory(experiment: Experiment, game: Game, memory: int | None) -> int:
-    """Returns the number of actors for which the memory suffices."""
+def _processes_in_memory(experiment: Experiment, game: Game, machine: Machine) -> int:
+    """Returns the number of actors, up to one per CPU, for which the memory suffices."""
     players = len(game.players)
-    if memory is None:
+    if machine.memory is None:
         return players
-    in_one_actor = estimate_start(game, Deployment(players_per_actor=players), 1.0, experiment.play.moves).memory
-    return int((memory - _RAY_BYTES - _COPIES * in_one_actor) // _ACTOR_BYTES)
+
+    def needed(processes: int) -> float:
+        deployment = Deployment(players_per_actor=math.ceil(players / processes))
+        return _HEADROOM * estimate_start(game, deployment, 1.0, experiment.play.moves).memory
+
+    return bisect_right(range(1, machine.cpus + 1), machine.memory, key=needed)

@@ -105,6 +105,10 @@ class PublishedBatches:
         """Returns whether the archive keeps what a player receives."""
         return self._receivers is None or receiver in self._receivers
 
+    def limit_of(self, sender: Hashable) -> int:
+        """Returns the number of a sender's publications that the archive keeps."""
+        return self.limit if self._senders is None or sender in self._senders else 0
+
     def add(self, sender: Hashable, listener: Hashable, message: Message) -> None:
         """Records a delivery. Engines call this method as their `on_delivery` callback."""
         if not self.covers(listener) or message.sequence % self._stride:

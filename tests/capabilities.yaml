@@ -106,6 +106,7 @@ invalid experiment files: fuzz/test_surfaces.py::test_an_input_is_accepted_or_re
 # Studies
 parallel trials: runners/studies/playing/test_study.py::test_trials_are_played_side_by_side_in_workers_and_those_that_raise_stop_no_other
 resuming a study: runners/studies/playing/test_study.py::test_a_study_killed_in_the_middle_ends_with_the_same_table
+a study that loses a node: runners/studies/playing/test_retries.py::test_trials_of_a_lost_node_are_retried_on_a_new_one[tasks]
 a study of own data: runners/cli/test_study_path.py::test_the_written_file_resumes_the_study
 reuse of trials: runners/studies/reuse/test_reuse.py::test_only_changed_trials_are_played_and_the_result_is_that_of_a_new_study
 tuning: runners/studies/tuning/test_equal_terms.py::test_settings_are_chosen_on_validation_rows_and_scored_on_test_rows

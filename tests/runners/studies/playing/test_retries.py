@@ -17,7 +17,9 @@ pytestmark = [pytest.mark.slow, pytest.mark.kills]
 
 SETTINGS = {"play.moves": 4, "play.samples": 50, "topology.arguments": {"n": 3}}
 STUDY = {"name": "lossy", "experiment": "ring", "set": SETTINGS, "vary": {"alpha.self_weight": [0.2, 0.4, 0.6]}}
-IN_ACTORS = {"play.runner": "ray", "play.mode": "synchronous", "cluster.players_per_actor": 3}
+IN_ACTORS = {"play.runner": "ray", "play.mode": "synchronous"}
+ON_ONE_CPU = {**IN_ACTORS, "play.workers": 1, "cluster.players_per_actor": 3}
+ON_ALL_CPUS = {**IN_ACTORS, "cluster.players_per_actor": 2}
 
 
 def gate(context, folder, doomed):
@@ -34,7 +36,7 @@ def results_of(found):
 
 
 @pytest.mark.parametrize(
-    ("settings", "jobs"), [({}, None), (IN_ACTORS, None), (IN_ACTORS, 1)], ids=["tasks", "actors", "one-job"]
+    ("settings", "jobs"), [({}, None), (ON_ONE_CPU, None), (ON_ALL_CPUS, 1)], ids=["tasks", "actors", "one-job"]
 )
 def test_trials_of_a_lost_node_are_retried_on_a_new_one(raylets, tmp_path, caplog, settings, jobs):
     undisturbed = study({**STUDY, "seeds": 1}, out=tmp_path / "undisturbed", jobs=1)
@@ -43,8 +45,6 @@ def test_trials_of_a_lost_node_are_retried_on_a_new_one(raylets, tmp_path, caplo
     trust(__name__)
     metric = {"kind": f"{__name__}:gate", "options": {"folder": str(tmp_path), "doomed": doomed}}
     content = {**STUDY, "seeds": 1, "set": {**SETTINGS, **settings, "play.metrics": {"gate": metric}}}
-    if settings and jobs is None:
-        content["set"]["play.workers"] = 1  # Two trials fill the node.
 
     def replace_node():
         try:

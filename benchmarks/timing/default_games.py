@@ -7,7 +7,7 @@
 `letters` has 200 rows of 16 columns for each of 40 players on a 4-regular graph, and `fashion` has 100 images of
 Fashion-MNIST for each. `heart` has one file for each of four hospitals. `--tenfold` multiplies one size by ten. Further
 rows and columns of letters are copies with noise, and images are enlarged, so their accuracy means little.
-`sites` has 80 rows of 7 columns for each player, messages of 150 rows, 200 test rows and no personal model.
+`sites` has 80 training rows of 7 columns for each player, messages of 150 rows, 200 test rows and no personal model.
 
 `--memory` plays on Ray, and prints only the announced and the measured memory. It also takes any experiment as a game.
 
@@ -201,7 +201,7 @@ def _fashion(folder: Path, players: int, tenfold: str) -> Case:
 
 
 def _sites(folder: Path, players: int, tenfold: str) -> Case:
-    rows = 80 * players * (10 if tenfold == "rows" else 1)
+    rows = 100 * players * (10 if tenfold == "rows" else 1)
     x = np.random.default_rng(0).normal(size=(rows + 200, 60 if tenfold == "columns" else 6)).cumsum(axis=1).round(2)
     y = x[:, 0] > x[:, -1]
     table = pd.DataFrame(x).add_prefix("x").assign(y=y)

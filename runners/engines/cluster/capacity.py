@@ -8,7 +8,7 @@ from collections.abc import Hashable, Iterable, Mapping, Sequence
 from rich.filesize import decimal
 
 from ....games import Game, PlayerSpec
-from ....games.model_traits import ModelFactory, tags_of
+from ....games.model_traits import ModelFactory, ModelTags, tags_of
 from ..published import PublishedBatches
 from .deployment import Deployment
 from .errors import TooLargeError
@@ -67,9 +67,9 @@ These and the following sizes were measured with `benchmarks/timing/default_game
 _FITTING_PROCESS_BYTES = 170 * MIB
 """The memory of a worker with the libraries and the work arrays of the default generators or of a personal model."""
 
-_FITTED_BYTES = 300_000
+_FITTED_BYTES = 400_000
 _FITTED_BYTES_PER_VALUE = 5_000
-"""The memory of a default generator and of its checkpoint, and the increase for each value of a row."""
+"""The memory of a default generator with its checkpoint and its results, and the increase for each value of a row."""
 
 _PARAMETER_COPIES = 10
 """A network has weights, gradients and two moments of Adam. A checkpoint briefly holds three of them twice."""
@@ -104,9 +104,10 @@ def estimate_start(game: Game, deployment: Deployment, cpus: float, moves: int =
     specs = game.specs.values()
     neural = "torch" in sys.modules and any(spec.model is not None for spec in specs)
     process, seconds = PROCESS_COSTS[neural]
-    if any(spec.personal is not None or _is_like_default(spec) for spec in specs):
+    if any(spec.personal is not None or _tags(spec).few_exchanges for spec in specs):
         process = max(process, _FITTING_PROCESS_BYTES)
-    players = sum(map(_bytes_of_player, specs)) + _bytes_of_messages(game, homes, deployment.persistence.kept, moves)
+    players = sum(_bytes_of_player(game, player) for player in homes)
+    players += _bytes_of_messages(game, homes, deployment.persistence.kept, moves)
     memory = DRIVER_BYTES + RAY_BYTES + processes * process + players
 
     # The driver is not part of the memory that Ray reports. All but Ray and its bare workers may be 1.5 times too high.
@@ -116,19 +117,24 @@ def estimate_start(game: Game, deployment: Deployment, cpus: float, moves: int =
     return StartEstimate(processes, len(homes), memory, seconds * max(1.0, processes / cpus) + building, margin)
 
 
-def _is_like_default(spec: PlayerSpec) -> bool:
-    """Returns whether the model fits whole messages at once, as the default generators of tables and arrays do."""
+def _tags(spec: PlayerSpec) -> ModelTags:
+    """Returns a model's tags without building it. The default generators have `few_exchanges`, and trees `refits`."""
     if not isinstance(spec.model, ModelFactory):
-        return False
+        return ModelTags()
     traits = spec.model.known_traits
-    return tags_of(spec.model.source if traits is None else traits.model_class).few_exchanges
+    return tags_of(spec.model.source if traits is None else traits.model_class)
 
 
-def _bytes_of_player(spec: PlayerSpec) -> int:
+def _bytes_of_player(game: Game, player: Hashable) -> int:
     """Estimates the memory of a player's model, and of its private rows in the actor and in the driver."""
-    total = PLAYER_BYTES + 2 * spec.rows * _bytes_of_row(spec)
-    if _is_like_default(spec):
+    spec = game.specs[player]
+    tags = _tags(spec)
+    row = _bytes_of_row(spec)
+    total = PLAYER_BYTES + 2 * spec.rows * row
+    if tags.few_exchanges:
         total += _FITTED_BYTES + _FITTED_BYTES_PER_VALUE * sum(variable.size for variable in spec.variables)
+    if tags.few_exchanges and tags.refits:  # The model and its checkpoint hold the rows that it resamples.
+        total += 2 * row * sum(game.specs[sender].samples for sender in game.graph.pred[player] if sender != player)
     if isinstance(spec.model, ModelFactory) and (traits := spec.model.known_traits) is not None:
         total += _PARAMETER_COPIES * traits.parameter_bytes
     return total
@@ -147,7 +153,9 @@ def _bytes_of_messages(game: Game, homes: Mapping[Hashable, int], kept: Publishe
             copies[holder] = max(copies.get(holder, 0), _stored_rows(spec, other, moves))
         rows = sum(copies.values())
         if kept is not None and copies:
-            rows += min(kept.limit, moves + 1) * spec.samples * (len(copies) + 1)  # The driver collects a copy.
+            rows += (
+                min(kept.limit_of(sender), moves + 1) * spec.samples * (len(copies) + 1)
+            )  # The driver collects a copy.
         total += rows * _bytes_of_row(spec)
     return total
 

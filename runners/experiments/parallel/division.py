@@ -85,8 +85,8 @@ def _processes_in_memory(experiment: Experiment, game: Game, machine: Machine) -
     if machine.memory is None:
         return players
 
-    def needed(processes: int) -> float:
+    def needed(processes: int) -> int:
         deployment = Deployment(players_per_actor=math.ceil(players / processes))
-        return _HEADROOM * estimate_start(game, deployment, 1.0, experiment.play.moves).memory
+        return int(_HEADROOM * estimate_start(game, deployment, 1.0, experiment.play.moves).memory)
 
     return bisect_right(range(1, machine.cpus + 1), machine.memory, key=needed)

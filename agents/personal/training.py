@@ -28,7 +28,7 @@ _REFITS = 10
 """The number of times that a generative model is fitted to incomplete rows, each time with better imputations."""
 
 
-def train_personal(player: Player, *, alone: bool = False) -> PersonalModel:
+def train_personal(player: Player, *, alone: bool = False, played: object = None) -> PersonalModel:
     """Returns a new personal model that is trained on the exact private rows and the stored messages.
 
     The result depends only on the seed, the private rows, the stored messages and their weights, and the generator. Its
@@ -40,6 +40,7 @@ def train_personal(player: Player, *, alone: bool = False) -> PersonalModel:
     Arguments:
         player: a player with a personal model.
         alone: whether to train on the private rows alone, with the same initial weights and settings.
+        played: with `alone`, the model that was trained with the messages. An ensemble reuses its private fits.
 
     Raises:
         ValueError: there are no rows to learn from.
@@ -60,6 +61,8 @@ def train_personal(player: Player, *, alone: bool = False) -> PersonalModel:
         _fit(player, model, prepared(player, model, sources), new_model, rng)
         if isinstance(model, Ensemble):
             _keep_own_answer_exact(player, model, sources, rng)
+            if alone and isinstance(played, Ensemble):
+                model._reuse_own(played)
     return model
 
 

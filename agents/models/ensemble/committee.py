@@ -136,7 +136,8 @@ def _forest(x: Matrix, y: NDArray[Any], weights: Array, classes: int, rng: np.ra
             tree = ExtraTreeClassifier(min_samples_leaf=2, random_state=state)
         else:
             tree = ExtraTreeRegressor(min_samples_leaf=5, max_features=_tried(x), random_state=state)
-        trees.append(tree.fit(x[is_seen], y[is_seen], adjusted[is_seen], check_input=False))
+        seen = np.flatnonzero(is_seen)
+        trees.append(tree.fit(x.take(seen, axis=0), y[seen], adjusted[seen], check_input=False))
     return Forest.of(trees, 1 / _TREES)
 
 
@@ -166,7 +167,7 @@ def _boosting(x: Matrix, y: NDArray[Any], weights: Array, classes: int, rng: np.
     )
     trees = boosting.fit(x, y, weights * len(y)).estimators_[:, 0]
     first = (boosting.decision_function if classes else boosting.predict)(x[:1])
-    offset = first[0] - _SHRINKAGE * sum(tree.predict(x[:1])[0] for tree in trees)
+    offset = first[0] - _SHRINKAGE * sum(tree.predict(x[:1], check_input=False)[0] for tree in trees)
     return Forest.of(trees, _SHRINKAGE, float(offset))
 
 

@@ -52,7 +52,7 @@ class Ensemble(ABC):
     # Pickles of released versions lack these attributes.
     _limits: Array | None = None
     _own: OwnStack | None = None
-    _fit_own: Callable[[], OwnStack] | None = None  # The fit is postponed, because most measurements do not need it.
+    _fit_own: Callable[..., OwnStack] | None = None  # The fit is postponed, because most measurements do not need it.
     _answers_own = False
 
     def __init__(self, space: Space, label: str | None, *, noisy: bool = False) -> None:
@@ -126,6 +126,11 @@ class Ensemble(ABC):
         if labelled := self.inputs.labelled(sources):
             inputs, targets, weights = self.inputs.examples(labelled)
             self._prepare_own(Rows(inputs.reshape(len(targets), -1), targets, weights), _own_mask(labelled), rng)
+
+    def _reuse_own(self, played: "Ensemble") -> None:
+        """Spares a model that was trained alone the fits that `played` has made of the same private rows."""
+        if self._fit_own is not None:
+            self._fit_own = partial(self._fit_own, played=played._own_stack())
 
     @property
     def _is_reduced(self) -> bool:

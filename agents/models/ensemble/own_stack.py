@@ -68,14 +68,29 @@ class OwnStack:
     offset: float = 0.0
 
     @staticmethod
-    def fit(own: Rows, received: Rows | None, classes: int, reduced: bool, rng: np.random.Generator) -> "OwnStack":
-        """Fits the models and their weights. `classes` is 0 for a numeric target."""
+    def fit(
+        own: Rows,
+        received: Rows | None,
+        classes: int,
+        reduced: bool,
+        rng: np.random.Generator,
+        played: "OwnStack | None" = None,
+    ) -> "OwnStack":
+        """Fits the models and their weights. `classes` is 0 for a numeric target.
+
+        Training alone takes its quick models from `played`, a stack of the same private rows, unless received rows have
+        changed more than the units of its inputs, as they do by filling missing values.
+        """
         n = len(own.y)
         counts = np.bincount(own.y, minlength=classes).astype(np.float64) if classes else np.zeros(0)
         axes = principal_axes(own.x, n, rng) if reduced else None
         own = _sample(own._replace(weights=np.full(n, 1 / n)), _OWN_ROWS, axes, rng)
         targets = np.eye(classes)[own.y] if classes else own.y[:, None]
         scaling = Scaling.fit(own.x)
+        share = _COMMITTEE_SHARE * n / (n + _COMMITTEE_ROWS)
+        if played is not None and played.local_weights.any() and scaling.matches(played.local.scaling):
+            weights = played.local_weights / played.local_weights.sum()
+            return OwnStack(axes, counts, replace(played.local, scaling=scaling), (1 - share) * weights, share)
 
         def held_out(rows: Rows, x: Matrix) -> Array:
             return QuickPair.fit(rows, classes, scaling, _VALIDATION_TREES, rng)(x)
@@ -83,7 +98,6 @@ class OwnStack:
         local = QuickPair.fit(own, classes, scaling, _TREES, rng)
         validated = out_of_fold(own, held_out, rng) if n >= _FEWEST_ROWS else local(own.x)
         weights = _convex_weights(validated, targets, [0.5, 0.5])
-        share = _COMMITTEE_SHARE * n / (n + _COMMITTEE_ROWS)
         if received is None:  # The overall answer is then the committee of the private rows.
             return OwnStack(axes, counts, local, (1 - share) * weights, overall_weight=share)
         alone = OwnStack(axes, counts, local, weights)

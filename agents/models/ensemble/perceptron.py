@@ -70,7 +70,7 @@ def _backpropagate(network: Network, x: Matrix, targets: Matrix, classes: int, d
     """Writes the gradient of the mean loss into `derivatives`."""
     hidden = x @ network.weights[0]
     hidden += network.biases[0]
-    is_active = hidden > 0
+    is_active = (hidden > 0).astype(np.float32)
     hidden *= is_active
     logits = network.weights[1].T @ hidden.T  # `[outputs, n]`, because sums over a short last axis are slow
     logits += network.biases[1][:, None]

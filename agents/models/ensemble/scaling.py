@@ -57,6 +57,12 @@ class Scaling:
         margin = _WIDE * spread
         return Scaling(columns, low - margin, high + margin, centre, width, compressed.mean(axis=0), deviation)
 
+    def matches(self, other: "Scaling") -> bool:
+        """Returns whether two encodings of the same rows, to which these were fitted, differ only in their units."""
+        if not np.array_equal(self.columns, other.columns):
+            return False
+        return np.allclose([self.mean, self.deviation], [other.mean, other.deviation], rtol=0, atol=1e-6)
+
     def linear(self, x: Matrix) -> Array:
         """Returns the columns in units of their widths, without compression."""
         return np.asarray((np.clip(x[:, self.columns], self.low, self.high) - self.centre) / self.width)

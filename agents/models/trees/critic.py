@@ -58,6 +58,7 @@ class Critic:
         if predictor.losses(generated).mean() <= max(_EXCESS * real.mean(), real.mean() + _STANDARD_ERRORS * error):
             return None
         predictor.learn([Source(private, 1.0, own=True)], rng)
+        predictor._learn_own([], rng)  # Its state would otherwise fit and store an answer that is never used.
         return Critic(predictor, _tilt(predictor.losses(generated), _AIM * real.mean()))
 
     def select(self, candidates: Batch, n: int, rng: np.random.Generator) -> Codes:

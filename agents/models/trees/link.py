@@ -57,13 +57,13 @@ class Link:
         each row, if it is known.
         """
         leaves = self.tree.leaves(codes) if leaves is None else leaves
-        free = self.tree.table[leaves] if self.logistic is None else self.logistic.probabilities(codes, leaves)
+        free = self.tree.table.take(leaves, 0) if self.logistic is None else self.logistic.probabilities(codes, leaves)
         free = free * self.factors
         if clusters is not None and self.cluster_factors is not None:
-            free *= self.cluster_factors[clusters]
+            free *= self.cluster_factors.take(clusters, 0)
         p = free
         for column, mask in self.masks:
-            p = p * mask[codes[:, column]]
+            p = p * mask.take(codes[:, column], 0)
         total = p @ np.ones(p.shape[1])
         possible = total > 0
         if not possible.all():

@@ -101,6 +101,8 @@ def _possible(data: Coded, i: int, j: int, table: Array) -> NDArray[np.bool_]:
     if len(k) and data.real:
         absent = (first @ data.table(i, j, slice(data.real)) @ second.T)[k, m] == 0
         k, m = k[absent], m[absent]
+    if not len(k):
+        return np.ones(table.shape, bool)
     excluded = np.zeros(grouped.shape)
     excluded[k, m] = 1.0
     return np.asarray(first.T @ excluded @ second == 0)

@@ -43,7 +43,9 @@ class WeightedRows:
     def distinct(self) -> "WeightedRows":
         """Returns each row once, in the order of first occurrence, with the total weight of its copies."""
         firsts: dict[bytes, int] = {}
-        first_of = [firsts.setdefault(row.tobytes(), k) for k, row in enumerate(np.hstack(self.cells))]
+        table = np.ascontiguousarray(np.hstack(self.cells))
+        as_bytes = table.view(f"V{table.itemsize * table.shape[1]}").ravel().tolist()
+        first_of = [firsts.setdefault(row, k) for k, row in enumerate(as_bytes)]
         rows = list(firsts.values())
         return WeightedRows(self.cells.select(rows), np.bincount(first_of, self.weights)[rows].astype(np.float64))
 

@@ -6,7 +6,6 @@ from typing import final
 
 import numpy as np
 from numpy.typing import NDArray
-from scipy.special import softmax
 
 from .....games.metadata.grid import UNKNOWN, Cells
 from ...protocol import Array
@@ -21,6 +20,9 @@ _OUTLIERS = 0.02
 """The probability with which a given number is explained by its column alone, and not by the row's cluster."""
 
 _TINY = 1e-300
+
+_LOWEST_LOG = -300.0
+"""Lower log-odds of a cluster would lead to subnormal numbers, with which arithmetic is slow."""
 
 
 @final
@@ -52,7 +54,9 @@ class Clusters:
         for link in links:
             if link.cluster_factors is not None and known[:, link.column].any():
                 logs += _log_ratios(link, link.cluster_factors, codes, known) * known[:, link.column, None]
-        return np.asarray(softmax(logs, axis=1))
+        logs -= logs.max(axis=1, keepdims=True)
+        odds = np.exp(logs.clip(min=_LOWEST_LOG))
+        return np.asarray(odds / odds.sum(axis=1, keepdims=True))
 
 
 @final

@@ -74,11 +74,15 @@ class Copula:
         return result
 
     def _log_likelihoods(self, z: Array, missing: NDArray[np.bool_]) -> Array:
-        whitening = self._whitening
-        affine = whitening.reshape(-1, z.shape[1] + 1)
-        white = (affine @ np.c_[z, np.ones(len(z))].T).reshape(*self.means.shape, len(z))
-        whitening = whitening[:, :, :-1]
+        affine = self._whitening
+        whitening = affine[:, :, :-1]
         log_scales = np.log(np.einsum("kdd->kd", whitening)).sum(axis=1)
+        z = np.c_[z, np.ones(len(z))]
+        if min(len(affine), len(z)) > z.shape[1] and not missing.any():
+            # A row then has fewer products of two entries than residuals in all clusters.
+            squares = np.tensordot(z[:, :, None] * z[:, None], affine.mT @ affine, ([1, 2], [1, 2]))
+            return np.asarray(log_scales - squares / 2)
+        white = (affine.reshape(-1, z.shape[1]) @ z.T).reshape(*self.means.shape, len(z))
         if missing.any():  # Integrating a variable out removes its direction from the whitened residual.
             directions, triangles = np.linalg.qr(whitening[:, :, missing])
             white -= directions @ (directions.transpose(0, 2, 1) @ white)
@@ -129,7 +133,7 @@ class LatentRows:
         if position == 0:
             self._means = copula.means[self._clusters] + copula.shifts(codes)
         self._position += 1
-        loadings = copula.roots[self._clusters, position, : position + 1]
+        loadings = copula.roots[:, position, : position + 1].take(self._clusters, 0)
         mean = self._means[:, position] + np.einsum("nd,nd->n", loadings[:, :-1], self._innovations[:, :position])
         deviation = loadings[:, -1]
 

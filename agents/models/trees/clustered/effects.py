@@ -49,7 +49,7 @@ def category_effects(data: Coded, scores: Array, classes: Codes, inputs: Sequenc
 def group_means(values: Array, groups: Codes, weights: Array) -> Array:
     """Returns the weighted mean of the rows of each group, `[groups, d]`. An empty group gets 0."""
     shares = weights / np.bincount(groups, weights)[groups]
-    return np.asarray(sparse.coo_array((shares, (groups, np.arange(len(groups))))).tocsr() @ values)
+    return np.asarray(sparse.csc_array((shares, groups, np.arange(len(groups) + 1))) @ values)
 
 
 def _shrunk_means(values: Array, groups: Codes, weights: Array) -> Array:

@@ -4,6 +4,7 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import Source
+from nashgossip.agents.models.ensemble.scaling import Scaling
 
 from ....stored_states import through_store
 from .test_ensemble import rows_of
@@ -84,3 +85,22 @@ def test_there_is_no_own_answer_in_a_released_state_or_without_private_rows():
     assert model._for_own_population() is None
     model.learn([Source(site(30, 0), 1.0)], np.random.default_rng(0))
     assert model._for_own_population() is None
+
+
+@pytest.mark.parametrize("classes", [False, pytest.param(True, marks=pytest.mark.slow)])
+def test_training_alone_reuses_the_quick_models_and_keeps_its_predictions(classes):
+    own, new = site(40, 0, classes=classes), site(100, 1, classes=classes)
+    played, alone = fitted(own, site(100, 2, 3.0, 5.0, classes=classes), noisy=False), fitted(own)
+    alone._reuse_own(played)
+    assert alone._own_stack().local.forest is played._own_stack().local.forest
+    expected = fitted(own)._for_own_population()._outputs(new)
+    np.testing.assert_allclose(alone._for_own_population()._outputs(new), expected, atol=1e-4)  # Inputs are float32.
+
+
+def test_scalings_match_in_other_units_but_not_with_another_filled_value():
+    x = np.random.default_rng(0).normal(size=(50, 3)).astype(np.float32)
+    scaling = Scaling.fit(x)
+    assert scaling.matches(Scaling.fit(3 * x + 1))
+    assert not scaling.matches(Scaling.fit(x[:, :2]))
+    x[0, 0] = 1.0
+    assert not scaling.matches(Scaling.fit(x))

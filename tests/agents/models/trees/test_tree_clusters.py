@@ -93,3 +93,11 @@ def test_rules_codes_missing_values_and_class_shares_are_kept():
 def test_the_default_options_keep_the_contract_of_models():
     space = Space((Variable("x", "real", (2,)), Variable("y", "categorical", categories=2)))
     check_model(lambda: TreeModel(space, label="y", clusters=True, resample=True))
+
+
+def test_many_rows_in_many_clusters_get_the_likelihoods_of_single_rows():
+    rng = np.random.default_rng(0)
+    roots = np.tril(rng.uniform(0.2, 1, (9, 3, 3))).astype(np.float32)
+    copula = Copula(range(3), rng.normal(size=(9, 3)), roots, [], [], np.zeros((3, 81)))
+    z = rng.normal(size=(20, 3))
+    np.testing.assert_allclose(copula.log_likelihoods(z), np.vstack([copula.log_likelihoods(row[None]) for row in z]))

@@ -107,7 +107,7 @@ def test_the_critic_keeps_a_group_whose_target_is_noisy():
     y = 3 * np.abs(x).sum(axis=1) + rng.normal(size=800) * np.where(noisy, 1.5, 0.05)
     model = TreeModel(space, clusters=True, resample=True, target="y")
     model.learn([Source(space.batch({"x": x, "noisy": noisy, "y": y}), 1.0, own=True)], rng)
-    assert model.state()["resampler"]["critic"] is not None
+    assert model.state()["resampler"]["critic"]["predictor"]["own"] is None
     assert abs(message(model, 2000)["noisy"].mean() - noisy.mean()) < 4 * np.sqrt(0.15 * 0.85 / 2000)
 
 

@@ -88,8 +88,8 @@ def measure_personal(
     return PersonalResult(_compared_with_alone(player, model, state, test, label, pool), scores, state)
 
 
-def _trained(player: Player, *, alone: bool = False) -> GenerativeModel:
-    model = train_personal(player, alone=alone)
+def _trained(player: Player, *, alone: bool = False, played: object = None) -> GenerativeModel:
+    model = train_personal(player, alone=alone, played=played)
     if isinstance(model, SklearnPredictor):  # Scores and gains use the same rows.
         model.cache_predictions()
     return cast("GenerativeModel", model)
@@ -119,7 +119,7 @@ def _compared_with_alone(
 ) -> BaselineResult:
     """Trains the same model on the private rows alone, and compares the two."""
     try:
-        alone = _trained(player, alone=True)
+        alone = _trained(player, alone=True, played=model)
         held_out = [rows for part in player.spec.holdout_parts if (rows := rows_over(model.space, part))]
         own_label = personal_variables(player.spec)[1]
         gains = compare_on_own_rows(player, model, alone, held_out, own_label, test, label)

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from html import escape
 from pathlib import Path
 from typing import Any
@@ -130,7 +131,7 @@ class Dataset:
             return np.full(len(self), self.predicted is not None)
         return ~self.gaps[:, self.batch.space.names.index(self.predicted)]
 
-    @property
+    @cached_property
     def strata(self) -> NDArray[np.int32] | None:
         """The class of each row for stratified splits, or the quintile of its target. It is -1 if that is missing."""
         if self.target is not None:
@@ -343,7 +344,15 @@ def dataset_of(
     )
     if owners is None or not model_gaps:
         return dataset
-    return with_lacking_columns(dataset, [np.flatnonzero(owners == owner) for owner in np.unique(owners)])
+    return with_lacking_columns(dataset, list(rows_by_owner(dataset).values()))
+
+
+def rows_by_owner(dataset: Dataset) -> dict[str, NDArray[np.int64]]:
+    """Returns the ascending row indices of each of the `owners`, in alphabetical order."""
+    assert dataset.owners is not None  # checked by the caller
+    order = np.argsort(dataset.owners, kind="stable")
+    names, starts = np.unique(dataset.owners[order], return_index=True)
+    return dict(zip(names.tolist(), np.split(order, starts)[1:], strict=True))
 
 
 def with_lacking_columns(dataset: Dataset, groups: Sequence[NDArray[Any]]) -> Dataset:

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 
 from ..dataset import Dataset
 from ..pipeline import PreparedData
+from ..readers.parsed_files import parsed
 from .finding import Finding
 from .labels import differing_codes, label_alone, revealing_columns, single_class, untrained_classes
 from .overlap import overlap_of_files, overlap_of_split
@@ -20,7 +21,7 @@ _OF_TEST_FILES = (untrained_classes, overlap_of_files, extreme_test_targets)
 def findings_of(prepared: PreparedData) -> list[Finding]:
     """Checks the players' rows, and the test rows and held-out rows that were taken from them."""
     checks = (*_OF_ALL_SOURCES, *_OF_ANY_SOURCES) if prepared.is_complete else _OF_ANY_SOURCES
-    return [finding for check in checks for finding in check(prepared)]
+    return parsed(("findings", prepared), lambda: [finding for check in checks for finding in check(prepared)])
 
 
 def findings_of_tests(prepared: PreparedData, tests: Sequence[Dataset | None]) -> list[Finding]:

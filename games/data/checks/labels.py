@@ -7,7 +7,7 @@ import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
-from ..dataset import Dataset
+from ..dataset import Dataset, rows_by_owner
 from ..errors import abridged
 from ..pipeline import PreparedData
 from ..preprocessing.classes import class_names, is_number
@@ -108,12 +108,12 @@ def _label_of(prepared: PreparedData) -> str | None:
     return next((dataset.predicted for dataset in prepared.datasets if dataset.predicted is not None), None)
 
 
-def _classes_of(dataset: Dataset, rows: NDArray[np.bool_] | bool = True) -> set[str]:
+def _classes_of(dataset: Dataset, rows: NDArray[np.int64] | slice = slice(None)) -> set[str]:
     """Returns the names of the classes that occur among some rows."""
-    if dataset.label is None:
+    if dataset.label is None or dataset.strata is None:
         return set()
     names = class_names(dataset.columns, dataset.batch.space[dataset.label])
-    labels = np.unique(dataset.batch[dataset.label][dataset.classed & rows]).tolist()
+    labels = set(dataset.strata[rows].tolist()) - {-1}
     return {str(label) if isinstance(names, int) or label >= len(names) else names[label] for label in labels}
 
 
@@ -125,8 +125,8 @@ def _classes_by_site(prepared: PreparedData) -> dict[str, frozenset[str]]:
             player = prepared.spec.players[preprocessor.source.players[0]]
             sites[f"player {player.name}"] = frozenset(_classes_of(dataset))
             continue
-        for owner in np.unique(dataset.owners).tolist():
-            sites[f"site {owner}"] = frozenset(_classes_of(dataset, dataset.owners == owner))
+        for owner, rows in rows_by_owner(dataset).items():
+            sites[f"site {owner}"] = frozenset(_classes_of(dataset, rows))
     return {site: classes for site, classes in sites.items() if classes}
 
 
@@ -190,19 +190,19 @@ def _values_and_labels(dataset: Dataset, name: str) -> tuple[NDArray[np.float64]
 
 def _determines(values: NDArray[np.float64], labels: NDArray[Any], *, ordered: bool) -> bool:
     """Returns whether each category has one class, or each class one interval of the ordered values, or nearly so."""
-    counts = np.unique(labels, return_counts=True)[1]
+    _, class_of, counts = np.unique(labels, return_inverse=True, return_counts=True)
     beside_largest = len(labels) - counts.max()
     if beside_largest < _FEWEST_ROWS:
         return False
     allowed = int(_EXCEPTIONS * beside_largest)
 
     distinct, value_of = np.unique(values, return_inverse=True)
-    pairs, sizes = np.unique(np.column_stack([value_of, labels]), axis=0, return_counts=True)
+    pairs, sizes = np.unique(value_of * len(counts) + class_of, return_counts=True)
     commonest = np.zeros(len(distinct), np.int64)
-    np.maximum.at(commonest, pairs[:, 0], sizes)
+    np.maximum.at(commonest, pairs // len(counts), sizes)
     if len(labels) - commonest.sum() > allowed:
         return False
     if _ROWS_OF_CATEGORY * len(distinct) <= len(values):
         return True
-    changes = np.count_nonzero(np.diff(pairs[:, 1]))
+    changes = np.count_nonzero(np.diff(pairs % len(counts)))
     return bool(ordered and changes < len(counts) + 2 * allowed)  # An exception within an interval adds two changes.

@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping, Sequence
 import numpy as np
 
 from ....topology.graph import name_some
-from ..dataset import Dataset
+from ..dataset import Dataset, rows_by_owner
 from ..errors import abridged
 from ..preprocessing.columns.columns import key_of
 from .shards import Shard, random_shard
@@ -27,10 +27,8 @@ def split_by_owner(
         SplitError: the names of players and owners cannot be matched; see `owners_of`.
     """
     owners = owners_of(dataset, players)
-    return [
-        random_shard(dataset, np.flatnonzero(dataset.owners == owner), holdout_fraction, holdout_gaps, rng, owner)
-        for owner in owners
-    ]
+    rows = rows_by_owner(dataset)
+    return [random_shard(dataset, rows[owner], holdout_fraction, holdout_gaps, rng, owner) for owner in owners]
 
 
 def owners_of(dataset: Dataset, players: Sequence[str]) -> list[str]:
@@ -50,8 +48,9 @@ def owners_of(dataset: Dataset, players: Sequence[str]) -> list[str]:
     """
     assert dataset.owners is not None  # checked by the caller
     owners = list(dict.fromkeys(dataset.owners.tolist()))
+    names = set(owners)
     alike = {key_of(owner): owner for owner in owners}
-    matches = [player if player in owners else alike.get(key_of(player)) for player in players]
+    matches = [player if player in names else alike.get(key_of(player)) for player in players]
     if not any(matches):
         if len(owners) != len(players):
             raise SplitError(
@@ -62,7 +61,8 @@ def owners_of(dataset: Dataset, players: Sequence[str]) -> list[str]:
         return sorted(owners, key=natural_key)
     lacking = [player for player, owner in zip(players, matches, strict=True) if owner is None]
     if lacking:
-        others = [owner for owner in owners if owner not in matches]
+        matched = set(matches)
+        others = [owner for owner in owners if owner not in matched]
         if _are_numbered(players) and len(others) == len(lacking):
             remaining = iter(sorted(others, key=natural_key))
             return [next(remaining) if owner is None else owner for owner in matches]

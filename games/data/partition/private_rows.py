@@ -115,7 +115,7 @@ def _observed_space(part: Part, space: Space) -> Space:
 
 def _training_rows(part: Part, space: Space, rng: np.random.Generator) -> PrivateRows:
     """Returns a player's training rows, grouped by their variables."""
-    rows = space.batch({name: part.shard.train[name] for name in space.names})
+    rows = _over(space, part.shard.train)
     gaps = _gaps_over(space, part, part.shard.gaps)
     grouped_by_gaps = gaps is not None and (gaps.any() or part.dataset.labelled.any())
     if not part.player.missing and not grouped_by_gaps:
@@ -126,9 +126,16 @@ def _training_rows(part: Part, space: Space, rng: np.random.Generator) -> Privat
     return groups[0] if len(groups) == 1 else groups
 
 
+def _over(space: Space, rows: Batch) -> Batch:
+    """Returns the rows with a model's variables. They need no new validation if these are their own."""
+    if list(map(id, space)) == list(map(id, rows.space)):
+        return rows
+    return space.batch({name: rows[name] for name in space.names})
+
+
 def _complete_holdout(part: Part, space: Space) -> Batch:
     """Returns the held-out rows of a player that have all variables of `space`."""
-    rows = space.batch({name: part.shard.holdout[name] for name in space.names})
+    rows = _over(space, part.shard.holdout)
     gaps = _gaps_over(space, part, part.shard.holdout_gaps)
     if gaps is None:
         return rows

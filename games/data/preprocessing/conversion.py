@@ -12,6 +12,7 @@ from ..readers.groups import column_keys, repeated_identifiers
 from ..readers.media.paired import dataset_of_paired
 from ..readers.media.variables import with_encoders
 from ..readers.options import arguments_of, encoders_of, naming_options
+from ..readers.parsed_files import parsed
 from ..readers.sources import RawData, with_optional_label
 from ..readers.tables.table import OF_FILES, dataset_of_cells, datasets_of_cells
 from ..spec import ALL_FEATURES, DataSpec, Source
@@ -62,7 +63,7 @@ def _of_table(table: Table, source: Source, spec: DataSpec) -> Dataset:
         load = partial(dataset_of_paired, table, Path(arguments["file"]).parent, encoders=encoders_of(source, spec))
         dataset = with_optional_label(load, options, source, spec)
     else:
-        dataset = dataset_of_cells(table, **options)
+        dataset = parsed((table, repr(options)), partial(dataset_of_cells, table, **options))
     return _with_row_keys([dataset], [table], spec)[0]
 
 

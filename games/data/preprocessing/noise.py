@@ -26,4 +26,5 @@ def with_noise(dataset: Dataset, source: Source, spec: DataSpec) -> Dataset:
 
 def unbounded(space: Space) -> Space:
     """Returns the space without the bounds of its real variables. Black-box models use this form of the space."""
-    return Space(tuple(replace(v, low=None, high=None) if v.kind == "real" else v for v in space))
+    bounded = {v.name for v in space if v.kind == "real" and (v.low, v.high) != (None, None)}
+    return Space(tuple(replace(v, low=None, high=None) if v.name in bounded else v for v in space))

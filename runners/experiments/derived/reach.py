@@ -1,7 +1,7 @@
 """The properties of a graph on which derived settings depend."""
 
 import math
-from collections.abc import Hashable, Mapping
+from collections.abc import Collection, Hashable, Mapping
 from dataclasses import dataclass
 from statistics import median_low
 from typing import Any
@@ -9,6 +9,7 @@ from typing import Any
 import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
+from scipy.sparse.csgraph import dijkstra
 
 _MOST_SOURCES = 200
 """In a graph with more players than this, distances are measured only from an evenly spaced sample of them."""
@@ -36,9 +37,10 @@ class Reach:
         used = _used_edges(graph)
         if not used:
             return Reach(hops=0, senders=0, receivers=0, usual_senders=0)
-        sources = _sampled(used)
+        sources = np.array(_sampled(range(len(used))))
+        distances = dijkstra(nx.to_scipy_sparse_array(used, format="lil"), indices=sources)
         return Reach(
-            hops=max(max(nx.single_source_shortest_path_length(used, source).values()) for source in sources),
+            hops=int(distances[np.isfinite(distances)].max()),
             senders=max(map(len, used.pred.values())),
             receivers=max(map(len, used.succ.values())),
             usual_senders=median_low(len(senders) for senders in used.pred.values() if senders),
@@ -70,5 +72,5 @@ def _used_edges(graph: Any) -> "nx.DiGraph[Any]":
     return used
 
 
-def _sampled(graph: "nx.DiGraph[Any]") -> list[Hashable]:
-    return list(graph)[:: max(math.ceil(len(graph) / _MOST_SOURCES), 1)]
+def _sampled(players: Collection[Any]) -> list[Any]:
+    return list(players)[:: max(math.ceil(len(players) / _MOST_SOURCES), 1)]

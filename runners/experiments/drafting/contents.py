@@ -81,12 +81,13 @@ def _of_table(file: Path, options: Mapping[str, Any]) -> Contents:
     paths = {}
     values = {}
     for name, column in frame.items():
-        cells = [str(cell).strip() for cell in column.dropna()]
+        cells = list(map(str.strip, map(str, column.dropna().tolist())))
         if medium_of_paths(column):
             paths[name] = [file.parent / cell.replace("\\", "/") for cell in cells if cell]
         else:
-            columns[name] = len(set(cells) - {""})
-            values[name] = _distinct(cells)
+            distinct = dict.fromkeys(cells)
+            columns[name] = len(distinct.keys() - {""})
+            values[name] = _distinct(distinct)
     return Contents(columns, paths, _images_among(paths), values=values)
 
 

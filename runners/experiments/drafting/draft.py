@@ -14,6 +14,7 @@ from typing import Any
 
 from pydantic import ValidationError
 
+from ....agents.garbage import allocating_in_bulk
 from ....games.data.readers.parsed_files import parsing_once
 from ...storage.credentials import without_credentials
 from ..experiment import Experiment, ExperimentError
@@ -90,6 +91,7 @@ class Draft:
 
 
 @parsing_once()
+@allocating_in_bulk()
 def draft_experiment(path: Path, settings: Sequence[str] = ()) -> Draft:
     """Drafts an experiment for a data file or folder. The `settings`, as `key=value`, replace its assumptions.
 

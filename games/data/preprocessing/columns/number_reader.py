@@ -332,8 +332,9 @@ def _plain_numbers(column: Any) -> tuple[NDArray[np.float64], NDArray[np.bool_],
     except (pa.ArrowInvalid, pa.ArrowTypeError, TypeError):  # some cells are not strings
         return np.full(len(column), np.nan), np.zeros(len(column), bool), set()
     cells = cells.combine_chunks() if isinstance(cells, pa.ChunkedArray) else cells
-    numbers = pc.if_else(pc.match_substring_regex(cells, PLAIN_NUMBER), cells, None)
-    values = pc.cast(numbers, pa.float64()).to_numpy(zero_copy_only=False).astype(np.float64)
-    uncertain = pc.fill_null(pc.match_substring_regex(numbers, _UNCERTAIN_POINT), False)
+    coded = pc.dictionary_encode(cells)  # Most columns repeat their cells, and patterns are slow.
+    numbers = pc.if_else(pc.match_substring_regex(coded.dictionary, PLAIN_NUMBER), coded.dictionary, None)
+    values = pc.cast(numbers, pa.float64()).take(coded.indices).to_numpy(zero_copy_only=False).astype(np.float64)
+    uncertain = pc.fill_null(pc.match_substring_regex(numbers, _UNCERTAIN_POINT).take(coded.indices), False)
     proven = pc.any(pc.match_substring_regex(numbers, _CERTAIN_POINT)).as_py()
     return values, uncertain.to_numpy(zero_copy_only=False), {"."} if proven else set()

@@ -162,10 +162,11 @@ def _frame(file: TableFile, layout: Layout, rows: Iterator[Row]) -> tuple[Any, N
             lines.append(line)
             kept.append(row)
         if kept:
-            chunks.append([pa.array([c or None for c in cells], pa.string()) for cells in zip(*kept, strict=True)])
+            chunks.append([pa.array(cells, pa.string()) for cells in zip(*kept, strict=True)])
     if last[1] and "\n" in last[1][-1] and file.data.count(b'"') % 2:
         raise DatasetCorrupt(f"line {last[0]} of {file.name} opens a quote that is never closed; close or delete it")
     columns = [pa.chunked_array([arrays[k] for arrays in chunks], pa.string()) for k in range(width)]
+    columns = [pc.if_else(pc.equal(column, ""), None, column) for column in columns]
     # Excel leaves out the last cells of a line only in columns that have other empty cells too.
     left_out = np.cumsum([len(short.get(k, ())) for k in range(width)])
     for size, short_lines in short.items():

@@ -50,7 +50,7 @@ def black_box(
         PrivacyError: this kind cannot be trained with a privacy budget.
         ValueError: a kind, option or variable is unknown or invalid.
     """
-    chosen = find(kind, options)
+    chosen = find(kind, tuple(options))
     _require_known_options(chosen, options)
     options = dict(options)
     second = None if chosen.takes("generator") else options.pop("generator", None)

@@ -55,6 +55,7 @@ def offers_of(
     holdings = _holdings(experiment, players, parts, private if is_blind(experiment) else ())
     sends_listed = _sends_listed_variables(experiment, players, parts, holdings)
     offers = {}
+    distinct: dict[Hashable, Offer] = {}
     for k, part in parts.items():
         own = overrides.get(players[k], {})
         space = part.dataset.batch.space
@@ -69,7 +70,10 @@ def offers_of(
                 held = held | {v.name for v in variables if v.name != label}
         elif held - {label}:
             variables = [v for v in variables if _name(v) in held or v.name == label]
-        offers[k] = _offer(part.dataset, variables, held, own.get("publish", model.publish))
+        key = id(part.dataset), frozenset(held), repr(own)
+        if key not in distinct:
+            distinct[key] = _offer(part.dataset, variables, held, own.get("publish", model.publish))
+        offers[k] = distinct[key]
     return offers
 
 

@@ -1,11 +1,14 @@
 """A draft avoids the faults that the checks find, or refuses the data, and its command parses each file once."""
 
+import cProfile
+
 import numpy as np
 import pandas as pd
 import pytest
 from PIL import Image
 from typer.testing import CliRunner
 
+from nashgossip.games.data.readers.parsed_files import parsing_once
 from nashgossip.games.data.readers.tables import cells
 from nashgossip.runners import ExperimentError
 from nashgossip.runners.cli.main import app
@@ -75,3 +78,11 @@ def test_the_command_parses_each_file_once_and_shows_the_classes(tmp_path, monke
     assert result.exit_code == 0, result.output
     assert sorted(names) == ["test.csv", "train.csv"]
     assert "label: 2 categories (x as 0, y as 1)" in result.output
+
+
+def test_a_table_of_many_sites_is_converted_checked_and_stratified_once(tmp_path):
+    with cProfile.Profile() as profile, parsing_once():
+        prepare(draft(tmp_path, TABLE.assign(site=np.arange(120) % 12), "data.player=site").experiment())
+    calls = {entry.code.co_name: entry.callcount for entry in profile.getstats() if not isinstance(entry.code, str)}
+    assert calls["dataset_of_cells"] == calls["_classes_by_site"] == calls["_offer"] == 1
+    assert calls["strata"] < 12

@@ -26,6 +26,8 @@ _ROUNDING = 1e-9
 _MOST_BY_PATHS = 60
 """The largest number of players for which the Kamada-Kawai layout is used."""
 
+_STEPS = 30
+
 
 @dataclass(frozen=True, eq=False)
 class Drawing:
@@ -162,12 +164,28 @@ def lay_out(count: int, edges: list[tuple[int, int]]) -> NDArray[np.float64]:
     else:
         # A little noise separates players that the eigenvectors put in one place.
         start = np.random.default_rng(0).normal(scale=0.005, size=(count, 2))
+        adjacency = nx.to_numpy_array(graph)
         if count > 2:
-            laplacian = nx.laplacian_matrix(graph, range(count)).toarray().astype(float)
+            laplacian = np.diag(adjacency.sum(axis=1)) - adjacency
             vectors = eigh(laplacian, subset_by_index=[1, 2])[1]  # eigenvector 0 is constant
             start += vectors / np.abs(vectors).max(axis=0)
-        places = nx.spring_layout(graph, pos=dict(enumerate(start)), seed=0, iterations=30)
+        places = dict(enumerate(_relaxed(start, adjacency)))
     xy = np.array([places[k] for k in range(count)])
     low, high = xy.min(axis=0), xy.max(axis=0)
     wide = high - low > 1e-6
     return np.where(wide, (xy - low) / np.where(wide, high - low, 1.0), 0.0)
+
+
+def _relaxed(xy: NDArray[np.float64], adjacency: NDArray[Any]) -> NDArray[np.float64]:
+    """Takes the steps of the spring layout as matrix products. networkx needs seconds for a thousand players."""
+    from scipy.spatial.distance import cdist
+
+    spacing = len(xy) ** -0.5
+    edges = adjacency.nonzero()
+    for step in np.linspace(0.1 * np.ptp(xy, axis=0).max(), 0, _STEPS, endpoint=False):
+        squares = cdist(xy, xy, "sqeuclidean").clip(min=1e-4)
+        repulsion = spacing**2 / squares
+        repulsion[edges] -= np.sqrt(squares[edges]) / spacing
+        force = repulsion.sum(axis=1, keepdims=True) * xy - repulsion @ xy
+        xy = xy + step * force / np.linalg.norm(force, axis=1, keepdims=True).clip(min=0.01)
+    return xy

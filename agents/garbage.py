@@ -1,7 +1,9 @@
-"""The schedule of Python's garbage collector in a command, and in a process that holds many players."""
+"""When memory is reclaimed in a command, and in a process that holds many players."""
 
 import atexit
+import ctypes
 import gc
+import platform
 from collections.abc import Iterator
 from contextlib import contextmanager
 
@@ -17,6 +19,19 @@ players consists of roughly that many objects.
 
 _OF_A_COMMAND = 100
 """The threshold for full collections in a command. It exceeds what the objects of all imported modules amount to."""
+
+_MALLOC_OPTIONS = {-1: 128 * 2**20, -3: 32 * 2**20}
+"""The values of glibc's `M_TRIM_THRESHOLD` and `M_MMAP_THRESHOLD`, in bytes."""
+
+
+def keep_freed_memory() -> None:
+    """Lets glibc reuse the memory of temporary arrays, instead of requesting it from the system page by page again.
+
+    The setting is global, so call this only in a process that belongs to nashgossip.
+    """
+    if platform.libc_ver()[0] == "glibc":
+        for option, size in _MALLOC_OPTIONS.items():
+            ctypes.CDLL(None).mallopt(option, size)
 
 
 def spare_imported_objects() -> None:

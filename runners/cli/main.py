@@ -6,7 +6,7 @@ from typing import Annotated
 
 import typer
 
-from ...agents.garbage import spare_imported_objects
+from ...agents.garbage import keep_freed_memory, spare_imported_objects
 from ..runs.interruption import interruptible
 from .commands.audit import audit
 from .commands.bench import bench
@@ -54,6 +54,7 @@ app.command()(topology)
 def main() -> None:
     """Runs the program. The exit status is 0 (success), 1 (the run failed), 2 (invalid input) or 130 (interrupted)."""
     spare_imported_objects()
+    keep_freed_memory()
     outlive_readers()
     try:
         with interruptible(saves=False, abandon=lambda: os._exit(INTERRUPTED)) as stop_requested:

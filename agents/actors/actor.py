@@ -13,7 +13,7 @@ import ray
 from numpy.typing import NDArray
 
 from ...topology import trust
-from ..garbage import space_out_collections
+from ..garbage import keep_freed_memory, space_out_collections
 from ..metrics.view_table import ViewTable, objects
 from ..metrics.views import mean_parameters, spending, view_player
 from ..models.protocol import ModelError, State, limit_process_threads
@@ -418,6 +418,7 @@ def fetch_plan(plan: Any) -> HostPlan:
     if isinstance(plan, bytes):  # a pickled reference
         plan = pickle.loads(plan)
     fetched: HostPlan = ray.get(plan) if isinstance(plan, ray.ObjectRef) else plan
+    keep_freed_memory()
     space_out_collections(len(fetched.blueprints_by_graph[0]))
     return fetched
 

@@ -7,7 +7,6 @@ from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
-from scipy.optimize import brentq
 
 from ...games import Game
 from ...games.exchange.settings import merges_parameters
@@ -79,6 +78,8 @@ def measured_factor(times: NDArray[np.float64], distances: NDArray[np.float64]) 
 
     def log_mean(slope: float) -> float:
         return float(np.logaddexp.reduce(changes - slope * gaps) - np.log(len(gaps)))
+
+    from scipy.optimize import brentq  # slow to import, and only exchanges of parameters need it
 
     return float(np.exp(brentq(log_mean, slopes.min() - 1, slopes.max() + 1) / 2))
 

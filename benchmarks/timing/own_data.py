@@ -1,7 +1,9 @@
-"""Time from one's own files to an answer: `nashgossip run PATH` on four layouts of real data.
+"""Time from one's own files to an answer: `nashgossip run PATH` on five layouts of real data.
 
 The files are written from MNIST, the census, PneumoniaMNIST (`medmnist/pneumoniamnist.npz`) and images of blood cells
-(`blood-cells/train.parquet`) in the folder `$NASHGOSSIP_DATA`. Each command starts with an empty feature cache.
+(`blood-cells/train.parquet`) in the folder `$NASHGOSSIP_DATA`. The layout `heart` has all 740 rows of the four
+hospitals in `heart-disease/fed-heart-disease.csv`, so it shows the fixed cost of a run. Each command starts with an
+empty feature cache.
 """
 
 import argparse
@@ -18,12 +20,13 @@ from typing import Any
 import numpy as np
 import pandas as pd
 import pyarrow.parquet as pq
+from matplotlib import get_cachedir
 from PIL import Image
 
 
 def main() -> None:
     """Prints the time and the accuracies for each layout."""
-    writers = {"folders": _class_folders, "tables": _site_tables, "npz": _arrays, "parquet": _parquet}
+    writers = {"folders": _class_folders, "tables": _site_tables, "npz": _arrays, "parquet": _parquet, "heart": _heart}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--nashgossip", default="nashgossip", help="the executable, such as that of an installed wheel")
     parser.add_argument("--rows", type=int, default=3000)
@@ -42,7 +45,8 @@ def main() -> None:
 
 
 def _measure(command: list[str], folder: Path) -> str:
-    environment = {**os.environ, "XDG_CACHE_HOME": str(folder / "cache")}
+    # Matplotlib keeps its list of fonts, which it builds only once for each user.
+    environment = {**os.environ, "MPLCONFIGDIR": get_cachedir(), "XDG_CACHE_HOME": str(folder / "cache")}
     log = folder / "output.txt"
     start = time.perf_counter()
     cpu_before = _cpu_of_children()
@@ -84,6 +88,12 @@ def _site_tables(data: Path, folder: Path, rows: int) -> list[str]:
     for district, own in sample.groupby("PUMA"):
         own.drop(columns="PUMA").to_csv(folder / "districts" / f"{district}.csv", index=False)
     return ["districts", "--label", "MSP"]  # marital status
+
+
+def _heart(data: Path, folder: Path, rows: int) -> list[str]:
+    patients = pd.read_csv(data / "heart-disease/fed-heart-disease.csv")
+    patients.drop(columns="part").to_csv(folder / "heart.csv", index=False)
+    return ["heart.csv", "--label", "disease", "--player", "hospital"]
 
 
 def _arrays(data: Path, folder: Path, rows: int) -> list[str]:

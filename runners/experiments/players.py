@@ -110,7 +110,7 @@ def model_factories(
         for key in override:
             require_name(f"key of model.players.{player},", key, ENTRY_KEYS)
     factories = []
-    find = cache(kind_finder(experiment))  # Reading the signatures of a kind takes longer than all the rest.
+    find: Any = cache(kind_finder(experiment))  # Reading the signatures of a kind takes longer than all the rest.
     exchange = Exchange.of(experiment.play.exchange)
     common = exchange is not None and not exchange.is_plain and not exchange.forwards
     bounds_of = public_bounds if DataRule.BOUNDS_IN_FILE_UNITS in experiment.data.rules else unconverted_bounds

@@ -144,7 +144,7 @@ class Ensemble(ABC):
         received = None if own.all() else rows.select(~own)
         # A stream of its own leaves the overall answer as it is, and gives training alone the same folds and trees.
         self._fit_own = partial(
-            OwnStack.fit, rows.select(own), received, self.inputs.classes, self._is_reduced, *rng.spawn(1)
+            OwnStack.fit, rows.select(own), received, self.inputs.classes, self._is_reduced, rng.spawn(1)[0]
         )
 
     def _own_stack(self) -> OwnStack | None:

@@ -70,7 +70,7 @@ def _ray_keys(experiment: Experiment, division: Division) -> EngineKeys:
     timing = {"mode": "synchronous"} if experiment.play.runner == "rounds" else {"clock": "simulated"}
     play: dict[str, Any] = {"runner": "ray", **timing}
     patience = 100 * math.ceil(_PATIENCE_FACTOR * division.seconds / 100)
-    if patience > PlaySection().patience:  # An actor answers only after all of its players have moved.
+    if patience > PlaySection().patience:  # One large player may have most of the work.
         play["patience"] = float(patience)
     return {"play": play, "cluster": {"address": "local", "players_per_actor": division.players_per_actor}}
 

@@ -20,17 +20,13 @@ Call: TypeAlias = Callable[..., Mapping[int, Any]]
 class Queries:
     """Asks all actors side by side, and merges their answers in the order of the game.
 
-    Arguments:
-        moves: the length of the run, in moves per player.
-
     Attributes:
         measures_at_start: whether the measurement before the first move computes anything.
     """
 
-    def __init__(self, layout: Layout, measurements: Measurements, moves: int) -> None:
+    def __init__(self, layout: Layout, measurements: Measurements) -> None:
         self._layout = layout
         self._measurements = measurements
-        self._moves = moves
         self._findings: Mapping[Hashable, Findings] = {}  # of the latest measurement
         reads_parameters = merges_parameters(layout.game.exchange) and layout.deployment.source is None
         self.measures_at_start = bool(measurements.rows) or measurements.test is not None or reads_parameters
@@ -48,7 +44,6 @@ class Queries:
         states = deployment.source is None  # A driver without rows gets only aggregates.
         function = self._measurements._function(self._layout.game, absent, first=first, last=last, states=states)
         shared = ray.put(function)  # It may hold the pooled rows.
-        personal = sum(spec.personal is not None for spec in self._layout.game.specs.values())
 
         # Ray sends this function by value, with all that it refers to: it must not refer to `self`.
         def ask(
@@ -61,13 +56,11 @@ class Queries:
 
         def arguments(index: int) -> tuple[Any, ...]:
             tests = self._tests.get(index, {})
-            distinct = list(dict.fromkeys(tests.values()))  # Ray resolves only references that are arguments themselves
-            return ask, shared, {p: distinct.index(rows) for p, rows in tests.items()}, *distinct
+            # Ray resolves only references that are arguments themselves.
+            places = {rows: k for k, rows in enumerate(dict.fromkeys(tests.values()))}
+            return ask, shared, {player: places[rows] for player, rows in tests.items()}, *places
 
-        # A requested baseline repeats all moves of a player within this one call.
-        repeated = self._moves if last and self._measurements.baseline is True else 0
-        repeated += 0 if first else personal  # One actor may have to train all personal models.
-        answers = call("measure_fields", each=arguments, patience=deployment.patience * (1 + repeated)).values()
+        answers = call("measure_fields", each=arguments, patience=deployment.patience).values()
         names = dict.fromkeys(name for answer in answers for name in answer)
         fields = {name: self._in_order(answer.get(name, {}) for answer in answers) for name in names}
         self._findings = fields.get("_findings", {})

@@ -80,7 +80,7 @@ class Supervisor:
         self._pending: dict[int, Any] = {}  # actor → the call of `report` that it has not answered yet
         self._processes: dict[int, int] = {}  # actor → its process, which changes if the actor was restarted
         self._rounds = RoundCalls(layout, self.call)
-        self._queries = Queries(layout, measurements, moves)
+        self._queries = Queries(layout, measurements)
 
     # --- the start and the end ------------------------------------------------------------------------------------
 

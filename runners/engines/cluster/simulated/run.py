@@ -60,7 +60,7 @@ class SimulatedRun:
         self._deployment = pool.layout.deployment
         self._journal = DriverJournal(self._deployment.storage)
         self._policy = FailurePolicy(pool, self._journal.tell)
-        self._queries = Queries(pool.layout, timetable.measurements, timetable.moves)
+        self._queries = Queries(pool.layout, timetable.measurements)
 
         self._saved: Mapping[str, Any] | None = None  # The state of the simulation in the newest checkpoint.
         self._number = -1  # The number of that checkpoint.

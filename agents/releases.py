@@ -14,14 +14,15 @@ from .models.sampling import own_sources
 
 def releases_of(game: Game) -> dict[Hashable, Any]:
     """Returns the release of each player with secret noise; see `release_of`."""
-    releases = {}
-    for player, spec in game.specs.items():
-        if spec.release is not None:
-            try:
-                releases[player] = release_of(spec)
-            except PrivacyError as error:
-                raise PrivacyError(f"player {player}: {error}") from None
-    return releases
+    return {player: named_release(player, spec) for player, spec in game.specs.items() if spec.release is not None}
+
+
+def named_release(player: Hashable, spec: PlayerSpec) -> Any:
+    """Calls `release_of`, and names the player in its error."""
+    try:
+        return release_of(spec)
+    except PrivacyError as error:
+        raise PrivacyError(f"player {player}: {error}") from None
 
 
 def release_of(spec: PlayerSpec) -> Any:

@@ -8,7 +8,6 @@ from typing import Any, final, get_args
 
 from ..agents.metrics.finishing import CopySearch
 from ..agents.metrics.view_table import ViewTable
-from ..agents.releases import releases_of
 from ..games import Batch, FleetGame, Game, Prediction, Space, Variable
 from ..games.checks.personal_scope import has_personal
 from ..games.checks.rounding_warning import warn_of_rounding
@@ -218,7 +217,7 @@ class Playthrough:
         if isinstance(game, Game):
             warn_of_rounding(game.specs.values())
             warn_of_privacy(game.specs)
-            releases_of(game)  # An engine may copy the game to other processes, which must not draw their own.
+            engine._draw_releases(game)
         _require_changes_before_end(self._monitor.reference.phases, moves)
         for record in history:
             self._monitor.remember(record)

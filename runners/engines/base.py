@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import Field, dataclass, field, fields, replace
 from typing import TYPE_CHECKING, Any, ClassVar, Self
 
+from ...agents.releases import releases_of
 from ...games import FleetGame, Game
 from ...games.fleet.prediction import FleetSchedule
 from ...games.phases import Phases
@@ -156,6 +157,10 @@ class BaseEngine(ABC):
         The batches are added to `published`, and the reports are passed to the callback `say`. Either argument may be
         None.
         """
+
+    def _draw_releases(self, game: Game) -> None:
+        """Draws the missing releases of players with secret noise, so that all copies of the game have the same."""
+        releases_of(game)
 
     def without_graphs(self) -> Self:
         """Returns a version of this engine that plays on the game's fixed graph instead of a sequence of graphs."""

@@ -7,7 +7,6 @@ from functools import partial
 from typing import Any
 
 from ...agents.personal.trial_fit import require_fit
-from ...agents.releases import releases_of
 from ...agents.saved_rows import sharing_rows
 from ...games import Game, Prediction
 from ...games.data.readers.parsed_files import parsing_once
@@ -123,7 +122,7 @@ def new_run(ready: Prepared, out: RunPath | str | None, requests: Collection[Req
     """
     if isinstance(ready.game, Game):
         require_fit(ready.game)
-        releases_of(ready.game)  # A model that cannot make its release fails before there is a directory.
+        ready.engine._draw_releases(ready.game)  # A model that cannot make one fails before there is a directory.
     run = Run(out) if out is not None else Run.fresh(ready.experiment.name)
     writer = RunWriter(run)
     with writer.lock():

@@ -20,6 +20,7 @@ from ..published import PublishedBatches
 from ..usage import Usage
 from .checkpointing import ClusterCheckpointing
 from .deployment import Deployment
+from .driver.releases import draw_releases
 
 _POISSON = Network(compute=Duration("exponential"))
 
@@ -122,6 +123,10 @@ class Cluster(BuiltInEngine):
         before = self._deployment.persistence
         persistence = replace(before, kept=published or before.kept, say=say or before.say)
         return replace(self, deployment=replace(self._deployment, persistence=persistence))
+
+    def _draw_releases(self, game: Game) -> None:
+        draw_releases(game, self._deployment)
+        super()._draw_releases(game)
 
     @property
     def _deployment(self) -> Deployment:

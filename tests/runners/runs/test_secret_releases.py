@@ -86,6 +86,16 @@ def test_two_runs_with_one_seed_have_other_noise_and_no_caveat_about_the_seed():
 
 
 @pytest.mark.slow
+def test_ray_draws_the_releases_in_tasks_and_plays_with_the_stored_ones(draws, monkeypatch):
+    monkeypatch.setattr("nashgossip.runners.engines.cluster.driver.releases._SERIAL_S", 0)
+    on_ray = ["play.runner=ray", "play.mode=synchronous", f"cluster.players_per_actor={PLAYERS}"]
+    command("run", "plan.yaml", "--out", "run", settings=[*MODELS["trees"], *on_ray])
+    assert not draws
+    models = sorted(Path("run/models/players").iterdir())
+    assert frozen([read_tree(file)["privacy"]["released"] for file in models]) == stored("run")
+
+
+@pytest.mark.slow
 def test_the_theory_uses_the_release_that_the_players_use():
     command("run", "plan.yaml", "--out", "run", settings=["alpha.self_weight=1"])
     command("resume", "run", "--moves", "4")

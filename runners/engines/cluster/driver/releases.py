@@ -1,0 +1,36 @@
+"""Draws the releases of players with secret privacy noise side by side, before their actors start."""
+
+import copy
+import time
+
+from .....agents.releases import named_release
+from .....games import Game
+from ..deployment import Deployment
+from ..session import RAY_START_S, call_where_players_live, ray_session
+
+_SERIAL_S = 2 * RAY_START_S
+"""The seconds for which the driver draws releases itself. Starting Ray and its workers takes about as long."""
+
+
+def draw_releases(game: Game, deployment: Deployment) -> None:
+    """Draws the missing releases of black-box models, in Ray tasks if most of them remain after a few seconds.
+
+    The actors cannot do this, because a run stores all releases before any message depends on them.
+    """
+    undrawn = {
+        spec.release: player  # Players with one specification share its release.
+        for player, spec in game.specs.items()
+        if spec.model is not None and spec.release is not None and spec.release.value is None
+    }
+    half = len(undrawn) / 2
+    until = time.monotonic() + _SERIAL_S
+    while undrawn and (time.monotonic() < until or len(undrawn) <= half):
+        _, player = undrawn.popitem()
+        named_release(player, game.specs[player])
+    if not undrawn:
+        return
+    with ray_session(deployment):
+        arguments = {player: (player, game.specs[player]) for player in undrawn.values()}
+        values = call_where_players_live(named_release, arguments, deployment)
+        for release, value in zip(undrawn, values, strict=True):
+            release.value = copy.deepcopy(value)  # Ray's arrays end with its session.

@@ -456,8 +456,8 @@ _GAUGES = {
     "nashgossip_run_bytes": "Bytes of the values of all messages.",
 }
 
-_EVERY_S = 2.0
-"""The minimum number of seconds between updates of the gauges."""
+_EVERY_S, _EVERY_PER_PLAYER_S = 2.0, 0.015
+"""The least seconds between updates of the gauges, and the seconds per exported player if that gives more."""
 
 
 @final
@@ -492,7 +492,7 @@ class PlayerMetrics:
 
     def on_step(self, step: Step) -> None:
         """Publishes the record of a step, at most once every two seconds."""
-        if time.monotonic() - self._published < _EVERY_S:
+        if time.monotonic() - self._published < max(_EVERY_S, _EVERY_PER_PLAYER_S * len(self._player_tags)):
             return
         self._published = time.monotonic()
         closed_form, means = self._closed_form, mean_column(step.record.players).stacked()

@@ -69,9 +69,11 @@ def improbable_share(dataset: Dataset, repeated: NDArray[np.int64]) -> float:
         equal = sample == row
         frequencies = (equal.sum(axis=0) + 1) / (len(sample) + 1)
         expected = len(dataset) * np.exp(np.log(frequencies).sum())
+        if expected >= _RARE:
+            continue
         distances = width - equal.sum(axis=1)
-        similar = np.unique(sample[(distances > 0) & (distances <= radius)], axis=0)
-        improbable += expected < _RARE and len(similar) < 2
+        similar = sample[(distances > 0) & (distances <= radius)]
+        improbable += bool((similar == similar[:1]).all())
     return improbable / len(inspected)
 
 

@@ -40,7 +40,8 @@ class Cluster(BuiltInEngine):
         mode: `asynchronous` for gossip, `synchronous` for rounds, or `neighbours` as for `Virtual`.
         graphs: a sequence of graphs that replace each other. In real time, its times are in moves.
         every: the interval between observations, in the unit of the run's length. The default is 1. For asynchronous
-            play in real time it is in seconds, and the default is the larger of 0.1 s and 0.5 ms per player.
+            play in real time it is in seconds, and the default is the larger of 0.1 s and 0.5 ms per player. It
+            grows up to 5 ms per player while that is less than a tenth of a move.
         network, deadline, time_limit: as for `Virtual`.
         clock: `simulated` or `real` time. `auto` chooses simulated time if there is a network, a deadline or a time
             limit, or if the mode is `neighbours`.

@@ -47,6 +47,9 @@ _INTERVAL_S, _INTERVAL_PER_PLAYER_S = 0.1, 5e-4
 In asynchronous play, the interval is the per-player value times the number of players, but at least the minimum.
 """
 
+_INTERVAL_MOVES, _LONGEST_PER_PLAYER_S = 0.1, 5e-3
+"""If moves are slow, the default interval grows to this share of a move, but not beyond these seconds per player."""
+
 
 @checked(cluster_usage)
 def cluster(
@@ -75,7 +78,8 @@ def cluster(
             Asynchronous play also depends on the timing of the machine.
         moves: the number of rounds, or the mean number of moves per player.
         every: the interval between observations. In synchronous play it is in rounds, and the default is 1. In
-            asynchronous play it is in seconds, and the default is the larger of 0.1 s and 0.5 ms per player.
+            asynchronous play it is in seconds, and the default is the larger of 0.1 s and 0.5 ms per player. It
+            grows up to 5 ms per player while that is less than a tenth of a move.
         measurements: the metrics to compute for the players, and when to compute them.
         keep_states: whether the last observation holds the players' states.
         mode: `asynchronous` gossip or `synchronous` rounds.
@@ -122,8 +126,7 @@ def cluster(
             if synchronous:
                 yield from SynchronousPlay(supervisor, deployment, moves, int(every or 1))
             else:
-                pause = every or max(_INTERVAL_S, _INTERVAL_PER_PLAYER_S * len(game.players))
-                yield from _asynchronously(supervisor, deployment, moves, pause)
+                yield from _asynchronously(supervisor, deployment, moves, every)
 
 
 def _in_simulated_time(
@@ -207,9 +210,13 @@ def _announced(
     return deployment, estimate
 
 
-def _asynchronously(supervisor: Supervisor, deployment: Deployment, moves: int, pause: float) -> Iterator[Observation]:
-    """Plays asynchronously, and yields an observation every `pause` seconds."""
+def _asynchronously(
+    supervisor: Supervisor, deployment: Deployment, moves: int, every: float | None
+) -> Iterator[Observation]:
+    """Plays asynchronously, and yields an observation every `every` seconds or at the default interval."""
     on_observation = deployment.persistence.on_observation or (lambda save: None)
+    players = len(supervisor.counts.moves)
+    pause = every or _default_interval(players, 0.0)
 
     def wait() -> None:
         until = time.monotonic() + pause
@@ -228,13 +235,27 @@ def _asynchronously(supervisor: Supervisor, deployment: Deployment, moves: int, 
         supervisor.follow(thorough=True)
         yield supervisor.observe()
     while True:
+        before = supervisor.counts.time
         wait()
         supervisor.follow(thorough=False)
         if supervisor.counts.time >= moves:
             break
+        if not every and supervisor.counts.time > before:
+            # The interval at most doubles, because a checkpoint or a restart slows the players only briefly.
+            pause = min(2 * pause, _default_interval(players, pause / (supervisor.counts.time - before)))
         yield supervisor.observe()
         on_observation(supervisor.save_and_stop)
     supervisor.call("stop")
     supervisor.save(last=True)  # the run may be resumed
     supervisor.poll()
     yield supervisor.observe(last=True)
+
+
+def _default_interval(players: int, move_seconds: float) -> float:
+    """Returns the seconds between observations, given those in which each player moves once.
+
+    >>> _default_interval(10, 60.0), _default_interval(1000, 1.0), _default_interval(1000, 20.0)
+    (0.1, 0.5, 2.0)
+    """
+    of_moves = min(_INTERVAL_MOVES * move_seconds, _LONGEST_PER_PLAYER_S * players)
+    return max(_INTERVAL_S, _INTERVAL_PER_PLAYER_S * players, of_moves)

@@ -7,6 +7,7 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, cast, final
 
+from ..exchange.rows.move_log import INCARNATION, log_restoration
 from ..garbage import allocating_in_bulk
 from ..metrics.views import privacy_spent
 from ..models.protocol import ModelError
@@ -22,12 +23,6 @@ _LEAST_SPACING = 20.0
 
 _ATTEMPTS = 5
 """The limit on consecutive failed checkpoints. The run ends when this limit is reached."""
-
-_NUMBERS = 1 << 32
-"""The number of sequence numbers that are reserved for each restart (incarnation) of an actor.
-
-No player sends this many messages between two restarts.
-"""
 
 
 @final
@@ -150,7 +145,8 @@ class Checkpointer:
         """
         self.incarnation += 1
         for player in players:
-            number_from(player, self.incarnation * _NUMBERS)
+            number_from(player, self.incarnation * INCARNATION)
+            log_restoration(player, player.speaker.sequence)
         self.save()
 
     def _load(self, tree: Mapping[str, Any]) -> None:

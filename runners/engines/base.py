@@ -39,6 +39,7 @@ class Traits:
             failure may be permanent.
         time_limit: the simulated time at which a run ends even if moves remain, or None.
         simulated: whether the run is a discrete-event simulation.
+        move_rate: the moves per second of Poisson clocks that run in real time, or None.
     """
 
     name: str
@@ -54,6 +55,7 @@ class Traits:
     mean_outage: float = float("inf")
     time_limit: float | None = None
     simulated: bool = False
+    move_rate: float | None = None
 
 
 @dataclass(frozen=True)

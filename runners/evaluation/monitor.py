@@ -58,6 +58,7 @@ class Monitor:
 
     Attributes:
         meter: it supplies the errors instead of the reference if the players share no exponential family, or is None.
+        move_rate: as in `Traits`.
     """
 
     def __init__(self, reference: Reference, *, examiner: Examiner | None = None, mean_outage: float = np.inf) -> None:
@@ -76,6 +77,7 @@ class Monitor:
         self.log = MoveLog(0 if self._arrays else len(self.players))
         self.late_means = RunningMean()
         self.meter: DistanceMeter | None = None
+        self.move_rate: float | None = None
 
     def read(self, observed: Observation) -> Record:
         """Converts an observation into a record, adds it to the trace, and returns it."""
@@ -98,6 +100,13 @@ class Monitor:
         """Adds a stored record of this run to the trace, after the record has been read back from disk."""
         self.late_means.add(record.time, None)
         self._keep(record)
+
+    @property
+    def missed_clocks(self) -> bool:
+        """Whether the players made less than half of the moves that their real-time clocks asked for."""
+        if self.move_rate is None or self.last is None:
+            return False
+        return self.last.time < self.move_rate * self.last.seconds / 2
 
     @property
     def period(self) -> int:
@@ -148,11 +157,22 @@ class Monitor:
         phases = self.reference.phases
         return None if phases is None else phases.present[self.reference.period_at(time)]
 
+    def _log_moves(self, record: Record) -> None:
+        views = record.players
+        heard = views.heard if isinstance(views, PlayerArrays | ViewTable) else [view.heard for view in views]
+        logs = Ragged.of(heard or [None])
+        if not logs.known.all():
+            self.log.add(int(logs.known.argmin()), None)
+        for players, rows in logs.groups():
+            self.log.extend(players, rows)
+
     def _keep(self, record: Record) -> Record:
         """Marks the present and the honest players in a record, and adds it to the trace and the log of moves."""
         reference = self.reference
+        if not self._arrays:
+            self._log_moves(record)
         if self.meter is not None:
-            record = self.meter.read(record)
+            record = self.meter.read(record, self.log.offsets)
         if reference.phases is not None:
             record = replace(record, present=self._present_at(record.time))
         if self.honest is not None:
@@ -162,12 +182,6 @@ class Monitor:
             self.trace.append(replace(record, players=()))
             return record
         self.shares.add(record.time, views)
-        heard = views.heard if isinstance(views, PlayerArrays | ViewTable) else [view.heard for view in views]
-        logs = Ragged.of(heard or [None])
-        if not logs.known.all():
-            self.log.add(int(logs.known.argmin()), None)
-        for players, rows in logs.groups():
-            self.log.extend(players, rows)
         without_errors = reference.reason is not None or reference.closed_form_at(record.time) is None
         self.trace.append(record, means=without_errors or isinstance(views, PlayerArrays))
         return record

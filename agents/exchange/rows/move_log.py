@@ -6,17 +6,18 @@ from collections.abc import Sequence
 import numpy as np
 from numpy.typing import NDArray
 
+from ....games.theory.replays.move_log import CLIPPED, RESTORED
 from ...mailbox import Received
 from ..interface import Participant, ReceivedRows
 
 MOST_LOGGED = 10_000
 """The maximum number of moves that a player's log holds between two observations."""
 
-_LARGEST = 2**31 - 1
-"""The largest value that a log can store, because it has the type int32.
+INCARNATION = 1 << 32
+"""The sequence numbers that are reserved for each restart of an actor. No player sends so many between two."""
 
-Larger sequence numbers, which occur after a restart or in an attack, are clipped to this value.
-"""
+_LOGGED_INCARNATION = 1 << 24
+"""The part of them for which a log of 32-bit integers has room."""
 
 
 def log_move(player: Participant, received: ReceivedRows, sequence: int) -> None:
@@ -44,9 +45,14 @@ def log_move(player: Participant, received: ReceivedRows, sequence: int) -> None
                 row += _sequences(messages, window)
         if player.former:
             row += _of_former_neighbours(player, received, window)
-    if max(row) > _LARGEST:
-        row = [min(number, _LARGEST) for number in row]
+    if max(row) > CLIPPED:
+        row = list(map(_shortened, row))
     player.log.append(row)
+
+
+def log_restoration(player: Participant, sequence: int) -> None:
+    """Logs that a player has returned to a checkpoint, and numbers its messages from `sequence`."""
+    player.log.append([player.moves, RESTORED, _shortened(sequence)])
 
 
 def log_as_array(log: deque[Sequence[int]]) -> NDArray[np.int32]:
@@ -57,6 +63,12 @@ def log_as_array(log: deque[Sequence[int]]) -> NDArray[np.int32]:
     width = max(map(len, rows), default=3)
     padded = [[*row, *[-1] * (width - len(row))] for row in rows]
     return np.array(padded, np.int32).reshape(-1, width)
+
+
+def _shortened(number: int) -> int:
+    """Maps a sequence number to 32 bits, and keeps the order of those that honest players use."""
+    incarnation, rest = divmod(number, INCARNATION)
+    return min(incarnation * _LOGGED_INCARNATION + rest, CLIPPED) if number > CLIPPED else number
 
 
 def _sequences(messages: Sequence[Received], window: int) -> list[int]:

@@ -17,7 +17,7 @@ from ...game import Game, specs_of
 from ...gossip import Gossip, rows_held
 from ...player_spec import PlayerSpec
 from ...training_weights import own_rows
-from .move_log import MoveLog, Senders, senders_by_graph, stack_moves
+from .move_log import CLIPPED, MoveLog, Senders, senders_by_graph, stack_moves
 
 _Integers: TypeAlias = NDArray[np.int64]
 
@@ -70,6 +70,9 @@ class MoveInputs:
             raise ReplayError("a verifier filters rows by their values, which the log of moves does not contain")
         if log.lack:
             raise ReplayError(log.lack)
+        restored = [specs[i] for i in np.flatnonzero(log.offsets)]
+        if any(spec.step.at(1) != 1 or spec.gossip.keeps.window is None for spec in restored):
+            raise ReplayError("a player with partial steps or an accumulating memory was restored from a checkpoint")
         self._game, self._specs, self._graphs, self._absent = game, specs, graphs, absent
         self._names = game.players
         self._position = {player: i for i, player in enumerate(self._names)}
@@ -159,18 +162,20 @@ class MoveInputs:
         For each move, `written` contains the number of messages that its player had sent before.
         """
         counts = np.diff(self.first)
-        highest = np.full(len(counts), -1, np.int32)
-        np.maximum.at(highest, self.sender, sequence)
-        needed, logged = highest.astype(np.int64) + 1, np.zeros_like(counts)  # later messages need no number
+        logged = np.zeros_like(counts)
         logged[counts > 0] = written[self.first[1:][counts > 0] - 1]
-        # The arrays have an element for every number, so one forged number could exhaust the memory.
-        if (needed > logged + _MOST_UNLOGGED).any() or needed.sum() > np.iinfo(np.int32).max:
+        if (sequence == CLIPPED).any() or (sequence >= logged[self.sender] + _MOST_UNLOGGED).any():
             raise ReplayError("a player was restarted, or sent invalid sequence numbers")
-        low = (needed.cumsum() - needed).astype(np.int32)
-        self.message = np.add(sequence, low[self.sender], out=sequence, where=sequence >= 0)
+        # Sequence numbers jump at a restart, so only the messages that were read get a number.
+        starts = np.arange(len(counts) + 1, dtype=np.int64) << 32
+        is_message = sequence >= 0
+        keys = starts[self.sender[is_message]] + sequence[is_message]
+        read = np.unique(keys)
+        sequence[is_message] = np.searchsorted(read, keys)
+        self.message = sequence
         # A player with M moves writes in M + 1 states, which takes M + 2 bounds: those of i begin at first[i] + 2i.
-        between = np.minimum(written, needed.astype(np.int32).repeat(counts)) + low.repeat(counts)
-        self._ends = np.insert(between, self.first.repeat(2)[1:-1], np.column_stack([low, low + needed]).ravel())
+        between = starts[:-1].repeat(counts) + written
+        self._ends = np.searchsorted(read, np.insert(between, self.first.repeat(2)[1:-1], starts.repeat(2)[1:-1]))
         self._place = self.first[:-1] + 2 * np.arange(len(counts))
 
     def written(self, players: _Integers, turns: _Integers) -> tuple[NDArray[Any], NDArray[Any]]:

@@ -17,6 +17,14 @@ from ...gossip import heard_by
 _MOST_MOVES, _MOST_EACH = 2_000_000, 50
 """A run is replayed if it has at most the first number of moves in total, or the second number per player."""
 
+RESTORED = -1
+"""In place of the graph's number, it marks a row that reports a return to the state after the row's move."""
+
+CLIPPED = 2**31 - 1
+"""The value that stands for all sequence numbers that are too large for a log."""
+
+_UNKNOWN_MOVES = "a player was restored from a checkpoint, and not all of its moves are known"
+
 
 @final
 class MoveLog:
@@ -30,11 +38,15 @@ class MoveLog:
     marks an empty place. The columns of former neighbours follow, in the order of `senders_by_graph`. If the memory is
     not a window, the row lists for each neighbour the number of new messages, followed by their sequence numbers.
 
+    The moves that a player loses by returning to a checkpoint stay in the log, because others have used their messages.
+    The return is logged as a further move with the inputs of the last saved one. For full steps, that gives its state.
+
     Arguments:
         players: the number of players.
 
     Attributes:
         lack: the reason why moves are missing; empty if the log is complete.
+        offsets: how many more moves each player's log has than the player counts, `[N]`. It is 0 without a return.
     """
 
     def __init__(self, players: int) -> None:
@@ -42,6 +54,8 @@ class MoveLog:
         self._widths = np.full(players, 2)
         self._counts = np.zeros(players, np.int64)
         self._moves, self._most = 0, max(_MOST_MOVES, _MOST_EACH * players)
+        self._restored_sequence = np.zeros(players, np.int64)
+        self.offsets = np.zeros(players, np.int64)
         self.lack = ""
 
     def add(self, player: int, rows: NDArray[np.int32] | None) -> None:
@@ -58,22 +72,44 @@ class MoveLog:
             return
         if rows is None:
             self._give_up("the messages that the moves learned from were not logged")
-        elif len(rows):
-            # a player that was restored from a checkpoint reports some moves a second time
-            overlap = self._counts[player] + 1 - int(rows[0, 0])
-            rows = rows[:, 1:]
-            if rows.shape[1] < self._widths[player]:
-                rows = stack_moves([np.empty((0, self._widths[player]), np.int32), rows])
-            if overlap or rows.shape[1] != self._widths[player]:  # rare, so that it may copy the player's log
-                logged, rows = np.split(stack_moves([self.of(player), rows]), [self._counts[player]])
-                if overlap < 0 or not np.array_equal(logged[len(logged) - overlap :][: len(rows)], rows[:overlap]):
-                    self._give_up("a player was restored from a checkpoint, and not all of its moves are known")
-                    return
-                self._widths[player], self._numbers[player] = logged.shape[1], array("i", logged.tobytes())
-                rows = rows[overlap:]
-            self._numbers[player].frombytes(rows.tobytes())
-            self._counts[player] += len(rows)
-            self._count(len(rows))
+            return
+        rows = rows[rows[:, 2] >= self._restored_sequence[player]]  # A checkpoint repeats earlier rows.
+        before, *incarnations = np.split(rows, np.flatnonzero(rows[:, 1] == RESTORED))
+        self._append(player, before)
+        for part in incarnations:
+            self._restore(player, move=part[0, 0], sequence=part[0, 2])
+            self._append(player, part[1:])
+
+    def _restore(self, player: int, move: int, sequence: int) -> None:
+        if self.lack or sequence == self._restored_sequence[player]:
+            return
+        saved = move + self.offsets[player]
+        if saved > self._counts[player]:
+            self._give_up(_UNKNOWN_MOVES)
+            return
+        graph, _, *inputs = self.of(player)[saved - 1] if saved else (0, 0)
+        self._restored_sequence[player] = sequence
+        self.offsets[player] = self._counts[player] + 1 - move
+        self._append(player, np.array([[move, graph, sequence, *inputs]], np.int32))
+
+    def _append(self, player: int, rows: NDArray[np.int32]) -> None:
+        if self.lack or not len(rows):
+            return
+        # a player that was restored from a checkpoint reports some moves a second time
+        overlap = self._counts[player] + 1 - int(rows[0, 0]) - self.offsets[player]
+        rows = rows[:, 1:]
+        if rows.shape[1] < self._widths[player]:
+            rows = stack_moves([np.empty((0, self._widths[player]), np.int32), rows])
+        if overlap or rows.shape[1] != self._widths[player]:  # rare, so that it may copy the player's log
+            logged, rows = np.split(stack_moves([self.of(player), rows]), [self._counts[player]])
+            if overlap < 0 or not np.array_equal(logged[len(logged) - overlap :][: len(rows)], rows[:overlap]):
+                self._give_up(_UNKNOWN_MOVES)
+                return
+            self._widths[player], self._numbers[player] = logged.shape[1], array("i", logged.tobytes())
+            rows = rows[overlap:]
+        self._numbers[player].frombytes(rows.tobytes())
+        self._counts[player] += len(rows)
+        self._count(len(rows))
 
     def extend(self, players: NDArray[np.int64], rows: NDArray[np.int32]) -> None:
         """Appends equally many moves, `[P, moves, columns]`, to the logs of P different players; see `add`."""
@@ -81,7 +117,8 @@ class MoveLog:
             return
         _, moves, columns = rows.shape
         self._widths[players[self._counts[players] == 0]] = columns - 1
-        follows = (rows[:, 0, 0] == self._counts[players] + 1) & (self._widths[players] == columns - 1)
+        follows = rows[:, 0, 0] + self.offsets[players] == self._counts[players] + 1
+        follows &= (self._widths[players] == columns - 1) & (rows[:, :, 1] != RESTORED).all(axis=1)
         data, size = rows[follows, :, 1:].tobytes(), moves * (columns - 1) * rows.itemsize
         for player, at in zip(players[follows].tolist(), range(0, len(data), size), strict=True):
             self._numbers[player].frombytes(data[at : at + size])

@@ -82,7 +82,9 @@ class Cluster(BuiltInEngine):
         run = self._deployment.run
         if virtual := self._virtual:
             return replace(virtual.traits, name="ray", in_process=False, ray_run=run)
-        return Traits(name="ray", graphs=self.graphs, waits=self.mode == "synchronous", in_process=False, ray_run=run)
+        waits = self.mode == "synchronous"
+        rate = None if waits else self._deployment.rate
+        return Traits(name="ray", graphs=self.graphs, waits=waits, in_process=False, ray_run=run, move_rate=rate)
 
     def _usage(self, game: Game | FleetGame, measurements: Measurements | None = None) -> Usage:
         return cluster_usage(game, **self.options)

@@ -45,7 +45,7 @@ def unused_edges(
         final: the game on the last graph. Its edges are checked if they existed throughout the interval.
         significance: the probability of a false alarm.
     """
-    if log.lack:
+    if log.lack or log.offsets.any():
         return ()
     place = {player: k for k, player in enumerate(game.players)}
     begun, ended = (PlayerArrays.of(record.players).moves for record in (first, last))

@@ -5,6 +5,7 @@ from dataclasses import replace
 from typing import NamedTuple, final
 
 import numpy as np
+from numpy.typing import NDArray
 
 from ....agents.metrics.view_table import ViewTable
 from ....games import Game
@@ -77,8 +78,8 @@ class DistanceMeter:
         self._first_bias = np.zeros(n)
         self._newest = np.tile(Embedding(np.zeros(FEATURES), 0.0, 1.0, 0, False).packed(), (n, 1))
 
-    def read(self, record: Record) -> Record:
-        """Returns the record with the players' distances. A stored record has them already."""
+    def read(self, record: Record, offsets: NDArray[np.int64]) -> Record:
+        """Returns the record with the players' distances, which a stored one has already; see `MoveLog.offsets`."""
         if self.reason is not None or (self.reference is not None and record._estimates is not None):
             return record
         table = ViewTable.of(record.players)
@@ -98,7 +99,8 @@ class DistanceMeter:
         is_own_anchor = self.from_messages & (embedding.move == 0)
         bias = np.where(is_own_anchor, self._first_bias, embedding.variance + self.uncertainty)
         squares = ((embedding.mean - self.reference.equilibrium_at(record.time)) ** 2).mean(axis=1) - bias
-        estimates = Estimates(squares, embedding.variance, embedding.freedom, np.minimum(embedding.move, table.moves))
+        logged_move = np.minimum(embedding.move, table.moves) + offsets
+        estimates = Estimates(squares, embedding.variance, embedding.freedom, logged_move)
         return replace(record, errors=distances_of(squares), _estimates=np.array(estimates))
 
     def linear_game(self, variances: Array) -> Game:

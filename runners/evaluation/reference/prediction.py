@@ -59,6 +59,7 @@ def monitor_of(
     engine = engine_of(runner, options)
     reference = reference_of(engine, game, examiner, known=known)
     monitor = Monitor(reference, examiner=examiner, mean_outage=engine.traits.mean_outage)
+    monitor.move_rate = engine.traits.move_rate
     if isinstance(game, Game) and needs_embedding(game):
         monitor.meter = DistanceMeter(game, partial(_linear_reference, engine, reference.prediction))
     return monitor

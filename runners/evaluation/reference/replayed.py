@@ -40,6 +40,8 @@ def replayed(monitor: Monitor) -> Prediction:
         expected = replay_run(monitor, reference)
     except (NoClosedFormError, ReplayError) as error:
         logging.getLogger(__name__).info("the run is not replayed: %s", error)
+        if monitor.missed_clocks:  # Players that take turns converge up to twice as fast as the formula says.
+            return replace(prediction, mode=None, rate=None)
         return replace(prediction, mode=_delayed_mode(reference))
     prediction = replace(prediction, replay=expected)
     if reference.recurring:
@@ -80,7 +82,7 @@ def compared_measurements(monitor: Monitor) -> tuple[Measurement, ...]:
     private = None if examiner is None or reference.changing or reference.reason is not None else examiner.private
     measurements, times = list(monitor.measurements), monitor.times.tolist()
     recorded = [k for k, measurement in enumerate(measurements) if measurement.time in times]
-    if private is None or not isinstance(reference.game, Game) or not recorded:
+    if private is None or not isinstance(reference.game, Game) or not recorded or monitor.log.offsets.any():
         return tuple(measurements)
     moves = _moves(monitor.trace[times.index(measurements[k].time)] for k in recorded)
     with contextlib.suppress(NoClosedFormError, ReplayError):
@@ -125,6 +127,8 @@ def replay_run(monitor: Monitor, reference: Reference, moves: NDArray[np.int64] 
         raise NoClosedFormError("the game has no equilibrium in closed form")
     if monitor.log.lack:
         raise ReplayError(monitor.log.lack)
+    if moves is None and monitor.log.offsets.any():
+        raise ReplayError("a player was restored from a checkpoint, so its recorded moves differ from the logged ones")
     times = monitor.times
     # The mode of tables has an entry for each cell, not for each player.
     vector = None if mode is None or game.tables else mode.vector

@@ -19,8 +19,8 @@ from nashgossip.games import (
 from nashgossip.games.families import Poisson
 from nashgossip.games.theory import ClosedForm
 from nashgossip.games.theory.replays.move_inputs import ReplayError
-from nashgossip.games.theory.replays.move_log import MoveLog
-from nashgossip.games.theory.replays.replay import replay
+from nashgossip.games.theory.replays.move_log import RESTORED, MoveLog
+from nashgossip.games.theory.replays.replay import expected_means, replay
 from nashgossip.runners import Duration, Network, rounds, virtual
 from nashgossip.runners.network.settings import Churn, Link
 from nashgossip.topology import attach_alpha, generate_graph
@@ -192,3 +192,32 @@ def test_no_schedule_tells_what_a_defence_does() -> None:
     log, made, _ = played(game, rounds, moves=6)
     with pytest.raises(ReplayError, match="weights messages by their content"):
         replay(game, log, made)
+
+
+def test_a_return_to_a_checkpoint_restores_the_state_and_keeps_the_lost_messages() -> None:
+    family = Gaussian((1,))
+    specs = {
+        p: PlayerSpec(family, data=family.space.batch({"x": np.full((2, 1), 8.0 * p)}), start="data") for p in (0, 1)
+    }
+    game = Game(attach_alpha(generate_graph("complete", n=2), 0.5), specs)
+    new = 1 << 24
+    reports = [
+        (0, [[1, 0, 1, 0]]),
+        (1, [[1, 0, 1, 1]]),
+        (0, [[2, 0, 2, 1]]),
+        (0, [[1, 0, 1, 0], [1, RESTORED, new, -1]]),  # The checkpoint repeats a reported move.
+        (1, [[2, 0, 2, 2]]),  # This message is from the lost move.
+        (0, [[2, 0, new, 2]]),
+        (1, [[3, 0, 3, new]]),
+        (0, [[1, 0, 1, 0], [1, RESTORED, new, -1], [1, RESTORED, 2 * new, -1]]),
+        (1, [[0, RESTORED, new]]),
+    ]
+    log = MoveLog(2)
+    records = []
+    for player, rows in reports:
+        log.extend(np.array([player]), np.array([rows], np.int32))
+        records.append(log.shapes[0])
+    means = expected_means(game, log, np.array(records), ClosedForm.of(game))
+    changed = [means[k, player, 0] for k, (player, _) in enumerate(reports)]
+    assert changed == pytest.approx([4, 6, 3, 4, 5.5, 2.75, 5.375, 4, 8])
+    assert log.offsets.tolist() == [4, 4]

@@ -110,6 +110,8 @@ def merged(parts: Sequence[LoopProgress]) -> LoopProgress:
     """Returns the progress of processes that work side by side. The slowest process decides it."""
     earliest = min(parts, key=_stage)
     behind = [part for part in parts if _stage(part) == _stage(earliest)]
+    if all(part.activity == "evaluating" for part in parts):  # In real time, they do so at different moves.
+        behind = list(parts)
     players = sum(part.players for part in parts)
     unfinished = sum(part.players - part.finished for part in behind)
     known = [part.left for part in behind if part.left is not None]

@@ -10,7 +10,7 @@ from ..deferred_calls import flush
 from ..exchange.interface import Participant
 from ..models.neural.classification.averaged_network import AveragedNetwork
 from ..models.neural.classification.predictor import TorchPredictor
-from ..models.protocol import Source, State, WaitingFor, limited_threads
+from ..models.protocol import Source, State, WaitingFor, limited_threads, note_activity
 from ..models.sampling import own_sources
 from ..streams import PURPOSES, keyed_stream
 from .building import personal_model_of
@@ -76,6 +76,7 @@ class ContinualTraining:
         with _threads_of(player), WaitingFor(lambda: [player.name], network.learner):
             for move in range(player.moves + 1):
                 network.learn(sources, keyed_stream(*self._key, move))
+                note_activity()
         return self._classifier_of(network)
 
     def state(self) -> State:

@@ -26,7 +26,7 @@ class ModelFiles:
                 return None
             self._store.folder.mkdir(parents=True, exist_ok=True)
             self._store.replace(state, position)
-        except (OSError, TypeError):
+        except Exception:  # The errors of remote storages have no common base class.
             return None
         return StoredState(self._store, position)
 

@@ -3,6 +3,8 @@
 import zlib
 from collections import Counter
 from collections.abc import Hashable, Iterator, Mapping, Sequence
+from itertools import groupby
+from operator import itemgetter
 from typing import final
 
 import numpy as np
@@ -24,6 +26,9 @@ _MOST_RELAYED = 20_000
 
 The limit applies to the generated rows of all other players together.
 """
+
+_AT_ONCE = 50_000
+"""About how many private rows are compared with them in one pass, which bounds the memory."""
 
 _Cells = NDArray[np.float64]
 
@@ -48,7 +53,7 @@ def own_copies(columns: Sequence[Column], spec: PlayerSpec, generated: Batch, *,
 def relayed_copies(
     columns: Sequence[Column], owners: Mapping[Hashable, PlayerSpec], generated: Mapping[Hashable, Batch]
 ) -> Iterator[tuple[Hashable, CopySearch]]:
-    """Searches the final rows of all other players for the private rows of each owner, in one pass for all owners."""
+    """Searches the final rows of all other players for the private rows of each owner, for many owners at once."""
     senders = list(generated)[:_MOST_RELAYED]
     if not owners or not senders:
         return
@@ -58,19 +63,22 @@ def relayed_copies(
     sender_of_row = np.repeat(np.arange(len(parts)), [len(part) for part in parts])
 
     numbers = {sender: k for k, sender in enumerate(senders)}
-    own_numbers = [numbers.get(owner, len(senders)) for owner in owners]
-    private = [_PrivateRows(columns, spec) for spec in owners.values()]
-    sizes = [len(own.compared) for own in private]
-    first, last = _matches(np.concatenate([own.compared for own in private]), rows)
-    # The rows are sorted by sender, so all matches are the owner's if the first and the last are.
-    owner_of_row = np.repeat(own_numbers, sizes)
-    only_own = (sender_of_row[first] == owner_of_row) & (sender_of_row[last] == owner_of_row)
-    found = np.split((first >= 0) & ~only_own, np.cumsum(sizes))
+    passes = np.cumsum([spec.rows for spec in owners.values()]) // _AT_ONCE
+    for _, members in groupby(zip(owners, passes, strict=True), itemgetter(1)):
+        group = [owner for owner, _ in members]
+        own_numbers = [numbers.get(owner, len(senders)) for owner in group]
+        private = [_PrivateRows(columns, owners[owner]) for owner in group]
+        sizes = [len(own.compared) for own in private]
+        first, last = _matches(np.concatenate([own.compared for own in private]), rows)
+        # The rows are sorted by sender, so all matches are the owner's if the first and the last are.
+        owner_of_row = np.repeat(own_numbers, sizes)
+        only_own = (sender_of_row[first] == owner_of_row) & (sender_of_row[last] == owner_of_row)
+        found = np.split((first >= 0) & ~only_own, np.cumsum(sizes))
 
-    for k, owner in enumerate(owners):
-        if len(others := np.flatnonzero(sender_of_row != own_numbers[k])):
-            for search in private[k].searches(found[k], rows, others, "that other players generated at the end"):
-                yield owner, search
+        for k, owner in enumerate(group):
+            if len(others := np.flatnonzero(sender_of_row != own_numbers[k])):
+                for search in private[k].searches(found[k], rows, others, "that other players generated at the end"):
+                    yield owner, search
 
 
 def equal_to_any(rows: _Cells, candidates: _Cells) -> NDArray[np.bool_]:

@@ -15,7 +15,7 @@ from .....games.exchange.moments import Moments
 from .....games.space import require_count
 from .....topology._support.ignored import warn_caller
 from ...classifiers import Inputs
-from ...protocol import Array, Source, State, took_step
+from ...protocol import Array, Source, State, note_activity, took_step
 from ...sampling import allocate
 from ..adapting.outputs import OutputError
 from ..adapting.rehearsal import changed_buffers, copied_buffers, rehearse
@@ -147,6 +147,7 @@ class TorchPredictor(ABC):
         with self._mode.training(), global_seed(int(rng.integers(2**63)), self._device), torch.enable_grad():
             for step, rows in enumerate(batches):
                 took_step(step, self._steps)
+                note_activity()  # A personal model may train as long as all moves together.
                 self._backward(inputs[rows], targets[rows], self._label_smoothing)
                 update(step)
             is_finite = all(one.isfinite().all() for one in self.network.parameters() if one.requires_grad)
@@ -187,6 +188,7 @@ class TorchPredictor(ABC):
         with self._mode.training(), global_seed(int(rng.integers(2**63)), self._device), torch.enable_grad():
             for step, rows in enumerate(np.split(positions, np.cumsum([len(batch) for batch in batches])[:-1])):
                 took_step(step, len(batches))
+                note_activity()
                 self._backward(inputs[rows], targets[rows], 0.0)
                 optimizer.step()
         if changed := changed_buffers(self.network, constants):

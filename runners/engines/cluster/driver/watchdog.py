@@ -18,6 +18,9 @@ PULSE_GROUP = "pulse"
 _INTERVAL_S, _INTERVAL_PER_ACTOR_S = 1.0, 0.02
 """The least interval between two polls in seconds, and the interval per actor if that gives more."""
 
+_MOST_LIMITS = 10
+"""The largest multiple of the time limit that a batch gets, so that a large batch cannot hang for days."""
+
 
 @final
 class Watchdog:
@@ -29,7 +32,7 @@ class Watchdog:
         handles: the actors by their numbers. The mapping may change between polls.
         patience: the seconds after which an actor counts as silent.
         move_limit: the time limit for one call of a player, by default `patience`. A batched call gets it once for each
-            of its players.
+            of its players, up to `_MOST_LIMITS`.
         shows_loops: whether to pass the actors' progress to `set_loop_progress`.
 
     Attributes:
@@ -68,7 +71,7 @@ class Watchdog:
         self._missed_since = {index: self._missed_since.get(index, now) for index in missed}
         self.silent = {index for index, since in self._missed_since.items() if now - since > self._patience}
         for index, pulse in pulses.items():
-            if pulse.busy and pulse.seconds > self._move_limit * len(pulse.busy):
+            if pulse.busy and pulse.seconds > self._move_limit * min(len(pulse.busy), _MOST_LIMITS):
                 raise stall_error(pulse.busy, self._move_limit)
             if not pulse.busy and pulse.seconds > self._patience:
                 self.silent.add(index)

@@ -34,7 +34,15 @@ def run(*arguments):
 
 def results(folder):
     """Returns the files of a run that hold no time and no setting of the engine."""
-    patterns = ("players.json", "scores.json", "quality.json", "models/*", "personal/*", "published/*", "sheets/*")
+    patterns = (
+        "players.json",
+        "scores.json",
+        "quality.json",
+        "models/**/*.*",
+        "personal/**/*.*",
+        "published/*",
+        "sheets/*",
+    )
     return {file.relative_to(folder): file.read_bytes() for one in patterns for file in Path(folder).glob(one)}
 
 

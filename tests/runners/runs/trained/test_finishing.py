@@ -74,7 +74,7 @@ def test_only_the_requested_model_is_read():
     run_experiment(EXPERIMENT, out="played", progress=False)
     Path("played").rename("moved")
     Path("moved/models/players/000000002.safetensors").write_bytes(b"damaged")
-    assert len(generate("moved", rows=5, player=1)) == 5
+    assert len(generate("moved", rows=5, player=1).table()) == 5
     with pytest.raises(CheckpointError, match="000000002"):
         generate("moved", rows=5, player=2)
 

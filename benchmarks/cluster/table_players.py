@@ -5,8 +5,8 @@
 
 Each site has 80 rows and seven columns of Adult, which is read from NASHGOSSIP_DATA. Its rows are drawn with
 replacement from a tenth of the table, sorted by age. The graph is random and 4-regular. Each player is scored on
-200 other rows. `gossip` has messages of 100 rows, no predictors and no training alone. It kills a worker when a third
-of the moves are recorded.
+200 other rows. `gossip` has messages of 100 rows, no predictors and no training alone. It kills a worker once the
+records show one move per player.
 
 The script plays `nashgossip run PATH`, and prints a CSV table. The driver's costs are those of the whole command,
 including imports and the report. Its bytes are the sizes of all Ray objects that it deserialises. The memory of all
@@ -35,7 +35,7 @@ sys.path.insert(0, str(Path(__file__).parents[2]))
 COLUMNS = ["age", "education_num", "marital_status", "occupation", "sex", "hours_per_week", "income"]
 ROWS = 80
 TEST_ROWS = 200
-MOVES = 6
+MOVES = 7
 PLAYERS = {"defaults": 1_000, "gossip": 10_000}
 SETTINGS = {
     "defaults": ["play.mode=synchronous"],
@@ -101,7 +101,7 @@ def play(folder: Path, settings: list[str], *, kills: bool) -> tuple[float, int]
         command = hosts.run(1, *words, *(f"--set={setting}" for setting in settings), stdout=sys.stderr)
         while command.poll() is None and time.monotonic() < began + LONGEST_S:
             peak = max(peak, sum(size for size, _ in sample(psutil.Process()).values()))
-            if kills and recorded_moves(folder / "run") >= MOVES / 3:
+            if kills and recorded_moves(folder / "run") >= 1:
                 descendants = psutil.Process().children(recursive=True)
                 next(one for one in descendants if one.name().startswith("ray::Player")).kill()
                 kills = False

@@ -229,7 +229,7 @@ def costs(seconds: float, largest: int, most_actors: int, message_sizes: list[in
     design = np.column_stack([np.ones_like(sizes), sizes]) * weights[:, None]
     (fixed, per_byte), *_ = np.linalg.lstsq(design, spent * weights, rcond=None)
     for size, one in message_rows:
-        print(f"message of {size} bytes between actors: {one:.2f} CPU ms, fit {fixed + per_byte * size:.2f}")
+        print(f"message of {size} bytes between actors: {one:.2f} CPU ms with moves, fit {fixed + per_byte * size:.2f}")
     print(f"message: {fixed:.2f} ms + {1e6 * per_byte:.2f} ns per byte", flush=True)
 
 

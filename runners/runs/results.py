@@ -15,7 +15,7 @@ from .directory import QUALITY, RESEMBLANCE
 from .record_tables.record_schemas import BAND, DISTANCE_SCHEMA, EXPECTED_SCHEMA
 from .record_tables.records import evenly_spaced
 
-_MOST_EXPECTED = 100_000
+_MOST_EXPECTED = 400_000
 
 
 def _player_values(outcome: Outcome) -> list[dict[str, Any]]:
@@ -44,7 +44,7 @@ def expected_errors(replay: Replay, players: Sequence[str], times: NDArray[np.fl
     """Returns the table `expected`, which holds the expected error of a run and of each player over time.
 
     `replay` holds the errors that theory predicts for the moves of the run.
-    `times` holds the time of each of its T records, `[T]`. The times are subsampled to keep the table within 100,000
+    `times` holds the time of each of its T records, `[T]`. The times are subsampled to keep the table within 400,000
     rows. A run with more players therefore has fewer times, but always at least two.
     """
     at = evenly_spaced(len(times), max(2, _MOST_EXPECTED // (len(players) + 1)))

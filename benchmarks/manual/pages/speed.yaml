@@ -53,10 +53,12 @@ timings:
   python benchmarks/timing/virtual.py: 3,060 0.24 8.7
   python benchmarks/timing/virtual.py growth: 12
   python benchmarks/timing/fleet.py: 603 4.3
-  python benchmarks/timing/cluster.py costs: 73 23 0.46 2.0 11 36
+  python benchmarks/timing/cluster.py costs: 73 23 0.46 2.0 11 15
   python benchmarks/timing/peers.py: 18 12 24 10 32 64
-  python benchmarks/timing/default_games.py: 1.8 187 914 1.1 182 532 17 29 0.7 4.4 10 82 56 75 49
-  python benchmarks/timing/simulated_time.py: 1.47 1.70 1.16 2.08 313 3.2
+  python benchmarks/timing/default_games.py: 100 1.3 89 0.7
+  python benchmarks/timing/own_data.py --layouts heart: 18
+  python benchmarks/cluster/sleeping_players.py: 0.5 83 71 85 77 84
+  python benchmarks/timing/simulated_time.py: 1.47 1.70 313 3.2
   python benchmarks/timing/simulated_estimate.py: 63 43 61 49 129
   python benchmarks/timing/processes.py costs: 6.9 4.1 38 71 31 15
 constants: 5 1.42

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 from functools import cached_property
 from typing import Any, final
 
-from .checkpoints import CheckpointStore
+from .checkpoints import CheckpointError, CheckpointStore
 from .paths import RunPath
 
 
@@ -54,7 +54,10 @@ class StoredState(Mapping[str, Any]):
 
     @cached_property
     def _state(self) -> Any:
-        return self._store.load(self.position)
+        try:
+            return self._store.load(self.position)
+        except CheckpointError as error:
+            raise CheckpointError(f"a stored model is lost ({error}); restore it, or play the run again") from None
 
 
 def index_entry(state: Mapping[str, Any] | None) -> dict[str, Any]:

@@ -153,7 +153,7 @@ def _warnings(summary: Mapping[str, Any], players: Players) -> Iterator[str]:
         names = names_of(titles.get(player, player) for player in unchecked)
         yield (
             f"generated rows were not checked for copies of the private rows of {names}; "
-            "that needs play.measure above 0, data.where=driver and at least ten rows"
+            "that needs play.measure above 0 and at least ten rows, and under a budget data.where=driver"
         )
 
 

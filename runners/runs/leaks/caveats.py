@@ -1,5 +1,6 @@
 """The limits of a run's privacy, for the outputs that are made after play."""
 
+from ....topology.graph import names_of
 from ...evaluation.outcome import Outcome
 from ..run import Run
 
@@ -23,4 +24,7 @@ def caveats_on_rows(run: Run | Outcome) -> list[str]:
         caveats.append(f"ε covers the private rows of only {privacy['budgets']} of {summary['players']} players.")
     if leak := summary.get("leak"):
         caveats.append(leak["sentence"])
+    if copied := (summary.get("copied_rows") or {}).get("flagged"):
+        owners = names_of([one["player"] for one in copied])
+        caveats.append(f"The run generated copies of the private rows of {owners}; do not share its generated rows.")
     return [caveat for caveat in caveats if not caveat.startswith(_NOT_ABOUT_ROWS)]

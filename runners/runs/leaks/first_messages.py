@@ -1,6 +1,9 @@
 """The archive of each player's first message, which a run on the user's data keeps without `audit.batches`."""
 
+from collections.abc import Hashable
+
 from ....games import Game
+from ....games.player_spec import exchangeable_rows
 from ...engines.published import PublishedBatches
 from ...evaluation.quality.examiner import MOST_COMPARED
 from ...experiments.experiment import Experiment
@@ -19,10 +22,16 @@ def first_messages(game: Game) -> PublishedBatches:
     """
     if len(game.specs) <= MOST_COMPARED:
         return PublishedBatches.of(game, 1, keep_first=True)
-    attackable = [p for p, spec in game.specs.items() if spec.rows > 1 and spec.conduct is None and not spec.commons]
-    senders = [player for player in attackable if game.graph.succ[player].keys() - {player}]
+    senders = [player for player in game.players if _can_be_attacked(game, player)]
     senders.sort(key=lambda player: (game.specs[player].private is not None, game.specs[player].rows))
     return PublishedBatches.of(game, 1, keep_first=True, senders=frozenset(senders[:_SAMPLED_SENDERS]))
+
+
+def _can_be_attacked(game: Game, player: Hashable) -> bool:
+    spec = game.specs[player]
+    has_rows = all(sum(map(len, side)) >= 2 for side in exchangeable_rows(spec))
+    has_receiver = any(other != player and edge["alpha"] > 0 for other, edge in game.graph.succ[player].items())
+    return has_rows and has_receiver and spec.conduct is None
 
 
 def measures_leak(run: Run, experiment: Experiment) -> bool:

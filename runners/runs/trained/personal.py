@@ -52,7 +52,7 @@ def load_personal(run: Stored | Outcome, player: Hashable) -> Any:
         specs = {} if run.examiner is None else run.examiner.game.specs
         player = _name_in_graph(player, {str(name): spec.owner for name, spec in specs.items()})
         _require_trained(player, list(trained), "this outcome")
-        spec, state = specs[trained[str(player)]], dict(run.personal_states[trained[str(player)]])
+        spec, state = specs[trained[str(player)]], run.personal_states[trained[str(player)]]
         new_model: Callable[[], Any] = partial(personal_model_of, spec, 0)
     else:
         stored = Run.existing(run)
@@ -67,7 +67,7 @@ def load_personal(run: Stored | Outcome, player: Hashable) -> Any:
                 space, label, state = (
                     Space(tuple(Variable(**v) for v in entry["space"])),
                     entry["label"],
-                    dict(ModelFiles(stored.path / PERSONAL_MODELS).state_of(entry)),
+                    ModelFiles(stored.path / PERSONAL_MODELS).state_of(entry),
                 )
         except (LookupError, TypeError, ValueError) as error:
             raise RunDirectoryError(f"{store.folder} is damaged ({error}); restore it, or play the run again") from None
@@ -80,7 +80,7 @@ def load_personal(run: Stored | Outcome, player: Hashable) -> Any:
     with building_on_cpu():
         model = new_model()
     lift_budget(model)
-    model.load(state)
+    model.load(dict(state))
     return model
 
 

@@ -1,5 +1,6 @@
 """Players score, search and store their own models, and the driver gets a bounded sample."""
 
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -61,13 +62,15 @@ def test_a_large_game_returns_few_rows_but_counts_classes_and_copies_in_all(monk
     assert sampled.copying == whole.copying
 
 
-def test_a_large_game_keeps_the_first_messages_of_its_smallest_players(monkeypatch):
+def test_a_large_game_keeps_the_first_messages_of_its_smallest_testable_players(monkeypatch):
     monkeypatch.setattr(first_messages, "MOST_COMPARED", 3)
     monkeypatch.setattr(first_messages, "_SAMPLED_SENDERS", 2)
     game = build_game(load_experiment(EXPERIMENT))
+    untestable = replace(game.specs[1], holdout=None, holdout_with_gaps=())
+    game = Game(game.graph, {**game.specs, 1: untestable})
     archive = first_messages.first_messages(game)
     play(game, moves=2, on_delivery=archive)
-    assert [(one.sender, one.sequence) for one in archive.batches] == [(1, 0), (3, 0)]
+    assert [(one.sender, one.sequence) for one in archive.batches] == [(0, 0), (3, 0)]
 
 
 def test_only_the_requested_model_is_read():
@@ -77,6 +80,11 @@ def test_only_the_requested_model_is_read():
     assert len(generate("moved", rows=5, player=1).table()) == 5
     with pytest.raises(CheckpointError, match="000000002"):
         generate("moved", rows=5, player=2)
+
+
+def test_generate_repeats_the_warning_of_copied_rows():
+    run = run_experiment(EXPERIMENT, out="run", progress=False)
+    assert any("copies of the private rows" in note for note in generate(run, rows=5).notes)
 
 
 def test_a_process_that_cannot_see_the_run_leaves_its_model_to_the_driver():

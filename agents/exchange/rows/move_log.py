@@ -6,7 +6,7 @@ from collections.abc import Sequence
 import numpy as np
 from numpy.typing import NDArray
 
-from ....games.theory.replays.move_log import CLIPPED, RESTORED
+from ....games.theory.replays.log_codes import CLIPPED, RESTORED
 from ...mailbox import Received
 from ..interface import Participant, ReceivedRows
 

@@ -17,7 +17,8 @@ from ...game import Game, specs_of
 from ...gossip import Gossip, rows_held
 from ...player_spec import PlayerSpec
 from ...training_weights import own_rows
-from .move_log import CLIPPED, MoveLog, Senders, senders_by_graph, stack_moves
+from .log_codes import CLIPPED
+from .move_log import MoveLog, Senders, senders_by_graph, stack_moves
 
 _Integers: TypeAlias = NDArray[np.int64]
 

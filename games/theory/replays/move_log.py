@@ -13,15 +13,10 @@ from numpy.typing import NDArray
 from ...former_edges import IncomingWeights, former_peers, previous_weights
 from ...game import Game
 from ...gossip import heard_by
+from .log_codes import RESTORED
 
 _MOST_MOVES, _MOST_EACH = 2_000_000, 50
 """A run is replayed if it has at most the first number of moves in total, or the second number per player."""
-
-RESTORED = -1
-"""In place of the graph's number, it marks a row that reports a return to the state after the row's move."""
-
-CLIPPED = 2**31 - 1
-"""The value that stands for all sequence numbers that are too large for a log."""
 
 _UNKNOWN_MOVES = "a player was restored from a checkpoint, and not all of its moves are known"
 

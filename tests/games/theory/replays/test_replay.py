@@ -18,8 +18,9 @@ from nashgossip.games import (
 )
 from nashgossip.games.families import Poisson
 from nashgossip.games.theory import ClosedForm
+from nashgossip.games.theory.replays.log_codes import RESTORED
 from nashgossip.games.theory.replays.move_inputs import ReplayError
-from nashgossip.games.theory.replays.move_log import RESTORED, MoveLog
+from nashgossip.games.theory.replays.move_log import MoveLog
 from nashgossip.games.theory.replays.replay import expected_means, replay
 from nashgossip.runners import Duration, Network, rounds, virtual
 from nashgossip.runners.network.settings import Churn, Link

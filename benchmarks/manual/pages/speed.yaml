@@ -24,6 +24,18 @@ tables:
       | log-likelihood, normal differences | {max(points.percent("log-likelihood, normal")):.1} % |
       | log-likelihood, log-normal differences | {max(points.percent("log-likelihood, log-normal")):.1} % |
       | log-likelihood, 5 % far outliers | **{max(points.percent("log-likelihood, rare outliers (5 %)")):.1} %** |
+  table-players:
+    record: largest-tables
+    text: |
+      | quantity | one run |
+      |---|---|
+      | moves per player | {value("moves per player"):.1} |
+      | whole command | {value("seconds in all") / 60:.0} min |
+      | peak memory of all processes; of the driver | {value("peak GB"):.1} GB; {value("peak GB of the driver"):.1} GB |
+      | the driver's CPU time and received data, per player | {value("CPU ms of the driver per player"):.0} ms; {value("kB into the driver per player"):.0} kB |
+      | distance to the equilibrium (MMD), first and last | {value("first distance"):.3}; {value("last distance"):.3} |
+      | measured ÷ predicted distance | {value("smallest measured over predicted"):.2} to {value("largest measured over predicted"):.2} |
+      | starting Chromium and showing the report | {value("seconds to show the report"):.1} s |
   largest:
     record: largest-ray
     text: |

@@ -14,6 +14,7 @@ from .options import overrides
 from .terminal import INTERRUPTED, Terminal
 
 if TYPE_CHECKING:
+    from ..after_play.price_of_privacy import WithoutBudget
     from ..evaluation.answer.content import Answer
     from ..evaluation.outcome import Outcome
     from ..experiments.experiment import Experiment
@@ -21,8 +22,6 @@ if TYPE_CHECKING:
     from ..runs.requests import Request
     from ..runs.run import Run
     from ..runs.session import Session
-    from ..storage.paths import RunPath
-    from .price_of_privacy import WithoutBudget
 
 
 def prepare_run(stack: contextlib.ExitStack, experiment: "Experiment", out: str | None = None) -> "Prepared":
@@ -134,32 +133,17 @@ def _finish_run(
     An outcome that was `rebuilt` from the records lacks the spent privacy budget, so the answer then comes from the
     stored results.
     """
+    from ..after_play.fulfilling import fulfil
+    from ..after_play.price_of_privacy import price_of_privacy
+    from ..runs.progress import ProgressDisplay
     from ..runs.requests import Request
-    from ..runs.writer import RunWriter
-    from .price_of_privacy import price_of_privacy
 
-    written = directory.ended
-    report = None
-    leak = None
-    try:
-        # The plots come first, because an outcome that is rebuilt after a stop has no samples to draw.
-        pictures, accepted = _draw(outcome, directory, term)
-        written &= accepted
-        if Request.POOLED in requests:
-            written &= _add_pooled(outcome, ready, directory, term)
-        if without_budget is not None:
-            written &= without_budget.add_scores(ready, directory, term)
-        if Request.LEAK in requests:
-            leak, accepted = _measure_leak(ready, directory, term)
-            written &= accepted
-        if Request.REPORT in requests and written:
-            report, written = _write_report(directory, term)
-    except KeyboardInterrupt:
-        term.fail(f"interrupted{_how_to_resume(directory)}", INTERRUPTED)
     with term.request():
-        if written:
-            RunWriter(directory).mark_fulfilled()
-            RunWriter(directory).save()
+        try:
+            progress = ProgressDisplay(term.console)
+            pictures, report, leak, written = fulfil(outcome, ready, directory, progress, requests, without_budget)
+        except KeyboardInterrupt:
+            term.fail(f"interrupted{_how_to_resume(directory)}", INTERRUPTED)
         stored = directory._answer() if rebuilt and directory.ended else None
         answer = stored or outcome._answer(directory._driver_scores)  # A full disk may have refused the results.
 
@@ -181,66 +165,6 @@ def _finish_run(
         term.say(f"report: {report}")
     if not written:
         term.fail(f"free disk space, then run: nashgossip conclude {directory.path}", 1)
-
-
-def _add_pooled(outcome: "Outcome", ready: "Prepared", directory: "Run", term: Terminal) -> bool:
-    """Adds the pooled result, and returns False if the storage refused it.
-
-    Any other failure is only a warning, because the game has its results.
-    """
-    from ..runs.driver_scores import keep_pooled_scores
-
-    term.say("training one model on the rows of all players")
-    try:
-        keep_pooled_scores(directory, ready, outcome)
-    except Exception as error:
-        term.say(f"no pooled result: {type(error).__name__}: {error}", "yellow")
-        return not isinstance(error, OSError)
-    return True
-
-
-def _measure_leak(ready: "Prepared", directory: "Run", term: Terminal) -> tuple[dict[str, Any] | None, bool]:
-    """Attacks the first messages, and returns the result and whether the storage accepted it."""
-    from ..audits.quick_leak import quick_leak, unmeasured
-    from ..runs.writer import RunWriter, unwritten
-
-    if stored := (directory.summary or {}).get("leak"):
-        return stored, True
-    try:
-        leak = quick_leak(ready.experiment, ready.game, directory.folder)
-    except Exception as error:  # The results must still be printed.
-        leak = unmeasured(f"the attack failed ({type(error).__name__}: {error})")
-    try:
-        if leak is not None:
-            RunWriter(directory).write_leak(leak)
-    except OSError as error:
-        term.say(unwritten("summary.json", error), "yellow")
-        return leak, False
-    return leak, True
-
-
-def _draw(outcome: "Outcome", directory: "Run", term: Terminal) -> tuple[Sequence[Any], bool]:
-    """Writes the plots, and returns their paths and whether the storage accepted them."""
-    from ..reports.figures import draw_run
-
-    try:
-        return draw_run(outcome, directory.path), True
-    except Exception as error:  # A plot that cannot be drawn is only a warning.
-        term.say(f"no figure: {type(error).__name__}: {error}", "yellow")
-        return (), not isinstance(error, OSError)
-
-
-def _write_report(directory: "Run", term: Terminal) -> tuple["RunPath | None", bool]:
-    """Writes the report, and returns its path and whether the storage accepted it."""
-    from ..reports.run_page import MOST_POINTS, write_run_report  # Other runs do not need these slow imports.
-    from ..runs.directory import RunDirectoryError
-    from ..runs.run import read_run
-
-    try:
-        return write_run_report(read_run(directory.path, MOST_POINTS)), True
-    except Exception as error:  # The results must still be printed.
-        term.say(f"no report: {type(error).__name__}: {error}", "yellow")
-        return None, not isinstance(error, OSError | RunDirectoryError)
 
 
 def _closing_lines(ready: "Prepared", directory: "Run", pictures: Sequence[Any], *, details: bool) -> list[str]:

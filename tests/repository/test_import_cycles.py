@@ -94,6 +94,7 @@ ORDER = {
         "runs",
         "reports",
         "audits",
+        "after_play",
         "studies",
         "exports",
         "bench",

@@ -72,6 +72,7 @@ def run(
     For data, the command also writes a report, and a short experiment file that you can edit.
     """
     from ....games.data.readers.parsed_files import parsing_once
+    from ...after_play.price_of_privacy import WithoutBudget
     from ...experiments.drafting.file_kinds import names_data
     from ...experiments.files.loading import load_experiment
     from ...experiments.files.written_file import is_written_file
@@ -80,7 +81,6 @@ def run(
     from ...runs.session import new_run
     from ...storage.paths import run_path
     from ..own_data import announce_draft, save_draft, with_engine, with_schema_file
-    from ..price_of_privacy import WithoutBudget
 
     with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
         with term.request(), parsing_once():

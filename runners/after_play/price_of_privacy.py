@@ -12,9 +12,9 @@ from ..experiments.prepare import Prepared
 from ..experiments.without_budget import COMPARABLE_METRICS, has_comparable_scores, is_cheap, settings_without_budget
 from ..plain_values import finite
 from ..runs.driver_scores import keep_scores_without_budget
+from ..runs.progress import Progress
 from ..runs.run import Run
 from ..storage.credentials import without_credentials
-from .terminal import Terminal
 
 
 @dataclass(frozen=True)
@@ -44,18 +44,18 @@ class WithoutBudget:
             words += ["--trust", module]
         return WithoutBudget(experiment, without_credentials(shlex.join(words)))
 
-    def add_scores(self, ready: Prepared, run: Run, term: Terminal) -> bool:
+    def add_scores(self, ready: Prepared, run: Run, progress: Progress) -> bool:
         """Stores the scores of the game if it is cheap, and returns False if the storage refused them.
 
         Any other failure is only a warning, because the run has its results.
         """
         if not is_cheap(ready):
             return True
-        term.say("playing the same game without a privacy budget, for its scores only")
+        progress.say("playing the same game without a privacy budget, for its scores only")
         try:
             keep_scores_without_budget(run, self.experiment, ready)
         except Exception as error:
-            term.say(f"no score without a budget: {type(error).__name__}: {error}", "yellow")
+            progress.say(f"no score without a budget: {type(error).__name__}: {error}", warning=True)
             return not isinstance(error, OSError)
         return True
 

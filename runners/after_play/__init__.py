@@ -1,0 +1,1 @@
+"""The steps that a run was asked to take after play."""

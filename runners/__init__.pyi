@@ -33,6 +33,7 @@ from .experiments.experiment import Experiment as Experiment
 from .experiments.experiment import ExperimentError as ExperimentError
 from .experiments.files.loading import experiment_names as experiment_names
 from .experiments.files.loading import load_experiment as load_experiment
+from .exports.convergence import draw_convergence as draw_convergence
 from .exports.paper import save_for_paper as save_for_paper
 from .exports.report import write_report as write_report
 from .network.durations import Duration as Duration
@@ -41,11 +42,12 @@ from .network.settings import Churn as Churn
 from .network.settings import Link as Link
 from .network.settings import Network as Network
 from .network.settings import Partition as Partition
+from .own_data.run import run_data as run_data
+from .own_data.study import study_data as study_data
 from .playing import Playthrough as Playthrough
 from .playing import play as play
 from .reports.animation import animate as animate
 from .reports.live import watch_run as watch_run
-from .reports.plots.curves import draw_convergence as draw_convergence
 from .reports.plots.graph import draw_graph as draw_graph
 from .reports.plots.matrices import draw_influence as draw_influence
 from .reports.plots.mixtures import draw_mixtures as draw_mixtures

@@ -75,7 +75,7 @@ class Embedder:
     def _is_gradual(self) -> bool:
         """Whether the model is or holds a torch network, and does not declare that one move completes its fit."""
         tags = tags_of(type(self._model))
-        if tags.refits or tags.few_exchanges:
+        if tags.refits or tags.few_exchanges or getattr(self._model, "_starts_anew", False):
             return False
         parts = [self._model, *getattr(self._model, "__dict__", {}).values()]
         return any(_is_trainable(part) or tags_of(type(part)).privacy == "steps" for part in parts)

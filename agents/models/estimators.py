@@ -28,6 +28,7 @@ class _Refitted(ABC):
     """A base class that fits a new estimator in each call of `learn`, on rows resampled from the sources."""
 
     space: Space
+    _starts_anew = True  # One move completes the fit, even that of a network.
 
     def __init__(self, space: Space, rows: int) -> None:
         require_at_least(1, rows=rows)
@@ -255,8 +256,11 @@ def _takes_rows(make: Callable[..., Any]) -> bool:
     The result is False only if `make` is a class that takes no positional argument, or a class whose first positional
     argument has a default other than None.
     """
-    if not inspect.isclass(make.func if isinstance(make, partial) else make):
+    maker = make.func if isinstance(make, partial) else make
+    if not inspect.isclass(maker):
         return True
+    if (torch := sys.modules.get("torch")) and maker.__init__ is torch.nn.Module.__init__:  # It refuses its `*args`.
+        return False
     wanted = [p for p in inspect.signature(make).parameters.values() if p.kind not in (p.KEYWORD_ONLY, p.VAR_KEYWORD)]
     return bool(wanted) and (wanted[0].default is None or wanted[0].default is inspect.Parameter.empty)
 

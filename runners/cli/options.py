@@ -1,7 +1,6 @@
 """The arguments and options that several commands take."""
 
 import json
-import math
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
@@ -10,6 +9,7 @@ from typing import Annotated, Any, Literal, TypeAlias
 import typer
 
 from ..experiments.files.built_in import built_in_list
+from ..own_data.recipe import recipe_settings
 from .data_options import data_keys
 
 
@@ -104,17 +104,6 @@ def study_settings(options: Mapping[str, Any]) -> list[str]:
     keys |= data_keys(options.get("label"), options.get("player"), options.get("drop"), options.get("group"))
     budget = recipe_settings(options.get("epsilon"), secret=False)
     return [*budget, *overrides(options["settings"], keys), *map(varying, options.get("vary") or ())]
-
-
-def recipe_settings(epsilon: float | None, *, secret: bool = True) -> list[str]:
-    """Returns the settings for which `--epsilon` stands, or none if the option is not given."""
-    if epsilon is None:
-        return []
-    if not 0 < epsilon < math.inf:
-        raise ValueError(
-            f"--epsilon is {epsilon:g}, expected a finite number above 0, such as 1 or 4; leave it out for no privacy"
-        )
-    return overrides([], {"privacy.epsilon": epsilon, "privacy.secret": secret, "privacy.recipe": True})
 
 
 def varying(text: str) -> str:

@@ -7,11 +7,9 @@ from pathlib import Path
 
 from ..experiments.drafting.draft import Draft, draft_experiment
 from ..experiments.files.input_record import record_unchecked
-from ..experiments.parallel.choice import with_chosen_engine, with_parallel_advice
-from ..experiments.parallel.division import Machine
 from ..experiments.prepare import Prepared
+from ..own_data.run import require_outside_data
 from ..runs.run import Run
-from ..storage.paths import run_path
 from .terminal import Terminal
 
 
@@ -22,25 +20,6 @@ def announce_draft(path: str, settings: Sequence[str], out: str | None, term: Te
     for note in draft.notes:
         term.say(note)
     return draft
-
-
-def require_outside_data(draft: Draft, out: str | None) -> None:
-    """Raises `ExperimentError` if the working directory or the results would be among the data."""
-    for output in (Path(), run_path(out or "runs")):
-        if isinstance(output, Path):
-            draft.require_outside(output)
-
-
-def with_engine(ready: Prepared, draft: Draft | None, out: str | None) -> tuple[Prepared, Draft | None]:
-    """Chooses the engine of a draft that leaves it open, and adds the keys to it. Any other run only gets advice.
-
-    A run at a URL is not moved, because the actors may have no access to its storage.
-    """
-    machine = Machine.here()
-    if draft is None or not draft.leaves_engine_open or not isinstance(run_path(out or "runs"), Path):
-        return with_parallel_advice(ready, machine), draft
-    ready, keys = with_chosen_engine(ready, machine)
-    return ready, draft.with_keys(keys)
 
 
 def save_draft(draft: Draft, run: Run, term: Terminal) -> str | None:

@@ -11,12 +11,12 @@ from ...topology._support.ignored import IgnoredSettingWarning
 from ..experiments.data_view import data_lines
 from ..experiments.files.loading import experiment_of
 from ..experiments.prepare import Prepared, prepare
+from ..own_data.run import require_outside_data
 from ..studies.checks.problems import reporting_all_problems, require_no_problems
 from ..studies.columns.metric_references import metric_entries, stored_entries
 from ..studies.definition.drafting import StudyDraft, draft_study
 from ..studies.definition.study_file import StudyFile, parse_study
 from ..studies.planning.trials import plan_trials
-from .own_data import require_outside_data
 from .terminal import Terminal
 
 

@@ -325,7 +325,7 @@ def draw_curves(curves: Curves, timeline: Timeline, *, ax: Panels | None = None)
     figure, panels = new_picture(4.5, 3.6, count, ax=ax)
     left, right = panels[0], panels[-1]
     marker = "." if is_mmd else None  # An estimate of 0 leaves a gap in the line.
-    left.plot(times, np.where(errors > 0, errors, np.nan), marker=marker, label="all players")
+    left.plot(times, np.where(errors > 0, errors, np.nan), marker=marker, label="measured")
     if (errors > 0).any():
         left.set_yscale("log")
         round_ticks(left.yaxis)
@@ -335,7 +335,9 @@ def draw_curves(curves: Curves, timeline: Timeline, *, ax: Panels | None = None)
     if curves.band is not None:
         expected, low, high = curves.band
         left.fill_between(times, low, high, color="black", alpha=0.15, linewidth=0)
-        left.plot(times, expected, color="black", linestyle="--", linewidth=1, label="expected ± 2 standard deviations")
+        left.plot(
+            times, expected, color="black", linestyle="--", linewidth=1, label="predicted ± 2 standard deviations"
+        )
     elif curves.floor:
         since = max(changes, default=times[0])
         left.plot([since, times[-1]], [curves.floor] * 2, color="black", linestyle="--", label="predicted floor")
@@ -351,7 +353,7 @@ def draw_curves(curves: Curves, timeline: Timeline, *, ax: Panels | None = None)
         )
         left.plot(mode_times[shown], line[shown], color=COLOURS[2], linestyle=":", label=label)
     unit = "MMD" if is_mmd else "RMS"
-    left.set(xlabel=timeline.label, ylabel=f"distance to the {curves.reference} ({unit})", title="error")
+    left.set(xlabel=timeline.label, ylabel=f"distance to the {curves.reference} ({unit})", title="convergence")
     left.legend(fontsize=8)
     if right is left:
         return figure

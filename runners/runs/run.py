@@ -8,7 +8,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from functools import cached_property
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 import networkx as nx
 import numpy as np
@@ -21,6 +21,7 @@ from ..engines.clocks import Clock
 from ..evaluation.answer.building import counted_scores, final_answer
 from ..evaluation.answer.content import Answer
 from ..evaluation.answer.in_python import as_html, as_text, titled_texts
+from ..evaluation.answer.score_table import SCORE_COLUMNS, score_rows
 from ..evaluation.columns import OPTIONAL_COLUMNS, PLAYER_COLUMNS, RUN_COLUMNS
 from ..evaluation.quality.examiner import Measurement
 from ..evaluation.quality.honest_scores import without_scores
@@ -449,7 +450,9 @@ class Run:
         """Returns one table of the run as a pandas frame.
 
         Arguments:
-            name: the name of the table. `run` has one row per record. `players` has one row per record and player.
+            name: the name of the table. `scores` has one row per `player`, `population` (`own` or `all`) and `metric`,
+                with the `score` after the game, the score `alone`, the `gain`, and the `verdict` on its significance.
+                `run` has one row per record. `players` has one row per record and player.
                 `outcome` has one row per player, and exists once the run has ended. `weights` holds the weights of the
                 players that have a weighting rule, in the columns `time`, `player`, `source` and `weight`.
                 If the distance of black-box models was predicted, `run` has the column `predicted_error_rms`.
@@ -457,7 +460,7 @@ class Run:
                 with `all`, and likewise for other metrics. `accuracy` and `gain_accuracy` may refer to different rows.
 
         Raises:
-            ValueError: there is no such table, or `outcome` is requested before the run has ended.
+            ValueError: there is no such table, or `outcome` or `scores` is requested before the run has ended.
         """
         import pandas as pd
 
@@ -472,10 +475,12 @@ class Run:
         if name == "weights":
             shares = read_table(self._directory.require_folder() / "records", "shares", SHARE_SCHEMA)[0]
             return weights_frame(() if shares is None else zip(*shares.to_pydict().values(), strict=True))
-        if name != "outcome":
-            raise ValueError(f"frame is {name!r}, expected one of: run, players, outcome, weights")
+        if name not in ("outcome", "scores"):
+            raise ValueError(f"frame is {name!r}, expected one of: run, players, outcome, weights, scores")
         if self.players is None:
             raise ValueError(f"the run in {self.path} has not ended, so it has no outcome; use frame 'players'")
+        if name == "scores":
+            return pd.DataFrame(score_rows(cast("Answer", self._answer()), self.players), columns=SCORE_COLUMNS)
         return pd.DataFrame(with_population_columns(self.players))
 
     @cached_property

@@ -12,14 +12,38 @@ from nashgossip.topology._compat.hook import install as _install
 
 if TYPE_CHECKING:
     from nashgossip.games import Game, Gaussian, PlayerSpec, load_dataset
-    from nashgossip.runners import load_experiment, play, read_run, read_study, run_experiment, study
+    from nashgossip.runners import (
+        draw_convergence,
+        generate,
+        load_experiment,
+        play,
+        predict,
+        read_run,
+        read_study,
+        run_data,
+        run_experiment,
+        study,
+        study_data,
+    )
     from nashgossip.topology import attach_alpha, generate_graph, read_graph
 
 _install()
 
 _PLACES = {
     "games": ("Game", "Gaussian", "PlayerSpec", "load_dataset"),
-    "runners": ("load_experiment", "play", "read_run", "read_study", "run_experiment", "study"),
+    "runners": (
+        "draw_convergence",
+        "generate",
+        "load_experiment",
+        "play",
+        "predict",
+        "read_run",
+        "read_study",
+        "run_data",
+        "run_experiment",
+        "study",
+        "study_data",
+    ),
     "topology": ("attach_alpha", "generate_graph", "read_graph"),
 }
 """The names that are imported from each subpackage on first use."""
@@ -29,15 +53,20 @@ __all__ = [
     "Gaussian",
     "PlayerSpec",
     "attach_alpha",
+    "draw_convergence",
+    "generate",
     "generate_graph",
     "load_dataset",
     "load_experiment",
     "play",
+    "predict",
     "read_graph",
     "read_run",
     "read_study",
+    "run_data",
     "run_experiment",
     "study",
+    "study_data",
 ]
 
 

@@ -97,6 +97,7 @@ ORDER = {
         "after_play",
         "studies",
         "exports",
+        "own_data",
         "bench",
         "slurm",
         "cli",

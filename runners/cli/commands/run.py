@@ -5,6 +5,7 @@ from typing import Annotated
 
 import typer
 
+from ...own_data.recipe import recipe_settings
 from ..data_options import Dropped, Group, Label, Player, data_keys
 from ..options import (
     Address,
@@ -16,7 +17,6 @@ from ..options import (
     Trusted,
     built_in,
     overrides,
-    recipe_settings,
     run_keys,
 )
 from ..playing import play_run, prepare_run
@@ -76,11 +76,12 @@ def run(
     from ...experiments.drafting.file_kinds import names_data
     from ...experiments.files.loading import load_experiment
     from ...experiments.files.written_file import is_written_file
+    from ...own_data.run import with_engine
     from ...runs.driver_scores import require_pooling
     from ...runs.requests import Request
     from ...runs.session import new_run
     from ...storage.paths import run_path
-    from ..own_data import announce_draft, save_draft, with_engine, with_schema_file
+    from ..own_data import announce_draft, save_draft, with_schema_file
 
     with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
         with term.request(), parsing_once():

@@ -6,17 +6,13 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from ...own_data.recipe import SEEDED_NOISE
 from ..data_options import Dropped, Group, Label, Player
 from ..options import Address, AsJson, Jobs, Moves, StudyOut, Trusted, built_in, overrides, study_settings
 from ..terminal import INTERRUPTED, Terminal, terminal
 
 if TYPE_CHECKING:
     from ...studies.results import Study
-
-_SEEDED_NOISE = (
-    "the trials draw seeded noise, so this study measures the cost of ε, but its results are not private; play "
-    "private data once with `nashgossip run --epsilon`"
-)
 
 
 def study(
@@ -110,7 +106,7 @@ def study(
                 named_metrics, mappings = _read_measures(measure or [])
                 changes += named_metrics
                 if epsilon is not None:
-                    term.say(_SEEDED_NOISE, "yellow")
+                    term.say(SEEDED_NOISE, "yellow")
                 definition: str | dict[str, Any] = source
                 if names_study_data(source):
                     own = overrides(changes, {"objective": objective, "seed": seed})

@@ -117,12 +117,14 @@ def draft_experiment(path: Path, settings: Sequence[str] = ()) -> Draft:
     if unread := passed_over(path, [*inputs, *data.listed_files(inputs)]):
         notes.append(f"passed over: {', '.join(unread)}")
     if sites := _real_sites(content):
-        description = f"Data of {sites} sites."
+        description = f"Data of {len(sites)} sites."
     else:
         description = "The sites are simulated by dividing one data set."
         notes.append(simulate_sites(content["data"], layout))
     content["description"] = content["description"] or description
-    content["topology"] = _topology(sites or SIMULATED_SITES, given.get("topology", {}))
+    content["topology"] = _topology(len(sites) or SIMULATED_SITES, given.get("topology", {}))
+    if _addresses_sites(given, sites) and "file" not in content["topology"]:
+        content["data"].setdefault("players", {site: {} for site in sites})  # They name the numbered nodes.
     content, assumptions = with_checked_data(content, given_data)
     return Draft(with_default(content), (*notes, *assumptions), layout, _leaves_engine_open(given))
 
@@ -191,17 +193,24 @@ def _merged(defaults: Any, given: Any) -> Any:
     return {**defaults, **{key: _merged(defaults.get(key), value) for key, value in given.items()}}
 
 
-def _real_sites(content: Mapping[str, Any]) -> int | None:
-    """Returns the number of sites that the data names, or None if it names none."""
+def _addresses_sites(given: Mapping[str, Any], sites: Sequence[str]) -> bool:
+    """Returns whether a key such as `model.players` has an entry for a site. Numbers there refer to nodes."""
+    entries = [section.get("players") for section in given.values() if isinstance(section, Mapping)]
+    names = [str(name) for entry in entries if isinstance(entry, Mapping | list) for name in entry]
+    return any(name in sites and not name.isdecimal() for name in names)
+
+
+def _real_sites(content: Mapping[str, Any]) -> list[str]:
+    """Returns the sites that the data names, if any."""
     data = content["data"]
     if "file" not in data:
-        return len(data["players"].keys() - {"default"})
+        return [name for name in data["players"] if name != "default"]
     if data.get("player") is None:
-        return None
+        return []
     # The loader decides which spellings name the same owner.
     owners = load_data(experiment_of({**content, "topology": {"generator": "complete"}}, content["name"])).owners
-    sites = 0 if owners is None else len(set(owners.tolist()))
-    if sites < 2:
+    sites = [] if owners is None else sorted(set(map(str, owners.tolist())))
+    if len(sites) < 2:
         raise ExperimentError(f"{data['player']!r} names only one site; leave --player out to simulate several")
     return sites
 

@@ -1,6 +1,7 @@
 """Saves the arrays and data sets of an experiment as files, so that it can be stored, resumed and distributed."""
 
 import hashlib
+import re
 from collections.abc import Collection, Mapping
 from typing import Any
 
@@ -21,27 +22,71 @@ _UNNAMED = object()
 """The label of an experiment without the key `data.label`. None states that there is no label."""
 
 
+_DATA = r"data(\.players\.[^.]+)?"
+_SECTION = re.compile(rf"data\.players|{_DATA}(\.test|\.options)?")
+_SOURCE_KEY = re.compile(rf"{_DATA}\.(source|test)")
+_FILE_KEY = re.compile(rf"{_DATA}(\.test|\.options)?\.file")
+
+
 def with_item_files(content: Mapping[str, Any]) -> dict[str, Any]:
-    """Returns an experiment's mapping in which files replace the objects in `data.source` and `data.test`.
+    """Returns an experiment's mapping in which files replace the objects in `data` and in its entries of players.
 
     The files are in the user's cache, where only the user can read them, because a run directory holds no private rows.
     """
-    content = dict(content)
     label = content.get("data.label", _UNNAMED)
     if isinstance(data := content.get("data"), Mapping):
         label = data.get("label", label)
-        content["data"] = {**data, **_file_keys(data.get("source"), data.get("test"), label)}
-    dotted = _file_keys(content.get("data.source"), content.get("data.test"), label)
-    return content | {f"data.{key}": value for key, value in dotted.items()}
+        content = {**content, "data": _with_common_source(data)}
+    return _with_files(content, "", label)
 
 
-def _file_keys(source: Any, test: Any, label: Any) -> dict[str, Any]:
+def data_file(data: Any) -> str | None:
+    """Saves a table or a set of arrays, and returns its path. The result is None for any other value."""
+    if _is_table(data):
+        return table_file(data)
+    arrays = _arrays_in(data)
+    return _saved(data, arrays) if arrays else None
+
+
+def _with_common_source(data: Mapping[str, Any]) -> Mapping[str, Any]:
+    """If each player's source is a table, makes them files of one source, so that they share categories and scales."""
+    players = data.get("players")
+    if not isinstance(players, Mapping) or not players or str(data.get("source", "table")) != "table":
+        return data
+    if not all(isinstance(entry, Mapping) and _is_table(entry.get("source")) for entry in players.values()):
+        return data
+    entries = {name: dict(entry) for name, entry in players.items()}
+    for entry in entries.values():
+        entry["file"] = entry.pop("source")
+    return {**data, "source": "table", "players": entries}
+
+
+def _with_files(section: Mapping[str, Any], prefix: str, label: Any) -> dict[str, Any]:
+    """Converts the keys of a section, which may be dotted. `prefix` is the section's own key, followed by a dot."""
+    keys = dict(section)
+    for name in section:
+        # The name of a player may contain a dot.
+        key = prefix + ("*" if prefix == "data.players." else str(name))
+        if _SOURCE_KEY.fullmatch(key):
+            stem = name.removesuffix("source").removesuffix("test")
+            source = keys.get(f"{stem}source")
+            files = _file_keys(source, keys.get(f"{stem}test"), label, of_player=key.startswith("data.players."))
+            keys |= {stem + inner: value for inner, value in files.items()}
+        if _FILE_KEY.fullmatch(key) and not isinstance(keys[name], list):  # A list holds varied values.
+            keys[name] = data_file(keys[name]) or keys[name]
+        if _SECTION.fullmatch(key) and isinstance(keys[name], Mapping):
+            keys[name] = _with_files(keys[name], f"{key}.", label)
+    return keys
+
+
+def _file_keys(source: Any, test: Any, label: Any, *, of_player: bool) -> dict[str, Any]:
     """Saves the objects in `data.source` and `data.test`, and returns the keys of `data` that replace them."""
     _require_one_split("data.source", source)
     _require_one_split("data.test", test)
-    if _is_table(source, label):
+    # In `data.source`, a frame without the label's column is the array `x`.
+    if _is_table(source) and (of_player or is_hugging_face(source) or label in list(source.columns)):
         return _table_keys(source, test, label)
-    if has_columns(test) and isinstance(source, str) and source == "table":
+    if has_columns(test) and isinstance(source, str | None) and source in ("table", None):
         return {"test": {"file": table_file(test)}}
     return _array_keys(source, test, label)
 
@@ -51,11 +96,8 @@ def _require_one_split(key: str, value: Any) -> None:
         raise ExperimentError(f"{key} has the splits {', '.join(map(str, value))}; give one, as in dataset['train']")
 
 
-def _is_table(source: Any, label: Any) -> bool:
-    """Returns whether a source is read by columns. A frame without the label's column is the array `x`."""
-    if is_hugging_face(source):
-        return is_tabular(source)
-    return has_columns(source) and label in list(source.columns)
+def _is_table(source: Any) -> bool:
+    return is_tabular(source) if is_hugging_face(source) else has_columns(source)
 
 
 def _table_keys(source: Any, test: Any, label: Any) -> dict[str, Any]:
@@ -77,7 +119,7 @@ def _array_keys(source: Any, test: Any, label: Any) -> dict[str, Any]:
         if label is _UNNAMED:
             keys |= _default_label(source, arrays)
     if test_arrays := _arrays_in(test):
-        if not arrays and source != "npz":
+        if not arrays and source not in ("npz", None):
             raise ExperimentError("data.test is a set of arrays or a Dataset, so data.source must be one too")
         name = str(keys.get("label", label))
         if name in arrays and name in test_arrays:
@@ -110,6 +152,8 @@ def _arrays_in(value: Any) -> dict[str, Any]:
     if isinstance(value, tuple | list) and len(value) == 2:
         value = {"x": value[0], "label": value[1]}
     columns = value if isinstance(value, Mapping) else {"x": value}
+    if "file" in columns and getattr(columns["file"], "ndim", 0) != 1:  # These are the options of a source.
+        return {}
     if not any(getattr(column, "ndim", 0) for column in columns.values()):
         return {}
     arrays = {str(k): np.asarray(v.detach().cpu() if hasattr(v, "detach") else v) for k, v in columns.items()}

@@ -25,6 +25,7 @@ from ..experiment import ExperimentError
 
 _GRAPH_SECTION = re.compile(r"(.*\.)?(topology|changes\.graphs)")
 _FILE_KEY = re.compile(r"(.*\.)?files?")
+_NETWORK_FILE_KEY = re.compile(r"(.*\.)?((topology|changes|network)\.(.*\.|events_)?files?|network\.sites)")
 _MODEL_KEY = re.compile(r"(.*\.)?((?<!options\.)model|model\.players\.[^.]+|personal|options\.generator)(\.kind)?")
 _NAME_KEY = re.compile(r"(.*\.)?((topology|changes\.graphs)\.generator|alpha\.scheme|model\.family|play\.runner)")
 """The keys that take only the name of a function or a class."""
@@ -46,6 +47,8 @@ def with_object_files(value: Any, key: str) -> Any:
         return name if key.endswith(".kind") else {"kind": name}
     if _NAME_KEY.fullmatch(key) and (isfunction(value) or isclass(value)):
         return reference_to(value)["kind"]
+    if getattr(value, "ndim", 0) and _NETWORK_FILE_KEY.fullmatch(key) and not _lists_names(value):
+        return _csv_file(value)
     if _FILE_KEY.fullmatch(key) and has_columns(value):
         return table_file(value)
     if isinstance(value, Mapping):
@@ -70,6 +73,21 @@ def table_file(table: Any) -> str:
             f"the table cannot be saved ({error!s:.200}); give each column its own name and values of one type"
         ) from error
     return _cached_file(content, "datasets", "table-{}.parquet")
+
+
+def _lists_names(array: Any) -> bool:
+    """Returns whether an array lists the names of files, as the values of a varied key may."""
+    return array.ndim == 1 and all(isinstance(cell, str) for cell in array)
+
+
+def _csv_file(table: Any) -> str:
+    """Saves a frame or an array of edges, events or times, or a matrix, and returns the path."""
+    import pandas as pd
+
+    frame = pd.DataFrame(table)
+    has_names = not isinstance(frame.columns, pd.RangeIndex)
+    is_matrix = has_names and set(frame.index) == set(frame.columns)
+    return _cached_file(frame.to_csv(index=is_matrix, header=has_names).encode(), "graphs", "table-{}.csv")
 
 
 def _graph_reference(graph: Any, key: str) -> str | dict[str, str]:

@@ -56,12 +56,15 @@ def names_study_data(argument: str) -> bool:
 
 
 @parsing_once()
-def draft_study(path: Path, settings: Sequence[str] = ()) -> StudyDraft:
+def draft_study(
+    path: Path, settings: Sequence[str] = (), graphs: dict[str, dict[str, Any]] | None = None
+) -> StudyDraft:
     """Drafts a paired study for a data file or folder. `settings` are those of `load_study`.
 
     Settings of the experiment become part of its draft. If the value of a varied key changes what the draft assumes
     about the data, that key becomes a variant whose choices hold these assumptions. Graph generators take the number of
-    players from `topology.arguments.n`, from the first graph file, or from the sites, in this order.
+    players from `topology.arguments.n`, from the first graph file, or from the sites, in this order. `graphs` is a
+    result of `graph_choices`, in place of the setting `vary.topology`.
 
     Raises:
         ExperimentError, DatasetError: see `draft_experiment`.
@@ -72,7 +75,7 @@ def draft_study(path: Path, settings: Sequence[str] = ()) -> StudyDraft:
     if not isinstance(vary, dict) or not isinstance(variants, dict):  # Validation of the study reports it.
         vary, variants = {}, {}
     listed = {key: values for key, values in vary.items() if key not in variants and _is_filled_list(values)}
-    graphs = graph_choices(listed.pop(GRAPHS)) if GRAPHS in listed else {}
+    graphs = graph_choices(listed.pop(GRAPHS, ())) | (graphs or {})
     if graphs:
         variants = {GRAPHS: graphs, **variants}
         keys["vary"] = vary | {GRAPHS: list(graphs)}

@@ -1,22 +1,33 @@
 """Turns the graphs that `vary.topology` lists into the choices of a variant, which have short names."""
 
 from collections.abc import Mapping, Sequence
+from pathlib import Path
 from typing import Any
+
+import networkx as nx
+
+from ...experiments.files.python_values import plain_settings
 
 GRAPHS = "topology"
 """The varied key, which is also the name of the variant."""
 
 
-def graph_choices(graphs: Sequence[Any]) -> dict[str, dict[str, Any]]:
-    """Returns the settings of each graph by its name. A graph is a generator's name, a file, or keys of `topology`.
+def graph_choices(graphs: Sequence[Any] | Mapping[Any, Any]) -> dict[str, dict[str, Any]]:
+    """Returns the settings of each graph by its name, which is derived unless `graphs` is a mapping.
 
     >>> choices = graph_choices(["ring", {"generator": "regular", "arguments": {"d": 3}}, "links.csv"])
     >>> list(choices), choices["links.csv"]
     (['ring', 'regular (d=3)', 'links.csv'], {'topology.file': 'links.csv'})
     """
-    sections = list(map(_section, graphs))
-    settings = [{f"topology.{key}": value for key, value in section.items()} for section in sections]
-    return dict(zip(distinct_names(list(map(_name, sections))), settings, strict=True))
+    if not isinstance(graphs, Mapping):
+        names = distinct_names([_name(_section(graph)) for graph in graphs])
+        graphs = dict(zip(names, graphs, strict=True))
+    return {str(name): graph_settings(graph) for name, graph in graphs.items()}
+
+
+def graph_settings(graph: Any) -> dict[str, Any]:
+    """Returns the settings for a generator's name, a file, an object in place of a file, or keys of `topology`."""
+    return plain_settings({f"topology.{key}": value for key, value in _section(graph).items()})
 
 
 def distinct_names(names: Sequence[str]) -> list[str]:
@@ -29,12 +40,17 @@ def _section(graph: Any) -> Mapping[str, Any]:
 
     if isinstance(graph, Mapping):
         return graph
-    return {"file": graph} if is_graph_file(str(graph)) else {"generator": graph}
+    is_object = isinstance(graph, nx.Graph) or hasattr(graph, "ndim")
+    return {"file": graph} if is_object or is_graph_file(str(graph)) else {"generator": graph}
 
 
 def _name(section: Mapping[str, Any]) -> str:
     details = dict(section)
-    kind = details.pop("generator", None) or details.pop("file", None) or "graph"
+    kind = details.pop("generator", None) or details.pop("file", None)
+    if isinstance(kind, nx.Graph):
+        kind = kind.name.strip("' ") or None  # A choice of a variant loses these characters at its ends.
+    if not isinstance(kind, str | Path):
+        kind = "graph"
     if isinstance(arguments := details.get("arguments"), Mapping):
         details = {**arguments, **details}
     shown = [f"{key}={value}" for key, value in details.items() if isinstance(value, str | int | float)]

@@ -414,7 +414,7 @@ def test_games_runs_and_those_read_back_show_themselves_and_are_drawn_alike(ring
                 assert figure._repr_png_().startswith(b"\x89PNG"), "a notebook shows it by itself"
     for drawn in (draw_convergence(outcome), draw_convergence(view)):
         assert drawn is not None
-        assert "expected ± 2 standard deviations" in drawn.axes[0].get_legend_handles_labels()[1]
+        assert "predicted ± 2 standard deviations" in drawn.axes[0].get_legend_handles_labels()[1]
     with pytest.raises(ValueError, match="by is 'regret', which only a run has; play the game"):
         draw_graph(game, "regret")
 

@@ -181,7 +181,20 @@ def _load(name: str, options: Collection[str]) -> Any:
         if (name, option) in _VARIANTS:
             return _VARIANTS[name, option]()
     found = named("model kind", name, _KINDS)
-    return found() if name in _KINDS else found
+    if name in _KINDS:
+        return found()
+    is_synthesizer = hasattr(found, "fit") and hasattr(found, "sample") and not hasattr(found, "learn")
+    return _synthesizer_factory(found) if is_synthesizer else found
+
+
+def _synthesizer_factory(make: Any) -> Any:
+    """Returns the factory function for a class with `fit(frame)` and `sample(n)`, which takes the other options."""
+
+    def build(space: Space, *, rows: int = 1000, **options: Any) -> Any:
+        return agents.SynthesizerModel(space, make=lambda frame: make(**options), rows=rows)
+
+    vars(build)["model_tags"] = ModelTags(label=True, few_exchanges=True)
+    return build
 
 
 def _estimator_factory(name: str) -> Any:

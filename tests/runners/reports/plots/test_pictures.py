@@ -98,8 +98,8 @@ def test_convergence_shows_error_floor_and_regret(ring: Outcome) -> None:
     assert figure is not None
     left, right = figure.axes
     labels = left.get_legend_handles_labels()[1]
-    assert {"all players", "expected ± 2 standard deviations"} <= set(labels)
-    error = next(line for line in left.get_lines() if line.get_label() == "all players")
+    assert {"measured", "predicted ± 2 standard deviations"} <= set(labels)
+    error = next(line for line in left.get_lines() if line.get_label() == "measured")
     assert error.get_ydata() == pytest.approx([record.error_rms for record in ring.trace])
     assert error.get_xdata() == pytest.approx([record.time for record in ring.trace])
     gap = right.get_lines()[0]

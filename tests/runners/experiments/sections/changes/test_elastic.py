@@ -104,7 +104,7 @@ def test_pictures_show_the_changes() -> None:
     figure = outcome.draw_convergence()
     assert figure is not None
     lines = {str(line.get_label()): np.asarray(line.get_xdata(), float) for line in figure.axes[0].get_lines()}
-    assert lines["expected ± 2 standard deviations"].tolist() == [r.time for r in outcome.trace]
+    assert lines["predicted ± 2 standard deviations"].tolist() == [r.time for r in outcome.trace]
     assert [x.tolist() for x in lines.values()].count([10.0, 10.0]) == 1
 
 

@@ -1,0 +1,22 @@
+"""The convergence plot of a run or a study."""
+
+from ..engines.clocks import Axis
+from ..evaluation.outcome import Outcome
+from ..evaluation.pictures import Panels, Picture
+from ..reports.plots import curves
+from ..storage.stored import Stored
+from ..studies.figures import draw_figure
+from ..studies.results import Study
+
+
+def draw_convergence(run: Outcome | Stored, axis: Axis | None = None, *, ax: Panels | None = None) -> Picture | None:
+    """Draws the measured and the predicted distance to the equilibrium, and returns the matplotlib figure.
+
+    `run` is an `Outcome`, a `Run` or its directory, or a `Study`, whose figure `convergence` is drawn. For `axis` and
+    `ax` see `Outcome.draw_convergence`. The result is None if no distance was measured, or if there is no record yet.
+    """
+    if not isinstance(run, Study):
+        return curves.draw_convergence(run, axis, ax=ax)
+    if "convergence" in run.figures:
+        return draw_figure(run, "convergence", ax=ax, x=axis or run.figures["convergence"].x)
+    return draw_figure(run, ax=ax, kind="curves", x=axis or "", y=["error_rms", "predicted_error_rms"], y_scale="log")

@@ -1,0 +1,76 @@
+"""Converts the arguments of `run_data` and `study_data` to the path and the settings that the commands take."""
+
+import logging
+import os
+from collections.abc import Hashable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from ...topology._support.extras import is_instance
+from ..experiments.experiment import ExperimentError
+from ..experiments.files.item_files import data_file
+from ..experiments.files.object_files import has_columns
+from ..experiments.files.python_values import setting_texts
+from ..studies.definition.graph_choices import graph_settings
+
+
+def path_and_settings(data: Any, label: Hashable, player: Hashable, graph: Any) -> tuple[Path, list[str]]:
+    """Returns the path of the data, which is in the cache for an object, and the other arguments as `key=value`."""
+    keys = {} if graph is None else graph_settings(graph)
+    for role, column in (("label", label), ("player", player)):
+        if not isinstance(column, Hashable):
+            raise TypeError(
+                f"{role} is a {type(column).__name__}, expected the name of a column or an array; pass its values "
+                "with the data, as in {'x': x, 'label': y, 'site': sites}"
+            )
+        if column is not None:
+            keys[f"data.{role}"] = str(column)
+    if not isinstance(data, str | os.PathLike):
+        return Path(_saved(data, label)), setting_texts({"name": "data", **keys})
+    path = Path(data).expanduser()
+    if not path.exists():
+        raise ExperimentError(f"there is no file or folder {data}; `run_experiment` plays built-in experiments")
+    return path, setting_texts(keys)
+
+
+def tell_assumptions(notes: Iterable[str]) -> None:
+    """Logs what a draft has assumed or passed over, because the caller sees no experiment file."""
+    for note in notes:
+        if not note.startswith("found:"):
+            logging.getLogger(__name__).warning("%s", note)
+
+
+@contextmanager
+def explaining_options() -> Iterator[None]:
+    """Adds a note to an error whose remedy is an option of the command."""
+    try:
+        yield
+    except ValueError as error:
+        if "--" in str(error):
+            error.add_note(
+                "In Python, --label, --player and --epsilon are arguments. --set, --drop and --group go into "
+                "`settings`, as in {'play.moves': 5, 'data.drop': ['id'], 'data.group': 'patient'}."
+            )
+        raise
+
+
+def _saved(data: Any, label: Hashable) -> str:
+    match data:
+        case (features, labels) if is_instance(features, "pandas", "DataFrame"):
+            name = "label" if label is None else str(label)
+            data = features.assign(**{name: np.asarray(labels)})
+        case Mapping() if data and all(map(has_columns, data.values())):
+            raise ExperimentError(
+                "the data is a dictionary of tables, expected one; if they are sites, pass "
+                "pd.concat(tables, names=['site']).reset_index('site') with player='site'"
+            )
+    file = data_file(data)
+    if file is None:
+        raise TypeError(
+            f"the data is a {type(data).__name__}, expected a pandas frame, arrays (x, label), a dictionary of arrays, "
+            "a Dataset or a path"
+        )
+    return file

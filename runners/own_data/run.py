@@ -1,0 +1,96 @@
+"""Plays a game on a user's data."""
+
+import contextlib
+from collections.abc import Hashable
+from pathlib import Path
+from typing import Any
+
+from ...games.data.readers.parsed_files import parsing_once
+from ..after_play.fulfilling import fulfil
+from ..after_play.price_of_privacy import WithoutBudget
+from ..experiments.drafting.draft import Draft, draft_experiment
+from ..experiments.files.python_values import Settings, setting_texts
+from ..experiments.parallel.choice import with_chosen_engine, with_parallel_advice
+from ..experiments.parallel.division import Machine
+from ..experiments.prepare import Prepared, prepare, reading
+from ..runs.requests import Request
+from ..runs.run import Run
+from ..runs.session import play_new_run
+from ..storage.paths import RunPath, run_path
+from .arguments import explaining_options, path_and_settings, tell_assumptions
+from .recipe import recipe_settings
+
+_REQUESTS = (Request.PLOTS, Request.LEAK, Request.REPORT)
+
+
+def run_data(
+    data: Any,
+    *,
+    label: Hashable = None,
+    player: Hashable = None,
+    graph: Any = None,
+    epsilon: float | None = None,
+    settings: Settings = (),
+    out: RunPath | str | None = None,
+    progress: bool = True,
+) -> Run:
+    """Plays the game on your data with the default models, as `nashgossip run PATH` does.
+
+    The run is compared with training alone and with the predicted equilibrium. It measures what its messages reveal,
+    and writes `report.html` into its directory. A large game uses all cores through Ray, with the same results.
+
+    Arguments:
+        data: a pandas frame, a pair `(x, label)`, a dictionary of arrays, a `Dataset` of torch or Hugging Face, or the
+            path of a file or folder. An object is saved in your cache; see docs/reference/methods.md#python-objects.
+            The index of a frame is ignored.
+        label: the name of the column or array to predict, which holds classes or amounts.
+        player: the name of the column or array with each row's site. If the data names no sites, its rows are divided
+            among simulated ones.
+        graph: a networkx graph whose nodes are the sites, an edge list as a frame, a graph file, or the name of a
+            generator such as `ring`. The default is a complete graph, or a small world for more than 20 sites.
+        epsilon: the budget ε of differential privacy for each player. Every call spends it again.
+        settings: any keys of an experiment, such as `{"play.moves": 20, "seed": 1}`. They replace what is assumed.
+        out: the run directory, which must be new. The default is a new directory in `runs`.
+        progress: whether to show progress in a terminal or a notebook.
+
+    Returns:
+        The finished run. `print(run)` shows its answer, `run.frame("scores")` has the scores of each player, and
+        `run.frame()` has the distance to the equilibrium over time. Pass it to `draw_convergence` for the plot, to
+        `generate` for synthetic rows, and to `predict` for predictions.
+
+    Raises:
+        ValueError: the data is ambiguous, or a setting is invalid. The message gives a remedy.
+        ModelError: a model failed.
+        OSError: a part of the run cannot be written. The run can be resumed later.
+    """
+    with contextlib.ExitStack() as stack:
+        with explaining_options(), parsing_once():
+            path, given = path_and_settings(data, label, player, graph)
+            draft = draft_experiment(path, [*recipe_settings(epsilon), *given, *setting_texts(settings)])
+            require_outside_data(draft, out)
+            tell_assumptions(draft.notes)
+            experiment = draft.experiment()
+            ready = prepare(experiment, stack.enter_context(reading(experiment)))
+            ready, _ = with_engine(ready, draft, out)
+        with play_new_run(ready, out, _REQUESTS, progress=progress) as (run, outcome, display):
+            fulfil(outcome, ready, run, display, _REQUESTS, WithoutBudget.of(experiment, ready, None, ()))
+    return run._load()
+
+
+def require_outside_data(draft: Draft, out: RunPath | str | None) -> None:
+    """Raises `ExperimentError` if the working directory or the results would be among the data."""
+    for output in (Path(), run_path(out or "runs")):
+        if isinstance(output, Path):
+            draft.require_outside(output)
+
+
+def with_engine(ready: Prepared, draft: Draft | None, out: RunPath | str | None) -> tuple[Prepared, Draft | None]:
+    """Chooses the engine of a draft that leaves it open, and adds the keys to it. Any other run only gets advice.
+
+    A run at a URL is not moved, because the actors may have no access to its storage.
+    """
+    machine = Machine.here()
+    if draft is None or not draft.leaves_engine_open or not isinstance(run_path(out or "runs"), Path):
+        return with_parallel_advice(ready, machine), draft
+    ready, keys = with_chosen_engine(ready, machine)
+    return ready, draft.with_keys(keys)

@@ -1,0 +1,65 @@
+"""A frame or an array gives the same rows as the file in whose place it stands."""
+
+import numpy as np
+import pandas as pd
+import pytest
+
+from nashgossip.runners import build_game, load_experiment
+
+PAIR = {"generator": "complete", "arguments": {"n": 2}}
+
+
+@pytest.fixture(autouse=True)
+def _somewhere(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+
+
+def rows_of(data, settings=()):
+    game = build_game(load_experiment({"topology": PAIR, "data": {"label": "label", **data}}, settings))
+    return {player: dict(spec.data.arrays) for player, spec in game.specs.items()}
+
+
+def table(seed, colours):
+    values = np.random.default_rng(seed).normal(seed, size=40).round(2)
+    return pd.DataFrame({"u": values, "colour": colours * 20, "label": ["no"] * 20 + ["yes"] * 20})
+
+
+def arrays(seed):
+    return {"x": np.random.default_rng(seed).normal(size=(40, 3)), "label": np.arange(40) % 2}
+
+
+def test_frames_of_players_share_their_categories():
+    tables = {"St. Gall": table(0, ["red", "blue"]), "Bern": table(1, ["red", "green"])}
+    for name, rows in tables.items():
+        rows.to_parquet(f"{name}.parquet")
+    files = {name: {"file": f"{name}.parquet"} for name in tables}
+    frames = {name: {"source": rows} for name, rows in tables.items()}
+    np.testing.assert_equal(rows_of({"players": frames}), rows_of({"source": "table", "players": files}))
+
+
+@pytest.mark.parametrize("key", ["source", "file"])
+def test_arrays_of_players(key):
+    np.savez("a.npz", **arrays(0))
+    np.savez("b.npz", **arrays(1))
+    files = {"source": "npz", "players": {"a": {"file": "a.npz"}, "b": {"file": "b.npz"}}}
+    objects = {"source": "npz", "players": {"a": {key: arrays(0)}}}
+    found = rows_of(objects, {f"data.players.b.{key}": tuple(arrays(1).values())})
+    np.testing.assert_equal(found, rows_of(files))
+
+
+@pytest.mark.parametrize("key", ["data.test", "data.test.file"])
+def test_test_rows_are_a_setting_of_their_own(key):
+    tests = table(1, ["red", "blue"])
+    experiment = {"topology": PAIR, "data": {"source": table(0, ["red", "blue"]), "label": "label"}}
+    for value in (tests, {"file": tests}) if key == "data.test" else (tests,):
+        pd.testing.assert_frame_equal(
+            pd.read_parquet(load_experiment(experiment, {key: value}).data.test["file"]), tests
+        )
+
+
+def test_an_array_holds_measured_times():
+    settings = {"play.runner": "virtual", "network.compute": {"kind": "trace", "file": np.array([1.0, 3.0])}}
+    np.savetxt("times.csv", [1.0, 3.0])
+    from_file = load_experiment("ring", settings | {"network.compute": {"kind": "trace", "file": "times.csv"}})
+    assert load_experiment("ring", settings).network.compute == from_file.network.compute

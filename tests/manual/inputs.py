@@ -1,7 +1,21 @@
-"""Writes the tables that the guides on models expect their reader to have, into the working directory."""
+"""Writes the tables that the README and the guides expect their reader to have, into the working directory."""
+
+from pathlib import Path
 
 import numpy as np
 import pandas as pd
+
+from .pages import ROOT
+
+
+def copy_clinics(*only):
+    """Copies examples/clinics. Naming a few connected clinics makes a game quick."""
+    folder = Path("examples/clinics")
+    folder.mkdir(parents=True)
+    for name, columns in (("patients.csv", ["clinic"]), ("links.csv", ["from", "to"])):
+        table = pd.read_csv(ROOT / folder / name)
+        kept = table[table[columns].isin(only).all(axis=1)] if only else table
+        kept.to_csv(folder / name, index=False)
 
 
 def write_patients():

@@ -10,6 +10,7 @@ from typer.main import get_command
 from nashgossip.runners import load_experiment, read_run
 from nashgossip.runners.cli.main import app
 
+from .inputs import copy_clinics
 from .pages import DOCS, blocks, shell_lines, walk
 
 ON_THREE_HOSTS = "tests/runners/engines/cluster/test_three_hosts.py"
@@ -18,6 +19,7 @@ PREPARATIONS = ("export ", "[ -e ")
 
 @pytest.mark.slow
 def test_the_cluster_guide(folder):
+    copy_clinics("Oslo", "Kiel", "Gent")
     walk(
         "guides/cluster.md",
         smaller={
@@ -34,6 +36,7 @@ def test_the_cluster_guide(folder):
         },
     )
     assert read_run("runs/churn").frame()["time"].max() == 5
+    assert read_run("runs/clinics").frame()["simulated_time"].notna().all()
     assert load_experiment("placed.yaml").cluster.players["0"].gpus == 1
     assert {"rate.pdf", "speed.pdf", "points.tex"} <= {file.name for file in (folder / "figures").iterdir()}
 

@@ -9,7 +9,7 @@ import pytest
 from nashgossip.runners import load_personal, read_run
 from nashgossip.topology._support import names
 
-from .inputs import write_houses, write_patients
+from .inputs import copy_clinics, write_houses, write_patients
 from .pages import walk
 
 
@@ -24,9 +24,10 @@ def stored(path):
 
 @pytest.mark.slow
 def test_choosing_wrapping_and_writing_a_generator(folder):
-    write_patients()
+    copy_clinics("Oslo", "Kiel", "Gent")
     walk("guides/models.md", smaller={"--moves 5": "--moves 1", "moves: 10": "moves: 2"})
-    assert "closeness" in stored(folder / "runs/synthesizer/quality.json")["metrics"]
+    assert "closeness" in stored(folder / "runs/mixture/quality.json")["metrics"]
+    assert read_run("runs/mixture").frame()["predicted_error_rms"].notna().all()
     assert read_run("runs/own-model").experiment.model.kind == "my_model:NoisyMean"
 
 

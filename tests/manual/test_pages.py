@@ -1,29 +1,27 @@
 """The code, the links and the names in the README and the manual are valid."""
 
 import re
+import sys
 from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
 from types import ModuleType
 
-import numpy as np
-import pandas as pd
 import pytest
 
 from nashgossip import games
 from nashgossip.runners.experiments.sections.topology.keys import TopologySection
 
-from .pages import DOCS, PAGES, ROOT, blocks, name_of, run_command, shell_lines, walk
+from .inputs import copy_clinics
+from .pages import DOCS, PAGES, ROOT, blocks, name_of, shell_lines, walk
 
 PACKAGES = ("agents", "games", "runners", "topology")
 WALKED = [name_of(page) for page in PAGES if page.parent.name in ("tutorials", "guides")]
 """The pages whose commands run too, in the tests of their subjects."""
 
-SLOW_COMMAND = re.compile(r"--runner ray| study |--epsilon")
-
 
 @pytest.mark.parametrize(
-    "page", [page for page in PAGES if name_of(page) not in WALKED and blocks(page, "python")], ids=name_of
+    "page", [page for page in PAGES[1:] if name_of(page) not in WALKED and blocks(page, "python")], ids=name_of
 )
 def test_the_python_code_of_a_page_runs(page):
     assert walk(page, commands=False) == []
@@ -44,27 +42,35 @@ def test_the_readme_shows_no_command_that_is_not_tried():
                 assert line.startswith("nashgossip ") or line == "source .venv/bin/activate", line
 
 
-def commands() -> list[str]:
-    lines = [line for _, code in blocks(ROOT / "README.md", "sh") for line in shell_lines(code)]
-    return [line for line in lines if line.startswith("nashgossip ")]
-
-
-def test_the_readme_shows_commands() -> None:
-    assert len(commands()) >= 4
-
-
 @pytest.mark.parametrize(
-    "command",
-    [pytest.param(c, marks=pytest.mark.slow) if SLOW_COMMAND.search(c) else c for c in commands()],
+    ("clinics", "smaller"),
+    [
+        pytest.param(
+            ("Oslo", "Kiel", "Gent"),
+            {'"play.moves": 8}': '"play.moves": 2, "seeds": 1}, jobs=1'},
+            marks=pytest.mark.slow,
+            id="python",
+        ),
+        pytest.param((), {}, marks=pytest.mark.exhaustive, id="as typed"),
+    ],
 )
-def test_a_command_of_the_readme_ends_well(command: str) -> None:
-    rng = np.random.default_rng(0)
-    diagnosis = rng.integers(2, size=900)
-    table = {"clinic": rng.choice(["north", "south", "west"], 900), "oxygen": rng.normal(90 + diagnosis).round(1)}
-    pd.DataFrame(table).assign(diagnosis=np.take(["flu", "asthma"], diagnosis)).to_csv("patients.csv", index=False)
-    Path("links.csv").write_text("from,to\nOslo,Rome\nRome,Lyon\n", "utf-8")
-    shorter = {"run": " --set play.moves=5", "study": " --set play.moves=5 --set seeds=1 --jobs 1"}
-    assert run_command(command + shorter.get(command.split()[1], ""))
+def test_the_readme(clinics, smaller):
+    copy_clinics(*clinics)
+    elsewhere = {"make ": ".ci/run", "source ": ".ci/run"}
+    walk(ROOT / "README.md", smaller=smaller, elsewhere=elsewhere, commands=not smaller)
+
+    page = sys.modules["page"]
+    assert Path("convergence.png").is_file()
+    assert Path("graphs.png").is_file()
+    assert page.curve.notna().all(axis=None)
+    assert list(page.synthetic) == list(page.patients)
+    assert list(page.study.frame("points")["topology"]) == ["links", "star"]
+
+
+def test_the_files_of_the_readme_are_in_a_clone():
+    files = re.findall(r"[\w/]+\.csv", (ROOT / "README.md").read_text("utf-8"))
+    assert files
+    assert all((ROOT / file).is_file() for file in files)
 
 
 def anchors_of(page):

@@ -1,6 +1,5 @@
 """The warnings about settings that the user left out, and whose defaults differ between the compared methods."""
 
-import hashlib
 import json
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any, NamedTuple
@@ -44,21 +43,20 @@ def defaults_record(experiment: Experiment, left_out: Collection[str]) -> dict[s
         values["gossip.encoding"] = experiment.gossip.encoding
         if experiment.gossip.balanced:
             values["gossip.balanced"] = True
-    graph = repr((experiment.topology, experiment.alpha, experiment.changes))
     return {
         "values": {key: value for key, value in values.items() if key in left_out},
         "merges": merges_parameters(experiment.play.exchange),
-        "graph": hashlib.sha256(graph.encode(errors="replace")).hexdigest()[:16],
     }
 
 
 def default_notes(study: StudyFile, results: Sequence[Result]) -> list[str]:
     """Returns the warnings about defaults, each with its remedy.
 
-    A key is compared among the trials that all leave it out. Moves may differ between graphs. A budget replaces equal
-    moves and message sizes, so these are not compared in a study that has one.
+    A key is compared among the trials that all leave it out. A budget replaces equal moves and message sizes, so these
+    are not compared in a study that has one.
     """
-    trials = [_Trial(result["row"], **result[DEFAULTS]) for result in results if DEFAULTS in result]
+    recorded = [result for result in results if DEFAULTS in result]
+    trials = [_Trial(one["row"], one[DEFAULTS]["values"], one[DEFAULTS]["merges"]) for one in recorded]
     varied = list(study.vary)
     columns = [GENERATOR, PREDICTOR] if study.budget else [GENERATOR, PREDICTOR, MESSAGES, MOVES]
     unequal = {column: found for column in columns if (found := _with_unequal_default(column, trials))}
@@ -75,7 +73,6 @@ class _Trial(NamedTuple):
     row: Mapping[str, Any]
     values: Mapping[str, Any]
     merges: bool
-    graph: str
 
 
 def _with_default(column: str, trials: Sequence[_Trial]) -> list[_Trial]:
@@ -85,11 +82,9 @@ def _with_default(column: str, trials: Sequence[_Trial]) -> list[_Trial]:
 
 
 def _with_unequal_default(column: str, trials: Sequence[_Trial]) -> list[_Trial]:
-    """Returns the trials of the settings between which the default of a column differs."""
-    groups: dict[str, list[_Trial]] = {}
-    for trial in _with_default(column, trials):
-        groups.setdefault(trial.graph if column == MOVES else "", []).append(trial)
-    return [trial for group in groups.values() if _differs(column, group) for trial in group]
+    """Returns the trials in which a column has a default, if that default differs between their settings."""
+    found = _with_default(column, trials)
+    return found if _differs(column, found) else []
 
 
 def _differs(column: str, trials: Sequence[_Trial]) -> bool:

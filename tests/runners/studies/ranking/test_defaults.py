@@ -67,12 +67,22 @@ def test_the_remedy_makes_the_game_and_fedavg_equal(table):
     assert notes(table, *with_remedy(note, {}, FEDAVG)) == []
 
 
-def test_graphs_may_differ_in_their_moves_but_not_in_their_messages(table):
+def test_the_remedy_gives_graphs_equal_moves_and_messages(table):
     (note,) = notes(table, RING, COMPLETE)
     assert "messages: 4,000 rows (method=0) against 2,000 rows (method=1)" in note
-    assert remedy(note) == {"play.samples": "2000", "gossip.encoding": "compact"}
+    assert remedy(note) == {"play.samples": "2000", "gossip.encoding": "compact", "play.moves": "4"}
     assert notes(table, *with_remedy(note, RING, COMPLETE)) == []
     assert notes(table, RING, COMPLETE, budget={"bytes": "1 MB"}) == []
+
+
+@pytest.mark.slow
+def test_a_study_of_graphs_notes_unequal_moves(table, tmp_path):
+    settings = {"model.kind": "trees", "play.samples": 50, "play.baseline": False, "topology.arguments.n": 4}
+    content = {"experiment": table, "seeds": 1, "set": settings, "vary": {"topology.generator": ["ring", "complete"]}}
+    found = study(content, out=tmp_path / "graphs", jobs=1)
+    (note,) = found.notes
+    assert remedy(note) == {"play.moves": "3"}
+    assert read_study(found.path).notes == found.notes
 
 
 def test_settings_that_the_user_gives_may_differ(table):

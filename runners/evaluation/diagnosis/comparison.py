@@ -344,8 +344,9 @@ def fit(times: Array, values: Array, *, slowest: float | None = None) -> Fit:
     if n < 4 or times[-1] <= times[0]:
         return Fit(float(np.mean(values)) if n else np.nan, np.inf, 0.0, np.inf, 0.0)
     centred = times - times.mean()
-    slope = float(centred @ values / (centred @ centred))
-    residuals = values - values.mean() - slope * centred
+    changes = values - values[0]  # Otherwise, the rounding errors of a constant series would look correlated.
+    slope = float(centred @ changes / (centred @ centred))
+    residuals = changes - changes.mean() - slope * centred
     squares = float(residuals @ residuals)
     phi = float(residuals[1:] @ residuals[:-1]) / squares if squares > 0 else 0.0
     spacing = float(times[-1] - times[0]) / (n - 1)

@@ -1,5 +1,6 @@
 """The diagnosis of a whole run: the test that its reference calls for, and the checks that apply to every run."""
 
+import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
@@ -180,7 +181,7 @@ def _of_class_shares(run: _Run) -> Diagnosis:
     diagnosis = replace(diagnose(run.game, records, run.reference.prediction, measured=True), by_class_shares=True)
     is_undecided = diagnosis.outcome == "budget reached" and not diagnosis.tested and not diagnosis.objections
     if is_undecided and not exchanges_once(run.game) and not unreached_by_real_data(run.game):
-        return replace(diagnosis, reasons=(_too_few_measurements(run, len(records)), *diagnosis.reasons[1:]))
+        return replace(diagnosis, reasons=(_why_untested(run, len(records)), *diagnosis.reasons[1:]))
     if diagnosis.outcome != "converged":
         return diagnosis
     return with_objections(diagnosis, _class_shares(run.game, records, examiner, run.rows))
@@ -189,18 +190,25 @@ def _of_class_shares(run: _Run) -> Diagnosis:
 _FEW_MOVES = 20
 """A shorter run has too few moves for a useful test of its class shares, however often they are measured."""
 
+_ADVISED_INTERVALS = 40
+"""With this many intervals between measurements, the last half of a run seldom has too few independent ones."""
 
-def _too_few_measurements(run: _Run, count: int) -> str:
-    """Returns why the class shares were not tested, with a remedy only if one can help."""
+
+def _why_untested(run: _Run, count: int) -> str:
+    """Returns why the class shares were not tested, with settings that allow a test."""
     times = run.monitor.times
     if times[-1] < _FEW_MOVES:
         return "a run of so few moves is judged by the quality of its models"
-    # A measurement needs a record, and a move since the previous measurement.
-    can_measure_more = 2 * count <= min(len(times), times[-1])
-    remedy = "measure more often (play.measurements)"
-    if not can_measure_more:
-        remedy = "raise both play.moves and play.measurements"
-    return f"{count} measurements are too few to test convergence; for a test, {remedy}"
+    # Squared errors stay correlated for about this many moves, so denser measurements would add little.
+    memory = 0.5 / max(1 - run.prediction.spectral_radius, 0.01)
+    # A run that already had the advised measurements needs them further apart.
+    length = 2 * times[-1] if count > _ADVISED_INTERVALS else times[-1]
+    between_records = times[-1] / max(len(times) - 1, 1)
+    interval = max(round(memory), round(between_records), math.ceil(length / _ADVISED_INTERVALS))
+    return (
+        "the last half of the run has too few independent measurements to test convergence; for a test, set "
+        f"play.moves={_ADVISED_INTERVALS * interval} and play.measurements={_ADVISED_INTERVALS + 1}"
+    )
 
 
 def class_share_records(monitor: Monitor) -> Sequence[Record]:

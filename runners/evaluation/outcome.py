@@ -238,6 +238,7 @@ class Outcome:
             self._player_rows,
             counted_scores(self._player_rows, self.measurements, driver_scores),
             self.clock,
+            exchange=self.examiner and self.examiner.game.exchange,
             grouped=self.examiner is not None and self.examiner._design_effects is not None,
         )
 

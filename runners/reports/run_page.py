@@ -23,6 +23,7 @@ from ...topology._support.plugins import split_reference
 from ..engines.clocks import Axis
 from ..evaluation.amounts import amount_text
 from ..evaluation.answer.content import GAIN_NOTE, score_columns
+from ..evaluation.answer.facts import seeks_equilibrium
 from ..evaluation.colours import COLOURS
 from ..evaluation.columns import PLAYER_COLUMNS
 from ..evaluation.quality.accuracy_summary import ACCURACY_HEADS, ACCURACY_TITLE, accuracy_cells
@@ -201,7 +202,7 @@ def _messages(gossip: Gossip, rows: int) -> Iterator[str]:
 
 def _weights(view: Run) -> list[str]:
     """Returns the sentence on the spectral radius of fixed weights, or on the reference of changing graphs."""
-    if not _plays_the_game(view):
+    if not seeks_equilibrium(view.experiment.play.exchange):
         return []
     prediction = view.prediction or {}
     if (method := prediction.get("long_run")) is not None:
@@ -209,11 +210,6 @@ def _weights(view: Run) -> list[str]:
     if (rho := prediction.get("spectral_radius")) is None or view.experiment.alpha.rule is not None:
         return []
     return [f"The spectral radius of the weights is {rho:.3g}."]
-
-
-def _plays_the_game(view: Run) -> bool:
-    """Returns whether the players seek the equilibrium of the weights α, and do not follow a baseline."""
-    return view.experiment.play.exchange == "data"
 
 
 def _reference(view: Run) -> str:
@@ -353,7 +349,8 @@ def _pictures(view: Run, axis: Axis | None) -> list[tuple[str, str, bool]]:
     """
     resemblance = draw_resemblance(view)
     weights = draw_weights(view)
-    has_influence = weights is None and _plays_the_game(view) and len(view.graph or ()) <= _DENSE
+    is_game = seeks_equilibrium(view.experiment.play.exchange)
+    has_influence = weights is None and is_game and len(view.graph or ()) <= _DENSE
     influence = draw_influence(view) if has_influence else None
     figures = {
         "Similarity of generated and real rows, by column (diagonal) and by pair of columns.": resemblance,

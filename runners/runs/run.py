@@ -130,6 +130,7 @@ class Run:
             players,
             counted_scores(players, self.measurements, self._driver_scores),
             self.clock,
+            exchange=self.experiment.play.exchange,
             grouped=data.group is not None and data.where == "driver",
         )
 

@@ -45,6 +45,7 @@ def final_answer(
     scores: Sequence[PlayerScore],
     clock: Clock,
     *,
+    exchange: object,
     grouped: bool,
 ) -> Answer:
     """Returns the answer of a finished run.
@@ -53,6 +54,7 @@ def final_answer(
         summary: the content of `summary.json`, and the number of `undelivered` messages from the last record.
         diagnosis: the content of `diagnosis.json`. Only its `headline` is required.
         scores: the result of `counted_scores`.
+        exchange: the value of `play.exchange` or `Game.exchange`.
         grouped: whether the gains count groups and not rows, which needs `data.group` and the rows in the driver.
     """
     figures = flat(summary)
@@ -62,7 +64,7 @@ def final_answer(
     missing = _missing(comparisons, scores, players, gain)
     status = _status(diagnosis, is_scored=bool(comparisons), names_missing=not missing)
 
-    details = {"run": _run_text(summary), **convergence_texts(figures, clock)}
+    details = {"run": _run_text(summary), **convergence_texts(figures, clock, exchange)}
     attack = honesty_sentence({titles[one["player"]]: one["conduct"] for one in players}, summary.get("honest_error"))
     if attack and attack not in status:  # The status of a baseline, such as FedAvg, does not describe the attack.
         details["attack"] = attack

@@ -32,10 +32,16 @@ def traffic_text(figures: Figures) -> str:
     return f"{figures['messages']:,} messages ({decimal(figures['bytes'])}{more})"
 
 
-def convergence_texts(figures: Figures, clock: Clock) -> dict[str, str]:
+def seeks_equilibrium(exchange: object) -> bool:
+    """Returns whether `play.exchange` or `Game.exchange` is the game itself. A baseline ignores its equilibrium."""
+    return exchange in (None, "data")
+
+
+def convergence_texts(figures: Figures, clock: Clock, exchange: object) -> dict[str, str]:
     """Returns a text for each measure of convergence that was measured or predicted, by title."""
-    if consensus := _consensus(figures, clock):  # Players that merge parameters do not seek the equilibrium.
-        return {"consensus": consensus}
+    if not seeks_equilibrium(exchange):
+        consensus = _consensus(figures, clock)
+        return {"consensus": consensus} if consensus else {}
     texts = {
         "distance": _distance(figures),
         "speed": _speed(figures, clock),

@@ -31,7 +31,7 @@ def _interim_answer(run: Run) -> Answer:
         figures |= {"equilibrium_error.rms": last["error_rms"], "nash_gap.max": last["nash_gap"]}
         facts["cost"] = f"{traffic_text(last)} so far"
         details["run"] = f"running or interrupted; {len(run.run)} records cover {run.clock.count(last['time'])}"
-    details |= convergence_texts(figures, run.clock)
+    details |= convergence_texts(figures, run.clock, run.experiment.play.exchange)
     if run.prediction is None:
         details["prediction"] = "the run directory contains no prediction, because the run has not started"
     elif "distance" in details:

@@ -11,6 +11,7 @@ from rich.console import Console
 from nashgossip.runners import build_game, load_experiment, play, read_run, run_experiment
 from nashgossip.runners.cli.output.summary import run_summary
 from nashgossip.runners.reports import render_report
+from nashgossip.runners.reports.answer.building import answer_of_run
 
 from .experiments import TABLE
 
@@ -70,6 +71,13 @@ def test_baseline_is_not_compared_with_the_equilibrium():
     assert "consensus distance" in shown
     assert "equilibrium" not in shown
     assert "Nash gap" not in shown
+
+
+def test_unfinished_baseline_is_not_compared_with_the_equilibrium(tmp_path):
+    run_experiment("ring", ["play.exchange=fedavg", "play.moves=2"], out=tmp_path / "run")
+    (tmp_path / "run" / "summary.json").unlink()
+    answer = answer_of_run(read_run(tmp_path / "run"))
+    assert not {"theory", "distance", "regret"} & {*answer.facts, *answer.details}
 
 
 @pytest.mark.slow

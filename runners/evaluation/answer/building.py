@@ -194,10 +194,11 @@ def _missing(
 
 
 def _with_uniform_rows(comparison: MetricComparison, scores: Sequence[PlayerScore]) -> set[str]:
-    """Returns the scored players on whose rows a constant answer is perfect, so that AUC and R² are undefined."""
+    """Returns the scored players whose rows all have the same label, so that AUC and R² are undefined."""
     on_rows = [score for score in scores if score.rows == comparison.rows]
-    perfect = {"auc": ("constant", "accuracy", 1.0), "r2": ("constant", "rmse", 0.0)}.get(comparison.metric)
-    uniform = {score.player for score in on_rows if (score.training, score.metric, score.value) == perfect}
+    # On such rows, a constant answer is always right, or always wrong if it is the other one of two classes.
+    signs = {"auc": [("accuracy", 1.0), ("accuracy", 0.0)], "r2": [("rmse", 0.0)]}.get(comparison.metric, [])
+    uniform = {one.player for one in on_rows if one.training == "constant" and (one.metric, one.value) in signs}
     return uniform & {score.player for score in on_rows if score.training == "played"}
 
 

@@ -2,6 +2,9 @@
 
 The answer is the commonest class of the scored rows, or their mean for a numeric target. No other constant scores
 better on these rows. Its accuracy is also known as the no-information rate.
+
+A player may hold out so few rows that their commonest class is nearly always right. On these rows, the answer is
+therefore the commonest class of the player's training rows.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -28,8 +31,11 @@ _DOMINANT = 0.8
 """The share of one of two classes from which the other class is rare."""
 
 
-def constant_metrics(parts: Sequence[Batch], label: str | None) -> dict[str, float]:
-    """Returns the metrics of a constant answer on the rows that models are scored on: those with label and inputs."""
+def constant_metrics(parts: Sequence[Batch], label: str | None, training: Sequence[Batch] = ()) -> dict[str, float]:
+    """Returns the metrics of a constant answer on the rows that models are scored on: those with label and inputs.
+
+    The class is chosen on the `training` rows if any of them has a label, and otherwise on the scored rows.
+    """
     labelled = [part for part in parts if part and label in part.space.names and len(part.space.names) > 1]
     if label is None or not labelled:
         return {}
@@ -41,8 +47,9 @@ def constant_metrics(parts: Sequence[Batch], label: str | None) -> dict[str, flo
         scale = 1.0 if variable.units is None else variable.units.deviation
         # Subtracting one value makes the deviation of equal values exactly 0.
         return {"r2": 0.0, "rmse": float(scale * (values - float(values[0])).std())}
-    _, counts = np.unique(values, return_counts=True)
-    metrics = {"accuracy": float(counts.max() / len(values))}
+    known = [part[label] for part in training if part and label in part.space.names]
+    classes, counts = np.unique(np.concatenate(known or [values]), return_counts=True)
+    metrics = {"accuracy": float(np.mean(values == classes[counts.argmax()]))}
     if variable.categories == 2:
         metrics["auc"] = 0.5
     return metrics
@@ -61,7 +68,7 @@ def with_constant_answers(
             yield player
             continue
         label = personal_label(spec)
-        by_rows: dict[Rows, dict[str, float]] = {"held_out": constant_metrics(spec.holdout_parts, label)}
+        by_rows: dict[Rows, dict[str, float]] = {"held_out": constant_metrics(spec.holdout_parts, label, spec.parts)}
         test = measurements.test_of(player.player)
         if test is None:
             by_rows["pooled"] = on_pool(label)

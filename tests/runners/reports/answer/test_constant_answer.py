@@ -59,6 +59,18 @@ def test_outcome_in_python_has_the_constant_answer_of_the_held_out_rows(tmp_path
     assert "predictor: the generator" in " ".join(str(outcome).split())
 
 
+def test_constant_answer_does_not_know_the_class_of_a_single_held_out_row(tmp_path):
+    plan = sites(tmp_path, np.random.default_rng(0).choice(["yes", "no"], 48), RARE, 8)
+    game = build_game(load_experiment(plan, ["data.holdout=0.17"]))
+    accuracies = []
+    for player in play(game, runner="rounds", moves=1).players:
+        spec = game.specs[player.player]
+        (held_out,) = spec.holdout["y"]
+        accuracies.append(player.constant_answer["held_out"]["accuracy"])
+        assert accuracies[-1] == (held_out == np.median(spec.data["y"]))
+    assert set(accuracies) == {0, 1}
+
+
 def test_player_with_one_class_is_named_as_lacking_an_auc(tmp_path):
     labels = ["yes" if k % 3 and k % 7 == 0 else "no" for k in range(450)]
     run = run_experiment(sites(tmp_path, labels, RARE, 3), ["cares_about=own"], out=tmp_path / "run")

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ...topology._support.names import trusted
+from ...topology._support.phrases import Detail
 from ..evaluation.answer.content import Answer
 from ..experiments.experiment import Experiment
 from ..experiments.prepare import Prepared
@@ -51,7 +52,7 @@ class WithoutBudget:
         """
         if not is_cheap(ready):
             return True
-        progress.say("playing the same game without a privacy budget, for its scores only")
+        progress.say(Detail("playing the same game without a privacy budget, for its scores only"))
         try:
             keep_scores_without_budget(run, self.experiment, ready)
         except Exception as error:

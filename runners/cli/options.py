@@ -55,7 +55,7 @@ CurveAxis: TypeAlias = Annotated[
 ]
 AsJson: TypeAlias = Annotated[bool, typer.Option("--json", help="Print the result as one JSON object.")]
 Details: TypeAlias = Annotated[
-    bool, typer.Option("--details", help="Also print the convergence tests, all gains and the table of players.")
+    bool, typer.Option("--details", help="Print all notes, scores and convergence tests, and the table of players.")
 ]
 Pooled: TypeAlias = Annotated[
     bool, typer.Option("--pooled", help="Also train one model on the rows of all players, and show its scores.")

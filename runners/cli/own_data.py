@@ -10,17 +10,18 @@ from ..experiments.files.input_record import record_unchecked
 from ..experiments.parallel.choice import with_chosen_engine, with_parallel_advice
 from ..experiments.parallel.division import Machine
 from ..experiments.prepare import Prepared
+from ..runs.progress import Progress
 from ..runs.run import Run
 from ..storage.paths import run_path
 from .terminal import Terminal
 
 
-def announce_draft(path: str, settings: Sequence[str], out: str | None, term: Terminal) -> Draft:
+def announce_draft(path: str, settings: Sequence[str], out: str | None, progress: Progress) -> Draft:
     """Drafts an experiment for the data, and prints what was found and assumed."""
     draft = draft_experiment(Path(path).expanduser(), settings)
     require_outside_data(draft, out)
     for note in draft.notes:
-        term.say(note)
+        progress.say(note)
     return draft
 
 

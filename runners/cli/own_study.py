@@ -6,6 +6,8 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
+from ...games import Game
+from ...games.checks.privacy_caveats import privacy_caveats
 from ...games.data.readers.parsed_files import parsing_once
 from ...topology._support.ignored import IgnoredSettingWarning
 from ..experiments.data_view import data_lines
@@ -43,6 +45,9 @@ def drafted_study(
     source = _saved(draft, term)
     for line in data_lines(ready.game, ready.notes, f"nashgossip data {shlex.quote(path)}"):
         term.say(line)
+    if isinstance(ready.game, Game):
+        for caveat in privacy_caveats(ready.game):
+            term.say(caveat)
     return source
 
 

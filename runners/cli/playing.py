@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import typer
 
+from ...topology._support.phrases import Detail
 from .options import overrides
 from .terminal import INTERRUPTED, Terminal
 
@@ -66,15 +67,16 @@ def play_run(
 
     if isinstance(ready.game, Game):
         space_out_collections(len(ready.game.specs))
-    with ProgressDisplay(term.console) as progress:
-        session = Session(ready, directory, progress, partial(_abandon, directory, term))
+    requests = requests_in(directory.about)
+    if details:
+        requests |= {Request.DETAILS}
+    with ProgressDisplay(term.console, details=Request.DETAILS in requests) as progress:
+        abandon = partial(_abandon, directory, term)
+        session = Session(ready, directory, progress, abandon, prints_answer=not term.as_json)
         if resumed:
             with term.request():
                 session.restore(changed=changed)
         outcome = _play_or_exit(session, directory, term)
-    requests = requests_in(directory.about)
-    if details:
-        requests |= {Request.DETAILS}
     _finish_run(outcome, ready, directory, term, requests, without_budget=without_budget)
 
 
@@ -138,17 +140,17 @@ def _finish_run(
     from ..runs.progress import ProgressDisplay
     from ..runs.requests import Request
 
-    with term.request():
+    details = Request.DETAILS in requests
+    progress = ProgressDisplay(term.console, details=details)
+    with term.request(), term.console.status("finishing", spinner="line"):
         try:
-            progress = ProgressDisplay(term.console)
             pictures, report, leak, written = fulfil(outcome, ready, directory, progress, requests, without_budget)
         except KeyboardInterrupt:
             term.fail(f"interrupted{_how_to_resume(directory)}", INTERRUPTED)
         stored = directory._answer() if rebuilt and directory.ended else None
         answer = stored or outcome._answer(directory._driver_scores)  # A full disk may have refused the results.
 
-    details = Request.DETAILS in requests
-    closing = _closing_lines(ready, directory, pictures, details=details)
+    closing = _closing_lines(ready, directory, pictures, has_report=report is not None)
     summary = directory.summary if rebuilt and directory.summary else outcome.summary()
     if without_budget is not None:
         closing += without_budget.closing_lines(answer)
@@ -156,54 +158,50 @@ def _finish_run(
         summary = {**summary, "price_of_privacy": price_of_privacy(answer, without_budget)}
     if leak is not None:
         summary = {**summary, "leak": leak}
-    _print_results(outcome, answer, summary, term, closing, details=details)
+        answer = replace(answer, facts={**answer.facts, "leak": leak["sentence"]})
+    _print_results(outcome, answer, summary, term, details=details)
     if directory._incomplete and not rebuilt:
         term.fail(f"not all results are stored; free disk space, then run: {_resume_command(directory)}", 1)
     for line in closing:
-        term.say(line)
+        progress.say(line)
     if report is not None:
         term.say(f"report: {report}")
     if not written:
         term.fail(f"free disk space, then run: nashgossip conclude {directory.path}", 1)
 
 
-def _closing_lines(ready: "Prepared", directory: "Run", pictures: Sequence[Any], *, details: bool) -> list[str]:
+def _closing_lines(ready: "Prepared", directory: "Run", pictures: Sequence[Any], *, has_report: bool) -> list[str]:
     """Returns the lines that name the files of a run, and the next commands."""
     from ..runs.leaks.first_messages import measures_leak
 
-    if details:
-        lines = [f"written to {directory.path}: records, summary.json, players.json"]
-        lines += [f"figure: {picture}" for picture in pictures]
-    else:
-        lines = [f"written to {directory.path}; more: --details, nashgossip report"]
-        lines += [f"figure: {picture}" for picture in pictures[-1:]]
-    if ready.experiment.audit.batches or measures_leak(directory, ready.experiment):
-        lines.append(f"next: nashgossip audit {directory.path}")
+    written = f"written to {directory.path}"
+    command = "audit" if measures_leak(directory, ready.experiment) else "report"
+    files = Detail(
+        f"{written}: records, summary.json, players.json", f"{written}; more: --details, nashgossip {command}"
+    )
+    lines: list[str] = [files, *(Detail(f"figure: {picture}") for picture in pictures)]
+    if pictures and not has_report:
+        lines[-1] = f"figure: {pictures[-1]}"
+    audit = f"next: nashgossip audit {directory.path}"
+    if ready.experiment.audit.batches:
+        lines.append(audit)
+    elif command == "audit":
+        lines.append(Detail(audit))
     return lines
 
 
 def _print_results(
-    outcome: "Outcome",
-    answer: "Answer",
-    summary: Mapping[str, Any],
-    term: Terminal,
-    closing: Sequence[str],
-    *,
-    details: bool,
+    outcome: "Outcome", answer: "Answer", summary: Mapping[str, Any], term: Terminal, *, details: bool
 ) -> None:
-    """Prints the answer. Without `details`, it leaves room on the screen for the lines `closing`."""
-    from .output.answer import lines_left, short_summary
+    from .output.answer import short_summary
     from .output.players import player_table
-    from .output.summary import main_warnings, run_summary
+    from .output.summary import run_summary
 
-    leak = {"leak": summary["leak"]["sentence"]} if "leak" in summary else {}
     parts: list[Any]
     if details:
-        answer = replace(answer, facts={**answer.facts, **leak})
         parts = [run_summary(outcome, answer), "", player_table(outcome, term.width), ""]
     else:
-        warnings = leak | main_warnings(outcome, answer)
-        parts = [short_summary(answer, warnings, term.width, lines_left(closing, term.width))]
+        parts = [short_summary(answer)]
     if answer.pooled:
         summary = {**summary, "pooled_training": answer.pooled}
     term.answer(summary, parts)

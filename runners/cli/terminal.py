@@ -61,7 +61,7 @@ class Terminal:
     def __init__(self, output: Any, *, as_json: bool) -> None:
         from ..runs.progress import SafeConsole  # deferred, so that --help is fast
 
-        self._as_json, self._output, self._results = as_json, output, SafeConsole(file=output)
+        self.as_json, self._output, self._results = as_json, output, SafeConsole(file=output)
         self.console = SafeConsole(stderr=True)  # messages may quote untrusted text
 
     @property
@@ -75,7 +75,7 @@ class Terminal:
 
     def answer(self, figures: Mapping[str, Any], parts: Iterable[Any] = ()) -> None:
         """Prints the result of a command: `figures` as JSON with `--json`, and otherwise the tables and lines."""
-        if self._as_json:
+        if self.as_json:
             print(json.dumps(figures, allow_nan=False), file=self._output, flush=True)
             return
         for part in parts:

@@ -1,12 +1,13 @@
 """The result of a run."""
 
-from collections.abc import Hashable, Iterable, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, get_args
 
 from ...agents import State
 from ...games import Batch, Prediction
+from ...games.game import titles_of
 from ...games.phases import Change
 from ...topology import require_name
 from ..engines.clocks import ROUNDS, Axis, Clock, Timeline
@@ -219,10 +220,8 @@ class Outcome:
         return draw_curves(Curves.of(self.trace, self.prediction, self.changes), self.timeline(axis), ax=ax)
 
     def __str__(self) -> str:
-        """Returns the headline and the results, one per line, followed by warnings about copied rows."""
-        text = as_text(self.headline, titled_texts(self._answer(), self._model_names()))
-        copies = () if self.copying is None else self.copying.warnings
-        return "\n".join([text, *(f"Warning: {copy}." for copy in copies)])
+        """Returns the headline, the results and the warnings, one per line."""
+        return as_text(self.headline, titled_texts(self._answer(), self._model_names()))
 
     def _repr_html_(self) -> str:
         """Returns the headline, the results and, if a distance was measured, the convergence plot."""
@@ -256,8 +255,23 @@ class Outcome:
             "theory": agreement_with_theory(self),
             "reasons": list(diagnosis.reasons),
             "signatures": [{**vars(sign), "players": [str(p) for p in sign.players]} for sign in diagnosis.signatures],
+            "warnings": list(self._warnings()),
             "sender_scores": None if diagnosis.senders is None else diagnosis.senders.scores.tolist(),
         }
+
+    def _warnings(self) -> Iterator[str]:
+        """Yields the warnings that the other stored results do not imply."""
+        titles = titles_of(self.graph)
+        for player, why in self.aside.items():
+            yield f"player {titles.get(str(player), player)} was set aside, and the others continued: {why}"
+        # Predictions assume honest players and fully expressive models. The headline reports the effect of others.
+        if self.honest_error is not None or self.mmd is not None:
+            return
+        for comparison in self.diagnosis.comparisons:
+            if comparison.verdict == "disagrees":
+                yield f"prediction and measurement disagree; {comparison.sentence}"
+            elif comparison.verdict != "agrees":
+                yield comparison.sentence
 
     def _status(self) -> dict[str, str]:
         """Returns the opening sentences of the headline by topic."""

@@ -1,5 +1,6 @@
 """A description of how the data of an experiment was read, for `nashgossip data` and the start of a run."""
 
+import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -10,7 +11,6 @@ from typing import Any
 import numpy as np
 
 from ...games import Batch, Dataset, FleetGame, Game
-from ...games.checks.privacy_caveats import privacy_caveats
 from ...games.data.checks.findings import findings_of
 from ...games.data.errors import PICKLE_SUFFIXES, counted, numbered, warn_misread
 from ...games.data.partition.owners import owner_notes
@@ -28,6 +28,7 @@ from ...games.data.spec import OWN_FILES, Source
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game import player_title, title_of
 from ...games.metadata.grid import UNKNOWN, Grid
+from ...topology._support.phrases import Detail
 from .conditions import require_game
 from .experiment import Experiment, ExperimentError, inputs_of
 from .files.loading import experiment_of
@@ -43,6 +44,9 @@ _MOST_NAMED = 12
 
 _LEFT_OUT = ": left out"
 """The words that follow the name of a column in the note on its omission."""
+
+_REMARK = re.compile(r"missing \(|separate categories|days, from")
+"""Finds a guess in the note on a column: texts that were read as missing, similar spellings, or a century."""
 
 _WIDE = 79
 """The line width of `data_lines`, in characters."""
@@ -280,7 +284,7 @@ def _has_unlabelled_rows(part: Part) -> bool:
 def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: int = 9) -> list[str]:
     """Returns the lines of text that describe the data before a run starts.
 
-    The description has at most `most` lines, and is followed by the privacy caveats.
+    The description has at most `most` lines. The description of an ordinary column is a `Detail`.
 
     If the notes do not all fit, the label's comes first, and those on omissions and decisions take precedence over
     descriptions of ordinary columns. Every column that is left out is at least named.
@@ -294,16 +298,18 @@ def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: in
         return []
     labels = (TASK_NOTE, *{f"{spec.label}: " for spec in game.specs.values() if spec.label is not None})
     columns = {c.note for spec in game.specs.values() for c in spec.columns if c.variable is not None}
-    plain = {note for note in columns if not note.startswith(labels)}
+    plain = {note for note in columns if not note.startswith(labels) and not _REMARK.search(note)}
     room = most - 1 if len(notes) < most else most - 2  # one line is for the rows, and one for "and more"
-    first = sorted(range(len(notes)), key=lambda k: (not notes[k].startswith(labels), notes[k] in plain))[:room]
-    lines = [notes[k] if notes[k] not in plain else shorten(notes[k], _WIDE) for k in sorted(first)]
+    ranks = [(not note.startswith(labels), note in columns, note in plain) for note in notes]
+    first = sorted(range(len(notes)), key=ranks.__getitem__)[:room]
+    lines = [Detail(shorten(notes[k], _WIDE)) if notes[k] in plain else notes[k] for k in sorted(first)]
     if len(first) < len(notes):
         omitted = [note.partition(_LEFT_OUT)[0] for note in notes if _LEFT_OUT in note and note not in lines]
         also = f"also left out: {', '.join(dict.fromkeys(omitted))}; for remedies " if omitted else ""
-        lines.append(f"{also}and {len(notes) - len(first)} lines more: {more}")
+        rest = f"{also}and {len(notes) - len(first)} lines more: {more}"
+        lines.append(Detail(rest) if len(set(notes) - plain) <= room else rest)
     owned = {p: spec.rows + sum(map(len, spec.holdout_parts)) for p, spec in game.specs.items()}
-    return [*lines, rows_line({title_of(game.graph, p): owned[p] for p in game.players}), *privacy_caveats(game)]
+    return [*lines, rows_line({title_of(game.graph, p): owned[p] for p in game.players})]
 
 
 def shorten(text: str, most: int) -> str:

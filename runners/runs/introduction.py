@@ -4,8 +4,11 @@ import os
 from collections.abc import Iterator
 
 from ...games import Game
+from ...games.checks.privacy_caveats import privacy_caveats
 from ...games.data.errors import abridged
 from ...topology import self_weights
+from ...topology._support.phrases import Detail
+from ..evaluation.answer.facts import caveat_text
 from ..evaluation.label_flow import label_flow
 from ..experiments.data_view import data_lines
 from ..experiments.experiment import Experiment, inputs_of
@@ -25,20 +28,25 @@ from .trained.names import message_content, planned_models
 _MOST_NAMED = 6
 
 
-def introduce(ready: Prepared, path: RunPath, progress: Progress, *, measures_leak: bool = False) -> None:
+def introduce(ready: Prepared, path: RunPath, progress: Progress, *, measures_leak: bool, prints_answer: bool) -> None:
     """Prints the name and description of an experiment, and notes on its graph, data, models and settings.
 
-    A run that `measures_leak` after play needs no notice that a leak is likely.
+    A run that `measures_leak` after play needs no notice that a leak is likely. One that `prints_answer` states its
+    privacy caveats there.
     """
     experiment = ready.experiment
     description = experiment.description or f"players: {len(ready.game.players):,}"
-    progress.say(f"{experiment.name}: {description}")
-    for note in (*_file_notes(experiment), *_graph_notes(ready), *ready.timing_notes):
+    title = f"{experiment.name}: {description}"
+    files = _file_notes(experiment)
+    progress.say(Detail(title) if files else title)
+    for note in (*files, *_graph_notes(ready), *ready.timing_notes):
         progress.say(note)
     for warning in device_notes(experiment, in_process=ready.engine.traits.in_process):
         progress.say(warning, warning=True)
     for line in data_lines(ready.game, ready.notes, f"nashgossip data {path}"):
         progress.say(line)
+    if isinstance(ready.game, Game) and not prints_answer and (caveats := privacy_caveats(ready.game)):
+        progress.say(caveat_text(caveats))
     for note in _sharing_notes(ready):
         progress.say(note)
     method = {**planned_models(experiment, ready.game), "messages": message_content(experiment)}

@@ -13,6 +13,7 @@ from rich.console import Console
 from rich.table import Column
 from rich.text import Text
 
+from ...topology._support.phrases import briefly
 from ..storage.credentials import without_credentials
 
 _SECONDS = 10.0
@@ -65,9 +66,11 @@ class ProgressDisplay:
 
     Arguments:
         clock: a monotonic clock, in seconds.
+        details: whether to print each `Detail` in full.
     """
 
-    def __init__(self, console: Console, clock: Callable[[], float] = time.monotonic) -> None:
+    def __init__(self, console: Console, clock: Callable[[], float] = time.monotonic, *, details: bool = False) -> None:
+        self._details = details
         self._console, self._clock, self._last = console, clock, clock()
         self._drawn = console.is_terminal or (console.is_jupyter and find_spec("ipywidgets") is not None)
         self._logged: tuple[float, float] | None = None  # The units in the last line of the log.
@@ -119,7 +122,9 @@ class ProgressDisplay:
     def say(self, sentence: str, *, warning: bool = False) -> None:
         """Prints a message on its own line, where it stays visible."""
         style = "yellow" if warning else None
-        self._console.print(without_credentials(sentence), style=style, soft_wrap=True)
+        text = sentence if self._details else briefly(sentence)
+        if text:
+            self._console.print(without_credentials(text), style=style, soft_wrap=True)
 
     def _line_is_due(self) -> bool:
         """Returns whether a log gets a line now. If so, the wait for the next line begins."""

@@ -20,7 +20,7 @@ from ...topology import read_graph
 from ..engines.clocks import Clock
 from ..evaluation.answer.building import counted_scores, final_answer
 from ..evaluation.answer.content import Answer
-from ..evaluation.answer.in_python import as_html, as_text, titled_texts
+from ..evaluation.answer.in_python import as_html, as_text
 from ..evaluation.columns import OPTIONAL_COLUMNS, PLAYER_COLUMNS, RUN_COLUMNS
 from ..evaluation.quality.examiner import Measurement
 from ..evaluation.quality.honest_scores import without_scores
@@ -104,18 +104,20 @@ class Run:
         return f"<Run in {self.path}: {self.headline}>"
 
     def __str__(self) -> str:
-        """Returns the directory and the headline, followed by the results of a finished run."""
-        return as_text(repr(self), self._texts())
+        """Returns the answer that `nashgossip run` prints, and the path of the report or else of the directory."""
+        return as_text(*self._shown())
 
     def _repr_html_(self) -> str:
-        return as_html(self.headline, self._texts())
+        return as_html(*self._shown())
 
-    def _texts(self) -> dict[str, str]:
+    def _shown(self) -> tuple[str, dict[str, str]]:
+        has_report = (self.folder / "report.html").is_file()
+        place = {"report": str(self.path / "report.html")} if has_report else {"directory": str(self.path)}
         try:
             answer = self._answer()
         except (RecordsError, RunDirectoryError) as error:  # The headline is still worth showing.
-            return {"warning": str(error)}
-        return {} if answer is None else titled_texts(answer, self._model_names())
+            return self.headline, {"warning": str(error), **place}
+        return (self.headline, place) if answer is None else (answer.lead, answer.brief_lines | place)
 
     def _answer(self) -> Answer | None:
         """Returns the answer from the stored results, or None before the run has ended."""

@@ -159,10 +159,17 @@ class Session:
         ready: the experiment, as `prepare` returns it.
         progress: the object that receives progress updates and warnings.
         abandon: a function that ends the process if a model blocks it after a stop signal; see `interruptible`.
+        prints_answer: whether the caller prints the answer after play, so that the introduction need not repeat it.
     """
 
     def __init__(
-        self, ready: Prepared, run: Run, progress: Progress, abandon: Callable[[], None] | None = None
+        self,
+        ready: Prepared,
+        run: Run,
+        progress: Progress,
+        abandon: Callable[[], None] | None = None,
+        *,
+        prints_answer: bool = False,
     ) -> None:
         self._ready = ready
         self._experiment = ready.experiment
@@ -172,6 +179,7 @@ class Session:
         self._files = RunWriter(run)
         self._progress = progress
         self._abandon = abandon
+        self._prints_answer = prints_answer
         self._steps: Playthrough | None = None  # The run, while it is played.
         self._checkpointing = checkpointing_of(ready.experiment, run, ready.engine, self._evaluation)
         self._resume: dict[str, Any] | None = None  # The result of `Checkpointing.restore`.
@@ -295,7 +303,13 @@ class Session:
         self._files.reopen(anew=self._resume is None)
         if self._ready.schema_draft is not None:
             self._files.write_schema_draft(self._ready.schema_draft.text)
-        introduce(self._ready, self._run.path, self._progress, measures_leak=measures_leak(self._run, self._experiment))
+        introduce(
+            self._ready,
+            self._run.path,
+            self._progress,
+            measures_leak=measures_leak(self._run, self._experiment),
+            prints_answer=self._prints_answer,
+        )
         keep_preprocessors(self._run.folder, self._ready.preprocessors, self._game)
 
     def _showing_play(self) -> contextlib.AbstractContextManager[Callable[[float, str], None]]:

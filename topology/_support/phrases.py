@@ -1,6 +1,32 @@
-"""Lists and counts in messages to the user."""
+"""Lists, counts and details in messages to the user."""
 
 from collections.abc import Sequence
+from typing import Self, final
+
+
+@final
+class Detail(str):
+    """A message that a run prints in full only with `--details`. Otherwise it prints the `brief` form, if there is one.
+
+    Any other string is essential, so a new message cannot be hidden by accident.
+    """
+
+    brief: str
+
+    def __new__(cls, text: str, brief: str = "") -> Self:
+        """Returns the full text, which carries its brief form."""
+        detail = super().__new__(cls, text)
+        detail.brief = brief
+        return detail
+
+
+def briefly(message: str) -> str:
+    """Returns what is printed of a message without `--details`, which may be nothing.
+
+    >>> briefly("essential"), briefly(Detail("a, b and c", "three letters")), briefly(Detail("a, b and c"))
+    ('essential', 'three letters', '')
+    """
+    return message.brief if isinstance(message, Detail) else message
 
 
 def abridged(items: Sequence[str], most: int) -> str:

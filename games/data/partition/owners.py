@@ -5,6 +5,7 @@ from collections.abc import Collection, Mapping, Sequence
 
 import numpy as np
 
+from ....topology._support.phrases import Detail
 from ....topology.graph import name_some
 from ..dataset import Dataset, rows_by_owner
 from ..errors import abridged
@@ -100,7 +101,7 @@ def _assignment_note(source: str, owners: Mapping[str, str]) -> str:
     """States the owner of each player. Numbers from 0, as in a generated graph, are not names that failed to match."""
     if _are_numbered(owners):
         pairs = abridged([f"site {owner} is player {player}" for player, owner in owners.items()], 6)
-        return f"the sites in {source} get the graph's player numbers: {pairs}"
+        return Detail(f"the sites in {source} get the graph's player numbers: {pairs}")
     pairs = name_some([f"{owner} plays as {player}" for player, owner in owners.items()])
     return f"the players' names do not occur in {source}, so owners are assigned in order: {pairs}"
 

@@ -77,6 +77,7 @@ def run(
     from ...experiments.files.loading import load_experiment
     from ...experiments.files.written_file import is_written_file
     from ...runs.driver_scores import require_pooling
+    from ...runs.progress import ProgressDisplay
     from ...runs.requests import Request
     from ...runs.session import new_run
     from ...storage.paths import run_path
@@ -88,7 +89,7 @@ def run(
             changes = [*recipe_settings(epsilon), *overrides(settings, keys)]
             draft = None
             if names_data(experiment):
-                draft = announce_draft(experiment, changes, out, term)
+                draft = announce_draft(experiment, changes, out, ProgressDisplay(term.console, details=details))
                 requested = draft.experiment()
             else:
                 requested = load_experiment(experiment, changes)

@@ -1,4 +1,4 @@
-"""The detailed summary of a run in the terminal, and its warnings."""
+"""The detailed summary of a run in the terminal."""
 
 from collections.abc import Iterator
 
@@ -6,7 +6,6 @@ from rich.console import Group
 from rich.table import Table
 from rich.text import Text
 
-from ....games.game import titles_of
 from ....games.theory import NoClosedFormError, expected_regrets
 from ....games.theory.covariance import MOST_SOLVED
 from ...evaluation.answer.content import GAIN_NOTE, Answer, score_columns
@@ -20,7 +19,7 @@ from .cells import MOST_LISTED, bare_table, one_line
 
 
 def run_summary(outcome: Outcome, answer: Answer) -> Group:
-    """Returns the whole answer of a run, its first warning, and the quality report if the data is a table."""
+    """Returns the whole answer of a run, its warnings, and the quality report if the data is a table."""
     parts: list[Table | Text] = [Text(harmless(answer.lead), style="bold"), Text()]
     if answer.scores:
         parts += [metric_table(score_columns(answer.scores)), Text(answer.unit_note, style="dim")]
@@ -28,23 +27,6 @@ def run_summary(outcome: Outcome, answer: Answer) -> Group:
     if gains := answer.gain_columns:
         parts += [Text(), Text(harmless(answer.gain_sentences)), metric_table(gains), Text(GAIN_NOTE, style="dim")]
     return Group(*parts, *_table_quality(outcome))
-
-
-def main_warnings(outcome: Outcome, answer: Answer) -> dict[str, str]:
-    """Returns what even a short summary must show, by title: the privacy caveats and the most serious warning.
-
-    The caveats lack their remedies, which were printed before play.
-    """
-    texts = {}
-    if outcome.privacy_caveats:
-        limits = [caveat.partition("; ")[0].removesuffix(".") for caveat in outcome.privacy_caveats]
-        texts["caveat"] = ". ".join([*limits, "summary.json lists the remedies."])
-    warnings = list(_warnings(outcome, answer))
-    if len(warnings) == 1:
-        texts["warning"] = warnings[0]
-    elif warnings:
-        texts["warning"] = f"(1 of {len(warnings):,}) {warnings[0]}"
-    return texts
 
 
 def _lines(outcome: Outcome, answer: Answer) -> Table:
@@ -57,12 +39,12 @@ def _lines(outcome: Outcome, answer: Answer) -> Table:
     reason = outcome.diagnosis.reasons[0]
     if outcome.outcome != "converged" and reason.lower() not in answer.status.lower():
         texts["reason"] = reason
-    if warning := main_warnings(outcome, answer).get("warning"):
-        texts["warning"] = warning
+    texts |= answer.warning_lines
 
     lines = Table.grid(padding=(0, 2, 0, 0))
     for title, text in texts.items():
-        lines.add_row(title, Text(harmless(text)), style="yellow" if title in ("leak", "caveat", "warning") else None)
+        is_warning = title.startswith(("leak", "caveat", "warning"))
+        lines.add_row(title, Text(harmless(text)), style="yellow" if is_warning else None)
     if notes := term_notes(texts.values()):
         lines.add_row("note", "; ".join(notes), style="dim")
     return lines
@@ -114,25 +96,3 @@ def _expected_regret(outcome: Outcome) -> float | None:
     except NoClosedFormError:
         return None
     return None if regrets is None else float(regrets.mean())
-
-
-def _warnings(outcome: Outcome, answer: Answer) -> Iterator[str]:
-    """Yields the warnings of a run, the most serious first."""
-    titles = titles_of(outcome.graph)
-    for player, why in outcome.aside.items():
-        yield f"player {titles.get(str(player), player)} was set aside, and the others continued: {why}"
-    for signature in outcome.diagnosis.signatures:
-        yield f"{signature.name}: {signature.sentence}; {signature.remedy}"
-    yield from _prediction_warnings(outcome)
-    yield from answer.warnings
-
-
-def _prediction_warnings(outcome: Outcome) -> Iterator[str]:
-    # Predictions assume honest players and fully expressive models. The headline reports the effect of others.
-    if outcome.honest_error is not None or outcome.mmd is not None:
-        return
-    for comparison in outcome.diagnosis.comparisons:
-        if comparison.verdict == "disagrees":
-            yield f"prediction and measurement disagree; {comparison.sentence}"
-        elif comparison.verdict != "agrees":
-            yield comparison.sentence

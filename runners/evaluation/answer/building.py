@@ -7,6 +7,7 @@ from typing import Any, Final
 from ....agents.metrics.gains import Rows
 from ....agents.metrics.measures import own_metrics
 from ....agents.metrics.results import FAILED_ALONE
+from ....topology._support.phrases import Detail
 from ....topology.graph import names_of
 from ...engines.clocks import Clock
 from ...plain_values import flat
@@ -21,7 +22,7 @@ from ..reference.costs import honesty_sentence, privacy_sentence, unpaid_sentenc
 from ..wording import outcome_label
 from .comparisons import MetricComparison, all_comparisons
 from .content import Answer
-from .facts import Figures, convergence_texts, cost_text
+from .facts import Figures, caveat_text, convergence_texts, cost_text
 
 Players = Sequence[Mapping[str, Any]]
 """The rows of `players.json`."""
@@ -30,6 +31,9 @@ _LOSSES = ("log_likelihood", "bits_per_byte")
 
 _OLD_SCORES = re.compile(" (Compared with training alone|The players care about|Always answering the).*")
 """The sentences on scores in a headline of version 0.7 or earlier. These versions stored no separate status."""
+
+_ON_SCORED_MODELS = ("Final predictions are", "Scores and gains describe", "The scores describe")
+"""The beginnings of the stored sentences that only say which models were scored, and report no failure."""
 
 _FEW_ROWS: Final = 20
 """With fewer rows than this, a single row changes a player's accuracy by more than five points."""
@@ -75,10 +79,11 @@ def final_answer(
         "metrics": ", ".join(f"{name} {number(value, '.4g')}" for name, value in metrics.items()),
         "cost": cost_text(figures, clock),
         "privacy": privacy_sentence(summary["privacy"], summary["players"]),
+        "caveat": caveat_text(summary["privacy"].get("not_covered") or ()),
         "leak": figures.get("leak.sentence"),
-        "caveat": " ".join(summary["privacy"].get("not_covered") or ()),
         "theory": _take_theory(details, figures, diagnosis.get("theory")),
     }
+    signatures = [f"{one['name']}: {one['sentence']}; {one['remedy']}" for one in diagnosis.get("signatures", ())]
     return Answer(
         comparisons,
         status,
@@ -88,6 +93,7 @@ def final_answer(
         details,
         with_titles(gain, titles),
         list(_warnings(summary, players)),
+        [*diagnosis.get("warnings", ()), *signatures],
     )
 
 
@@ -118,10 +124,10 @@ def first_scores(measurements: Sequence[Measurement]) -> Iterable[PlayerScore]:
 def _status(diagnosis: Mapping[str, Any], *, is_scored: bool, names_missing: bool) -> str:
     """Joins the stored sentences on how the run ended, and on what its scores describe."""
     sentences = diagnosis.get("status") or {"ending": _OLD_SCORES.sub("", diagnosis["headline"])}
-    status = " ".join(text for topic, text in sentences.items() if names_missing or topic != "missing")
+    texts = [text for topic, text in sentences.items() if names_missing or topic != "missing"]
     if is_scored:  # The driver may have scored the models after play.
-        return status.replace(NONE_SCORED, "The scores describe the personal models.")
-    return status
+        texts = [text.replace(NONE_SCORED, "The scores describe the personal models.") for text in texts]
+    return Detail(" ".join(texts), " ".join(text for text in texts if not text.startswith(_ON_SCORED_MODELS)))
 
 
 def _run_text(summary: Mapping[str, Any]) -> str:

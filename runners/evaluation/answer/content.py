@@ -6,6 +6,7 @@ from functools import cached_property
 from typing import Any, Final
 
 from ....agents.metrics.gains import Rows
+from ....topology._support.phrases import briefly
 from ...plain_values import finite
 from ..quality.gain_summary import (
     POPULATIONS,
@@ -17,7 +18,7 @@ from ..quality.gain_summary import (
     verdict_phrase,
 )
 from ..quality.player_scores import Training
-from ..wording import NAT_IN_BITS
+from ..wording import NAT_IN_BITS, term_notes
 from .comparisons import DISPLAYS, MetricComparison, leading_metrics
 
 PHRASES: Final[Mapping[Training, str]] = {
@@ -52,6 +53,7 @@ class Answer:
         details: further texts by title, such as `speed`, which a short summary leaves out.
         gain: the section `gain` of the summary, with the titles of the players.
         warnings: the warnings about privacy budgets, rejected messages and unchecked copies.
+        diagnosed: the warnings of the diagnosis, for which the report has sections of its own.
     """
 
     scores: Sequence[MetricComparison]
@@ -62,6 +64,7 @@ class Answer:
     details: Mapping[str, str] = field(default_factory=dict)
     gain: Mapping[str, Any] = field(default_factory=dict)
     warnings: Sequence[str] = ()
+    diagnosed: Sequence[str] = ()
 
     @cached_property
     def comparisons(self) -> list[MetricComparison]:
@@ -93,8 +96,8 @@ class Answer:
     def lead(self) -> str:
         """The opening sentence, which states the first comparison, or else the status.
 
-        The `constant_note` comes next, because the terminal may cut the end. The RMSE follows R², and the AUC follows
-        accuracy if it shows gains or losses that accuracy misses. The other population comes last.
+        The `constant_note` comes next. The RMSE follows R², and the AUC follows accuracy if it shows gains or losses
+        that accuracy misses. The other population comes last.
         """
         if not self.comparisons:
             return self.status
@@ -121,6 +124,22 @@ class Answer:
     def lines(self) -> dict[str, str]:
         """The texts below the table, by title."""
         return {**self.facts, "status": self.status} if self.scores else dict(self.facts)
+
+    @property
+    def warning_lines(self) -> dict[str, str]:
+        """Each warning once, by title. Several warnings are numbered."""
+        warnings = list(dict.fromkeys([*self.diagnosed, *self.warnings]))
+        if len(warnings) == 1:
+            return {"warning": warnings[0]}
+        return {f"warning {number}": text for number, text in enumerate(warnings, 1)}
+
+    @property
+    def brief_lines(self) -> dict[str, str]:
+        """The texts that follow the `lead` in the terminal and in `print(run)`, by title. Convergence comes first."""
+        texts = {"status": "", "theory": "", **self.lines, **self.warning_lines}
+        lines = {title: briefly(text) for title, text in texts.items()}
+        lines["note"] = "; ".join(term_notes([self.lead, *lines.values()]))
+        return {title: text for title, text in lines.items() if text}
 
     @property
     def gain_sentences(self) -> str:

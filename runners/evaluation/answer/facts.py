@@ -1,14 +1,15 @@
-"""The texts on the cost of a run and on its convergence.
+"""The texts on the cost of a run, its privacy caveats and its convergence.
 
-All functions take `figures`: the metrics of a summary under their dotted names, such as `predicted.rate`. A run in
+Most functions take `figures`: the metrics of a summary under their dotted names, such as `predicted.rate`. A run in
 progress, or one of an earlier version, lacks some of them.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from rich.filesize import decimal
 
+from ....topology._support.phrases import Detail
 from ...engines.clocks import Clock
 from ..amounts import shrinkage
 from ..reference.long_run import reference_name
@@ -23,7 +24,18 @@ def cost_text(figures: Figures, clock: Clock) -> str:
         text += f"; simulated: {clock.duration(figures['simulated_time'])}"
     if figures["time_per_round"] is not None:
         text += f", {clock.duration(figures['time_per_round'])} per round"
-    return text
+    return Detail(text) if figures["simulated_time"] is None else text  # The simulated time is a result.
+
+
+def caveat_text(caveats: Sequence[str]) -> str:
+    """Joins the privacy caveats. The brief form does not repeat their opening words.
+
+    >>> caveat_text(["ε does not cover x; declare it.", "ε does not cover y."]).brief
+    'ε does not cover x; declare it. Nor does it cover y.'
+    """
+    text = " ".join(caveats)
+    before, opening, rest = text.partition("ε does not cover")
+    return Detail(text, before + opening + rest.replace("ε does not cover", "Nor does it cover"))
 
 
 def traffic_text(figures: Figures) -> str:

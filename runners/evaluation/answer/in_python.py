@@ -1,4 +1,4 @@
-"""The answer of a run as `print` and notebooks show it."""
+"""The answer of a run as plain text, and as notebooks show it."""
 
 import base64
 from collections.abc import Mapping
@@ -9,17 +9,18 @@ from .content import Answer, result_phrase, rows_phrase
 
 
 def titled_texts(answer: Answer, models: Mapping[str, str]) -> dict[str, str]:
-    """Returns all scores, the `model_names`, the facts and the details by title, and a note on their terms."""
+    """Returns all scores, the `model_names`, the facts, details and warnings by title, and a note on terms."""
     texts = {f"{one.name} on {rows_phrase(one.rows)}": result_phrase(one) for one in answer.scores}
-    texts |= {**models, **answer.facts, **answer.details}
+    texts |= {**models, **answer.facts, **answer.details, **answer.warning_lines}
     if notes := term_notes(texts.values()):
         texts["note"] = "; ".join(notes)
     return texts
 
 
 def as_text(headline: str, texts: Mapping[str, str]) -> str:
-    """Returns the headline, and a line for each text."""
-    return "\n".join([headline, *(f"{title}: {text}" for title, text in texts.items())])
+    """Returns the headline, and one line for each text, even if it quotes a name with a line break."""
+    lines = [headline, *(f"{title}: {text}" for title, text in texts.items())]
+    return "\n".join(line.replace("\n", " ") for line in lines)
 
 
 def as_html(headline: str, texts: Mapping[str, str], png: bytes | None = None) -> str:

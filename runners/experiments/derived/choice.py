@@ -12,6 +12,7 @@ from ....games.data.reading_rules import DataRule
 from ....games.exchange.settings import merges_parameters
 from ....games.model_traits import ModelFactory
 from ....games.personal import ENSEMBLE, SAME, Personal
+from ....topology._support.phrases import Detail
 from ....topology.formats.assembly import plain_name
 from ..experiment import Experiment, defaulted_keys, derives_per_player, left_out, with_all_given
 from ..sections.model.entries import with_own_messages
@@ -60,6 +61,9 @@ class DerivedSettings:
         """Returns the lines that report the settings in the syntax of `--set`, and their cost in privacy."""
         settings = self.assignments()
         notes = [f"derived settings: {', '.join(settings)}"] if settings else []
+        if len(settings) > 3:  # These do not fit on a line.
+            rest = f"{len(settings) - 2} more in the run's experiment.yaml"
+            notes = [Detail(notes[0], f"derived settings: {', '.join(settings[:2])}, and {rest}")]
         if self.withheld:
             notes.append(WITHHELD_NOTE)
         return [*notes, *disclosure_notes(settings)]

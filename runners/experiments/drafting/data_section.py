@@ -7,6 +7,7 @@ from typing import Any, final
 from ....games.data.errors import abridged, warn_misread
 from ....games.data.preprocessing.columns.columns import key_of
 from ....games.data.spec import ALL_FEATURES, FOLDER
+from ....topology._support.phrases import Detail
 from ..experiment import ExperimentError
 from ..files.loading import experiment_of
 from ..sections.data.loading import load_groups
@@ -90,7 +91,10 @@ class DataDraft:
         kind = self._layout.kind
         if len(self._sites) == 1:
             self.keys["file"] = str(self._sites[0].train)
-            self.notes.append(f"found: {'a table' if kind is Kind.TABLE else kind} in {self._sites[0].train}")
+            place = self._sites[0].train
+            self.notes.append(
+                Detail(f"found: a table in {place}") if kind is Kind.TABLE else f"found: {kind} in {place}"
+            )
         else:
             self.keys["players"] = {site.name: {"file": str(site.train)} for site in self._sites}
             self.notes.append(f"found: {kind} of {len(self._sites)} sites ({abridged(list(self.keys['players']), 6)})")

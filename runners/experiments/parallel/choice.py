@@ -8,6 +8,7 @@ from typing import Any, TypeAlias
 
 from ....games import Game
 from ....topology._support.names import trusted
+from ....topology._support.phrases import Detail
 from ..experiment import Experiment
 from ..prepare import Prepared, build_engine
 from ..sections.play import PlaySection
@@ -32,7 +33,7 @@ def with_chosen_engine(ready: Prepared, machine: Machine) -> tuple[Prepared, Eng
         return with_parallel_advice(_with_note(ready, note), machine), {}
     division = _division_of(ready, machine)
     if isinstance(division, OneProcess):
-        return _with_note(ready, f"engine: one process, because {division.reason}"), {}
+        return _with_note(ready, Detail(f"engine: one process, because {division.reason}")), {}
     keys = _ray_keys(ready.experiment, division)
     note = f"engine: {division.processes} Ray processes on this machine; --runner rounds gives the same results in one"
     return _with_note(_on_ray(ready, keys), note), keys

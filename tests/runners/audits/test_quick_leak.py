@@ -62,7 +62,7 @@ def test_run_reports_its_leak_and_can_be_audited():
     assert leak["sentence"] in words(played.stdout)
     assert leak["sentence"] in Path("run/report.html").read_text("utf-8")
     assert "a large leak is likely" not in played.stderr
-    assert "next: nashgossip audit run" in played.stderr
+    assert "nashgossip audit" in played.stderr
     assert leak["sentence"] in words(call("conclude run --details").stdout)
 
     audited = call("audit run --json")

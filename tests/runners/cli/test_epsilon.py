@@ -4,8 +4,6 @@ import json
 import shlex
 import sys
 from pathlib import Path
-from types import SimpleNamespace
-from unittest.mock import patch
 
 import numpy as np
 import pytest
@@ -13,7 +11,6 @@ import yaml
 from typer.testing import CliRunner
 
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.cli.output.summary import main_warnings
 from nashgossip.runners.experiments import without_budget
 from nashgossip.runners.experiments.files.written_file import HEADER
 from nashgossip.runners.runs.session import Session
@@ -59,13 +56,7 @@ def test_a_path_gets_the_recipe_and_a_schema_to_review():
     assert result.stderr.count("--set data.schema=rows-schema-2.yaml") == 1
     assert "columns x, label" in json.loads(result.stdout)["privacy"]["not_covered"][0]
     assert "releases.safetensors" in result.stderr
-
-
-def test_a_short_summary_does_not_repeat_the_remedies():
-    caveats = ("ε does not cover x; declare it.", "ε does not cover y.")
-    with patch("nashgossip.runners.cli.output.summary._warnings", return_value=()):
-        shown = main_warnings(SimpleNamespace(privacy_caveats=caveats), None)["caveat"]
-    assert shown.startswith("ε does not cover x. ε does not cover y. summary.json")
+    assert result.stderr.count("ε does not cover") == 1  # With --json, no answer states the caveats.
 
 
 @pytest.mark.parametrize(

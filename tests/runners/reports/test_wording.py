@@ -9,7 +9,7 @@ from rich.console import Console
 
 from nashgossip.games.data.dataset import label_column
 from nashgossip.runners import Study, build_game, load_experiment, play, run_experiment, write_report
-from nashgossip.runners.cli.output.answer import answer_table
+from nashgossip.runners.cli.output.answer import short_summary
 from nashgossip.runners.cli.output.players import player_table
 from nashgossip.runners.cli.output.study import study_table
 from nashgossip.runners.cli.output.summary import run_summary
@@ -48,8 +48,7 @@ def test_terminal_calls_a_short_run_finished():
 @pytest.mark.parametrize("metric", ["log_likelihood", "accuracy"])
 def test_answer_explains_nats_only_if_it_shows_them(metric):
     comparisons = all_comparisons([PlayerScore("a", "played", "test", metric, 0.5)], None)
-    text = printed(answer_table(Answer(comparisons, "", {}), 120))
-    assert "metric rows exchange players" in text
+    text = printed(short_summary(Answer(comparisons, "", {})))
     assert (NAT in text) == (metric == "log_likelihood")
 
 

@@ -6,12 +6,10 @@ from statistics import mean
 
 import pytest
 import yaml
-from rich.console import Console
 from typer.testing import CliRunner
 
 from nashgossip.runners import read_run, run_experiment, study
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.cli.output.answer import short_summary
 from nashgossip.runners.evaluation.answer.comparisons import all_comparisons
 from nashgossip.runners.evaluation.answer.content import Answer
 from nashgossip.runners.evaluation.quality.player_scores import PlayerScore
@@ -144,9 +142,9 @@ def test_few_rows_are_called_groups_only_where_groups_are_counted(tmp_path, wher
 
 def test_printed_run_compares_its_accuracy_with_training_alone(tested):
     played, alone = first(tested).means.values()
-    line = f"accuracy on the test rows: {100 * played:.1f} % with the exchange, {100 * alone:.1f} % alone; all 3"
+    line = f"(test rows): {100 * played:.1f} % with the exchange, {100 * alone:.1f} % alone; all 3"
     assert line in " ".join(str(tested).split())
-    assert str(tested).startswith(repr(tested))
+    assert str(tested.path) in str(tested)
 
 
 @pytest.mark.slow
@@ -158,22 +156,6 @@ def test_terminal_shows_the_stored_answer_on_one_screen():
     lines = done.output[done.output.index("Mean accuracy") :].splitlines()
     assert len(lines) <= 24
     assert max(map(len, lines)) <= 80
-
-
-@pytest.mark.parametrize("players", [0, 1000])
-def test_long_texts_are_cut_to_the_screen(players):
-    scores = [
-        PlayerScore(str(k), training, rows, metric, 0.5, ("gained", "lost", "unclear")[k % 3])
-        for k in range(players)
-        for training in ("played", "alone", "pooled")
-        for rows in ("pooled", "held_out")
-        for metric in ("accuracy", "auc", "log_likelihood")
-    ]
-    long = "many words " * 200
-    facts = dict.fromkeys(("gain", "metrics", "cost", "privacy", "theory"), long)
-    answer = Answer(all_comparisons(scores, None), long, facts)
-    summary = short_summary(answer, {"caveat": long, "warning": long}, 80, 19)
-    assert len(Console(width=80).render_lines(summary)) == 19
 
 
 @pytest.mark.slow
@@ -217,7 +199,7 @@ def test_the_cost_states_the_messages_that_did_not_arrive(tmp_path):
 def test_run_names_its_generators_and_its_predictor():
     done = command(TABLE, "--set=model.players={'0': {kind: naive-bayes}}", "--set=model.personal.kind=naive-bayes")
     assert "generator: conditional-gaussian, naive-bayes; predictor: NaiveBayesModel; messages: " in done.stderr
-    assert "generator: conditional-gaussian, naive-bayes\npredictor: NaiveBayes" in str(read_run("run"))
+    assert read_run("run")._model_names()["generator"] == "conditional-gaussian, naive-bayes"
 
 
 @pytest.mark.parametrize("has_predictor", [False, True])

@@ -45,7 +45,7 @@ def test_rare_class_leads_with_the_auc_and_gives_the_share_of_the_commonest_clas
     assert "commonest" in rare.headline
     assert "commonest" not in found.status
     for shown in (str(rare), rare._repr_html_()):
-        assert shown.index("AUC on the test rows") < shown.index("accuracy on the test rows")
+        assert shown.index("AUC") < shown.index("accuracy")
         assert re.search(r"commonest class[^.]* 93\.0 %", shown)
 
 

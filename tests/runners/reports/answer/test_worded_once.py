@@ -37,9 +37,14 @@ def test_details_and_python_state_each_result_once(capsys):
 
 
 @pytest.mark.slow
-def test_report_and_notebook_state_each_result_once(lossy):
-    for shown in (render_report(lossy), lossy._repr_html_()):
-        assert_once(lossy._answer(), shown)
+def test_report_states_each_result_once(lossy):
+    assert_once(lossy._answer(), render_report(lossy))
+
+
+def test_printed_run_and_notebook_have_each_warning_once(lossy):
+    (signature,) = lossy.diagnosis["signatures"]
+    for shown in (str(lossy), unescape(lossy._repr_html_())):
+        assert shown.count(signature["sentence"]) == 1
 
 
 def test_gains_are_the_differences_of_the_shown_scores(tmp_path):

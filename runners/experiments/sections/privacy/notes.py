@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from .....games.data.preprocessing.classes import class_names
 from .....games.data.preprocessing.preprocessor import Preprocessor
+from .....topology._support.phrases import Detail
 from ...experiment import Experiment
 from ..data.entries import has_own_data
 
@@ -19,9 +20,10 @@ def recipe_notes(experiment: Experiment) -> list[str]:
 
 
 def schema_note(file: str) -> str:
-    """Returns the line on how to use the draft of a schema."""
+    """Returns the line on how to use the draft of a schema. Its brief form leaves the steps to the privacy caveat."""
     setting = shlex.quote(f"data.schema={file}")
-    return f"schema to review: correct {file}, delete its line `draft: true`, and add --set {setting}"
+    steps = f"correct {file}, delete its line `draft: true`, and add --set {setting}"
+    return Detail(f"schema to review: {steps}", f"schema to review: {file}; then add --set {setting}")
 
 
 def class_notes(experiment: Experiment, preprocessors: Sequence[Preprocessor]) -> list[str]:

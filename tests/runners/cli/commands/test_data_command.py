@@ -138,7 +138,13 @@ def test_a_wide_table_takes_a_few_lines_before_a_run(folder, tmp_path):
     (tmp_path / "wide.csv").write_text("\n".join([head, *rows]), encoding="utf-8")
     changes = [f"data.file={tmp_path / 'wide.csv'}", "data.label=a", "data.player=null", "data.split.kind=iid"]
     result = call(
-        "run", folder / "plan.yaml", "--out", tmp_path / "run", *(w for c in changes for w in ("--set", c)), "--json"
+        "run",
+        folder / "plan.yaml",
+        "--out",
+        tmp_path / "run",
+        *(w for c in changes for w in ("--set", c)),
+        "--json",
+        "--details",
     )
     assert result.exit_code == 0, result.output
     lines = [line for line in result.stderr.splitlines() if re.match(r"(x\d+|a|rows|and \d+ lines more):", line)]

@@ -343,7 +343,7 @@ def test_stored_demo_leads_with_the_rows_of_all_players(tmp_path):
     assert "accuracy for the overall population (all held-out rows), all 10 players gained." in run.headline
     assert (run.summary["gain"]["rows"], run.summary["gain"]["lost"]) == ("held_out", 10)
     html = run._repr_html_()
-    assert html.index("loss on the held-out rows of all") < html.index("loss on the players")
+    assert html.index("overall population") < html.index("own population")
 
 
 @pytest.mark.slow

@@ -260,7 +260,7 @@ def test_commands_print_store_and_keep_the_choice():
     Path("own.yaml").write_text(yaml.safe_dump(RING))
     line = f"derived settings: play.moves={SHORT}, play.samples={ROWS}, gossip.balanced=true, gossip.encoding=compact-8"
     assert line in output("topology own.yaml")
-    played = output("run own.yaml --out run")
+    played = output("run own.yaml --out run --details")
     assert line in played
     assert "a large leak is likely" in played
     resumed = output(f"resume run --moves {SHORT + 1}")

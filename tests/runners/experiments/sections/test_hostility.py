@@ -155,7 +155,7 @@ def test_the_terminal_and_the_report_name_who_is_hostile_and_what_that_does() ->
     players = json.loads(Path("run/players.json").read_text())
     assert [p["conduct"] for p in players] == [None, "poisoner", "mute", None, "poisoner", None]
     table = [line.split()[:2] for line in result.output.splitlines() if line[:1] in set("012345") and line[1:2] == " "]
-    table = table[1:]  # the first line is what happened
+    table = table[-6:]  # A sentence above the table may begin with a number too.
     assert table == [["0", "–"], ["1", "poisoner"], ["2", "mute"], ["3", "–"], ["4", "poisoner"], ["5", "–"]]
     view = read_run("run")
     assert f"{told}." in render_report(view)

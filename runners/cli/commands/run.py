@@ -78,6 +78,7 @@ def run(
     from ...experiments.files.written_file import is_written_file
     from ...own_data.run import with_engine
     from ...runs.driver_scores import require_pooling
+    from ...runs.progress import ProgressDisplay
     from ...runs.requests import Request
     from ...runs.session import new_run
     from ...storage.paths import run_path
@@ -89,7 +90,7 @@ def run(
             changes = [*recipe_settings(epsilon), *overrides(settings, keys)]
             draft = None
             if names_data(experiment):
-                draft = announce_draft(experiment, changes, out, term)
+                draft = announce_draft(experiment, changes, out, ProgressDisplay(term.console, details=details))
                 requested = draft.experiment()
             else:
                 requested = load_experiment(experiment, changes)

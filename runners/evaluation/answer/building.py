@@ -7,6 +7,7 @@ from typing import Any, Final
 from ....agents.metrics.gains import Rows
 from ....agents.metrics.measures import own_metrics
 from ....agents.metrics.results import FAILED_ALONE
+from ....topology._support.phrases import Detail
 from ....topology.graph import names_of
 from ...engines.clocks import Clock
 from ...plain_values import flat
@@ -21,7 +22,7 @@ from ..reference.costs import honesty_sentence, privacy_sentence, unpaid_sentenc
 from ..wording import outcome_label
 from .comparisons import MetricComparison, all_comparisons
 from .content import Answer
-from .facts import Figures, convergence_texts, cost_text
+from .facts import Figures, caveat_text, convergence_texts, cost_text
 
 Players = Sequence[Mapping[str, Any]]
 """The rows of `players.json`."""
@@ -30,6 +31,9 @@ _LOSSES = ("log_likelihood", "bits_per_byte")
 
 _OLD_SCORES = re.compile(" (Compared with training alone|The players care about|Always answering the).*")
 """The sentences on scores in a headline of version 0.7 or earlier. These versions stored no separate status."""
+
+_ON_SCORED_MODELS = ("Final predictions are", "Scores and gains describe", "The scores describe")
+"""The beginnings of the stored sentences that only say which models were scored, and report no failure."""
 
 _FEW_ROWS: Final = 20
 """With fewer rows than this, a single row changes a player's accuracy by more than five points."""
@@ -45,6 +49,7 @@ def final_answer(
     scores: Sequence[PlayerScore],
     clock: Clock,
     *,
+    exchange: object,
     grouped: bool,
 ) -> Answer:
     """Returns the answer of a finished run.
@@ -53,6 +58,7 @@ def final_answer(
         summary: the content of `summary.json`, and the number of `undelivered` messages from the last record.
         diagnosis: the content of `diagnosis.json`. Only its `headline` is required.
         scores: the result of `counted_scores`.
+        exchange: the value of `play.exchange` or `Game.exchange`.
         grouped: whether the gains count groups and not rows, which needs `data.group` and the rows in the driver.
     """
     figures = flat(summary)
@@ -62,7 +68,7 @@ def final_answer(
     missing = _missing(comparisons, scores, players, gain)
     status = _status(diagnosis, is_scored=bool(comparisons), names_missing=not missing)
 
-    details = {"run": _run_text(summary), **convergence_texts(figures, clock)}
+    details = {"run": _run_text(summary), **convergence_texts(figures, clock, exchange)}
     attack = honesty_sentence({titles[one["player"]]: one["conduct"] for one in players}, summary.get("honest_error"))
     if attack and attack not in status:  # The status of a baseline, such as FedAvg, does not describe the attack.
         details["attack"] = attack
@@ -73,10 +79,11 @@ def final_answer(
         "metrics": ", ".join(f"{name} {number(value, '.4g')}" for name, value in metrics.items()),
         "cost": cost_text(figures, clock),
         "privacy": privacy_sentence(summary["privacy"], summary["players"]),
+        "caveat": caveat_text(summary["privacy"].get("not_covered") or ()),
         "leak": figures.get("leak.sentence"),
-        "caveat": " ".join(summary["privacy"].get("not_covered") or ()),
         "theory": _take_theory(details, figures, diagnosis.get("theory")),
     }
+    signatures = [f"{one['name']}: {one['sentence']}; {one['remedy']}" for one in diagnosis.get("signatures", ())]
     return Answer(
         comparisons,
         status,
@@ -86,6 +93,7 @@ def final_answer(
         details,
         with_titles(gain, titles),
         list(_warnings(summary, players)),
+        [*diagnosis.get("warnings", ()), *signatures],
     )
 
 
@@ -116,10 +124,10 @@ def first_scores(measurements: Sequence[Measurement]) -> Iterable[PlayerScore]:
 def _status(diagnosis: Mapping[str, Any], *, is_scored: bool, names_missing: bool) -> str:
     """Joins the stored sentences on how the run ended, and on what its scores describe."""
     sentences = diagnosis.get("status") or {"ending": _OLD_SCORES.sub("", diagnosis["headline"])}
-    status = " ".join(text for topic, text in sentences.items() if names_missing or topic != "missing")
+    texts = [text for topic, text in sentences.items() if names_missing or topic != "missing"]
     if is_scored:  # The driver may have scored the models after play.
-        return status.replace(NONE_SCORED, "The scores describe the personal models.")
-    return status
+        texts = [text.replace(NONE_SCORED, "The scores describe the personal models.") for text in texts]
+    return Detail(" ".join(texts), " ".join(text for text in texts if not text.startswith(_ON_SCORED_MODELS)))
 
 
 def _run_text(summary: Mapping[str, Any]) -> str:
@@ -192,10 +200,11 @@ def _missing(
 
 
 def _with_uniform_rows(comparison: MetricComparison, scores: Sequence[PlayerScore]) -> set[str]:
-    """Returns the scored players on whose rows a constant answer is perfect, so that AUC and R² are undefined."""
+    """Returns the scored players whose rows all have the same label, so that AUC and R² are undefined."""
     on_rows = [score for score in scores if score.rows == comparison.rows]
-    perfect = {"auc": ("constant", "accuracy", 1.0), "r2": ("constant", "rmse", 0.0)}.get(comparison.metric)
-    uniform = {score.player for score in on_rows if (score.training, score.metric, score.value) == perfect}
+    # On such rows, a constant answer is always right, or always wrong if it is the other one of two classes.
+    signs = {"auc": [("accuracy", 1.0), ("accuracy", 0.0)], "r2": [("rmse", 0.0)]}.get(comparison.metric, [])
+    uniform = {one.player for one in on_rows if one.training == "constant" and (one.metric, one.value) in signs}
     return uniform & {score.player for score in on_rows if score.training == "played"}
 
 

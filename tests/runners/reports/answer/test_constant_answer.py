@@ -45,7 +45,7 @@ def test_rare_class_leads_with_the_auc_and_gives_the_share_of_the_commonest_clas
     assert "commonest" in rare.headline
     assert "commonest" not in found.status
     for shown in (str(rare), rare._repr_html_()):
-        assert shown.index("AUC on the test rows") < shown.index("accuracy on the test rows")
+        assert shown.index("AUC") < shown.index("accuracy")
         assert re.search(r"commonest class[^.]* 93\.0 %", shown)
 
 
@@ -57,6 +57,18 @@ def test_outcome_in_python_has_the_constant_answer_of_the_held_out_rows(tmp_path
         assert player.constant_answer["held_out"]["accuracy"] == pytest.approx(1 - positive)
     assert "commonest class" in outcome.headline
     assert "predictor: the generator" in " ".join(str(outcome).split())
+
+
+def test_constant_answer_does_not_know_the_class_of_a_single_held_out_row(tmp_path):
+    plan = sites(tmp_path, np.random.default_rng(0).choice(["yes", "no"], 48), RARE, 8)
+    game = build_game(load_experiment(plan, ["data.holdout=0.17"]))
+    accuracies = []
+    for player in play(game, runner="rounds", moves=1).players:
+        spec = game.specs[player.player]
+        (held_out,) = spec.holdout["y"]
+        accuracies.append(player.constant_answer["held_out"]["accuracy"])
+        assert accuracies[-1] == (held_out == np.median(spec.data["y"]))
+    assert set(accuracies) == {0, 1}
 
 
 def test_player_with_one_class_is_named_as_lacking_an_auc(tmp_path):

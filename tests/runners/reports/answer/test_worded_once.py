@@ -11,6 +11,7 @@ from rich.console import Console
 from nashgossip.runners import build_game, load_experiment, play, read_run, run_experiment
 from nashgossip.runners.cli.output.summary import run_summary
 from nashgossip.runners.reports import render_report
+from nashgossip.runners.reports.answer.building import answer_of_run
 
 from .experiments import TABLE
 
@@ -36,9 +37,14 @@ def test_details_and_python_state_each_result_once(capsys):
 
 
 @pytest.mark.slow
-def test_report_and_notebook_state_each_result_once(lossy):
-    for shown in (render_report(lossy), lossy._repr_html_()):
-        assert_once(lossy._answer(), shown)
+def test_report_states_each_result_once(lossy):
+    assert_once(lossy._answer(), render_report(lossy))
+
+
+def test_printed_run_and_notebook_have_each_warning_once(lossy):
+    (signature,) = lossy.diagnosis["signatures"]
+    for shown in (str(lossy), unescape(lossy._repr_html_())):
+        assert shown.count(signature["sentence"]) == 1
 
 
 def test_gains_are_the_differences_of_the_shown_scores(tmp_path):
@@ -70,6 +76,13 @@ def test_baseline_is_not_compared_with_the_equilibrium():
     assert "consensus distance" in shown
     assert "equilibrium" not in shown
     assert "Nash gap" not in shown
+
+
+def test_unfinished_baseline_is_not_compared_with_the_equilibrium(tmp_path):
+    run_experiment("ring", ["play.exchange=fedavg", "play.moves=2"], out=tmp_path / "run")
+    (tmp_path / "run" / "summary.json").unlink()
+    answer = answer_of_run(read_run(tmp_path / "run"))
+    assert not {"theory", "distance", "regret"} & {*answer.facts, *answer.details}
 
 
 @pytest.mark.slow

@@ -364,7 +364,7 @@ def call_where_players_live(
     labels = {player: deployment.labels_of("" if player is None else str(player)) for player in arguments}
     _require_nodes(labels, deployment)
     try:
-        with named_while("the players' data are being read on their nodes", deployment.persistence.say):
+        with named_while("the players' data are being processed on their nodes", deployment.persistence.say):
             calls = [_task(function, labels[player]).remote(*given) for player, given in arguments.items()]
             return list(ray.get(calls))
     except RayTaskError as error:

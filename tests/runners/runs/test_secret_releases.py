@@ -96,6 +96,16 @@ def test_ray_draws_the_releases_in_tasks_and_plays_with_the_stored_ones(draws, m
 
 
 @pytest.mark.slow
+def test_the_warnings_of_a_release_in_a_task_reach_the_user(monkeypatch):
+    monkeypatch.setattr("nashgossip.runners.engines.cluster.driver.releases._SERIAL_S", 0)
+    data = {"source": (np.random.default_rng(0).normal(0, 5, (600, 4)), np.arange(600) % 2)}
+    settings = {"play.runner": "ray", "model.options.bounds": {"x": [-1, 1]}}
+    ready = prepare(load_experiment(EXPERIMENT | {"data": data, "model": {"kind": "low-rank-mixture"}}, settings))
+    with pytest.warns(privacy.PrivacyWarning, match="were clipped"):
+        ready.engine._draw_releases(ready.game)
+
+
+@pytest.mark.slow
 def test_the_theory_uses_the_release_that_the_players_use():
     command("run", "plan.yaml", "--out", "run", settings=["alpha.self_weight=1"])
     command("resume", "run", "--moves", "4")

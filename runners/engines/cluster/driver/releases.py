@@ -2,9 +2,12 @@
 
 import copy
 import time
+import warnings
+from collections.abc import Hashable
+from typing import Any
 
 from .....agents.releases import named_release
-from .....games import Game
+from .....games import Game, PlayerSpec
 from ..deployment import Deployment
 from ..session import RAY_START_S, call_where_players_live, ray_session
 
@@ -31,6 +34,14 @@ def draw_releases(game: Game, deployment: Deployment) -> None:
         return
     with ray_session(deployment):
         arguments = {player: (player, game.specs[player]) for player in undrawn.values()}
-        values = call_where_players_live(named_release, arguments, deployment)
-        for release, value in zip(undrawn, values, strict=True):
+        results = call_where_players_live(_release_and_warnings, arguments, deployment)
+        for release, (value, caught) in zip(undrawn, results, strict=True):
             release.value = copy.deepcopy(value)  # Ray's arrays end with its session.
+            for warning in caught:
+                warnings.warn(warning, stacklevel=2)
+
+
+def _release_and_warnings(player: Hashable, spec: PlayerSpec) -> tuple[Any, list[Warning | str]]:
+    """Returns the warnings with the release, because the user does not see the output of a task."""
+    with warnings.catch_warnings(record=True) as caught:
+        return named_release(player, spec), [one.message for one in caught]

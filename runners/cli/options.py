@@ -9,7 +9,7 @@ from typing import Annotated, Any, Literal, TypeAlias
 import typer
 
 from ..experiments.files.built_in import built_in_list
-from ..own_data.recipe import recipe_settings
+from ..own_data.options import recipe_settings, with_options
 from .data_options import data_keys
 
 
@@ -103,7 +103,7 @@ def study_settings(options: Mapping[str, Any]) -> list[str]:
     keys = run_keys(options.get("runner"), None, options.get("moves"), None)
     keys |= data_keys(options.get("label"), options.get("player"), options.get("drop"), options.get("group"))
     budget = recipe_settings(options.get("epsilon"), secret=False)
-    return [*budget, *overrides(options["settings"], keys), *map(varying, options.get("vary") or ())]
+    return [*with_options(budget, overrides(options["settings"], keys)), *map(varying, options.get("vary") or ())]
 
 
 def varying(text: str) -> str:

@@ -2,7 +2,8 @@
 
 import logging
 import os
-from collections.abc import Hashable, Iterable, Iterator, Mapping
+import re
+from collections.abc import Hashable, Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
@@ -10,16 +11,20 @@ from typing import Any
 import numpy as np
 
 from ...topology._support.extras import is_instance
+from ...topology._support.phrases import briefly
 from ..experiments.experiment import ExperimentError
 from ..experiments.files.item_files import data_file
-from ..experiments.files.object_files import has_columns
 from ..experiments.files.python_values import setting_texts
+from ..storage.cache_references import with_cache_references
 from ..studies.definition.graph_choices import graph_settings
 
 
 def path_and_settings(data: Any, label: Hashable, player: Hashable, graph: Any) -> tuple[Path, list[str]]:
     """Returns the path of the data, which is in the cache for an object, and the other arguments as `key=value`."""
     keys = {} if graph is None else graph_settings(graph)
+    if isinstance(data, tuple | list) and len(data) == 2:
+        label = "label" if label is None else label
+        data = _labelled(data[0], data[1], str(label))
     for role, column in (("label", label), ("player", player)):
         if not isinstance(column, Hashable):
             raise TypeError(
@@ -29,7 +34,7 @@ def path_and_settings(data: Any, label: Hashable, player: Hashable, graph: Any) 
         if column is not None:
             keys[f"data.{role}"] = str(column)
     if not isinstance(data, str | os.PathLike):
-        return Path(_saved(data, label)), setting_texts({"name": "data", **keys})
+        return Path(_saved(data)), setting_texts({"name": "data", **keys})
     path = Path(data).expanduser()
     if not path.exists():
         raise ExperimentError(f"there is no file or folder {data}; `run_experiment` plays built-in experiments")
@@ -38,9 +43,9 @@ def path_and_settings(data: Any, label: Hashable, player: Hashable, graph: Any) 
 
 def tell_assumptions(notes: Iterable[str]) -> None:
     """Logs what a draft has assumed or passed over, because the caller sees no experiment file."""
-    for note in notes:
-        if not note.startswith("found:"):
-            logging.getLogger(__name__).warning("%s", note)
+    for note in filter(None, map(briefly, notes)):
+        text = re.sub(r"--(label|player)( COLUMN)?", r"the argument `\1`", note).replace("--set ", "the setting ")
+        logging.getLogger(__name__).warning("%s", with_cache_references(text))
 
 
 @contextmanager
@@ -57,16 +62,18 @@ def explaining_options() -> Iterator[None]:
         raise
 
 
-def _saved(data: Any, label: Hashable) -> str:
-    match data:
-        case (features, labels) if is_instance(features, "pandas", "DataFrame"):
-            name = "label" if label is None else str(label)
-            data = features.assign(**{name: np.asarray(labels)})
-        case Mapping() if data and all(map(has_columns, data.values())):
-            raise ExperimentError(
-                "the data is a dictionary of tables, expected one; if they are sites, pass "
-                "pd.concat(tables, names=['site']).reset_index('site') with player='site'"
-            )
+def _labelled(x: Any, y: Any, label: str) -> Any:
+    if is_instance(x, "pandas", "DataFrame"):  # The rows match by position, as in scikit-learn.
+        return x.assign(**{label: np.asarray(y)})
+    return {"x": x, label: y}
+
+
+def _saved(data: Any) -> str:
+    if isinstance(data, dict) and data and all(is_instance(one, "pandas", "DataFrame") for one in data.values()):
+        raise ExperimentError(
+            "the data is a dictionary of tables, expected one; if they are sites, pass "
+            "pd.concat(tables, names=['site']).reset_index('site') with player='site'"
+        )
     file = data_file(data)
     if file is None:
         raise TypeError(

@@ -13,12 +13,13 @@ from ..experiments.files.python_values import Settings, setting_texts
 from ..experiments.parallel.choice import with_chosen_engine, with_parallel_advice
 from ..experiments.parallel.division import Machine
 from ..experiments.prepare import Prepared, prepare, reading
+from ..runs.progress import optional_display
 from ..runs.requests import Request
 from ..runs.run import Run
-from ..runs.session import play_new_run
+from ..runs.session import Session, finished, new_run
 from ..storage.paths import RunPath, run_path
 from .arguments import explaining_options, path_and_settings, tell_assumptions
-from .recipe import recipe_settings
+from .options import recipe_settings, with_options
 
 _REQUESTS = (Request.PLOTS, Request.LEAK, Request.REPORT)
 
@@ -51,7 +52,8 @@ def run_data(
         epsilon: the budget ε of differential privacy for each player. Every call spends it again.
         settings: any keys of an experiment, such as `{"play.moves": 20, "seed": 1}`. They replace what is assumed.
         out: the run directory, which must be new. The default is a new directory in `runs`.
-        progress: whether to show progress in a terminal or a notebook.
+        progress: whether to show progress in a terminal or a notebook. Otherwise the logger `nashgossip` reports
+            what is assumed.
 
     Returns:
         The finished run. `print(run)` shows its answer, `run.frame("scores")` has the scores of each player, and
@@ -66,15 +68,16 @@ def run_data(
     with contextlib.ExitStack() as stack:
         with explaining_options(), parsing_once():
             path, given = path_and_settings(data, label, player, graph)
-            draft = draft_experiment(path, [*recipe_settings(epsilon), *given, *setting_texts(settings)])
+            draft = draft_experiment(path, with_options([*recipe_settings(epsilon), *given], setting_texts(settings)))
             require_outside_data(draft, out)
             tell_assumptions(draft.notes)
             experiment = draft.experiment()
             ready = prepare(experiment, stack.enter_context(reading(experiment)))
             ready, _ = with_engine(ready, draft, out)
-        with play_new_run(ready, out, _REQUESTS, progress=progress) as (run, outcome, display):
+        with new_run(ready, out, _REQUESTS) as run, optional_display(wanted=progress, logs_notes=True) as display:
+            outcome = Session(ready, run, display).play()
             fulfil(outcome, ready, run, display, _REQUESTS, WithoutBudget.of(experiment, ready, None, ()))
-    return run._load()
+    return finished(run)
 
 
 def require_outside_data(draft: Draft, out: RunPath | str | None) -> None:

@@ -1,17 +1,27 @@
 """Compares graphs and other settings on a user's data."""
 
+import warnings
 from collections.abc import Hashable, Mapping
 from typing import Any
 
+from ...games import Game
+from ...games.checks.privacy_caveats import privacy_caveats
 from ...games.data.readers.parsed_files import parsing_once
+from ...topology._support.ignored import IgnoredSettingWarning
+from ..experiments.data_view import data_lines
+from ..experiments.files.loading import experiment_of
 from ..experiments.files.python_values import Settings, setting_texts
+from ..experiments.prepare import prepare
 from ..storage.paths import RunPath
-from ..studies.definition.drafting import draft_study
+from ..studies.checks.problems import reporting_all_problems, require_no_problems
+from ..studies.definition.drafting import StudyDraft, draft_study
 from ..studies.definition.graph_choices import GRAPHS, graph_choices
+from ..studies.definition.study_file import parse_study
+from ..studies.planning.trials import plan_trials
 from ..studies.results import Study
 from ..studies.run import study
 from .arguments import explaining_options, path_and_settings, tell_assumptions
-from .recipe import SEEDED_NOISE, recipe_settings
+from .options import SEEDED_NOISE, recipe_settings, with_options
 from .run import require_outside_data
 
 
@@ -48,16 +58,35 @@ def study_data(
     """
     varied = dict(vary or {})
     compared = varied.pop(GRAPHS, ())
-    if isinstance(graph, Mapping | list | tuple):
-        if compared:
-            raise ValueError("both graph and vary['topology'] list graphs; give only one of them")
+    if compared and graph is not None:
+        raise ValueError("both graph and vary['topology'] are given; list all graphs in one of them")
+    is_section = isinstance(graph, Mapping) and not graph.keys().isdisjoint({"file", "generator"})
+    if isinstance(graph, Mapping | list | tuple) and not is_section:
         compared = graph
         graph = None
+    changes = setting_texts(settings) + setting_texts({f"vary.{key}": values for key, values in varied.items()})
     with explaining_options(), parsing_once():
         path, given = path_and_settings(data, label, player, graph)
-        given += setting_texts(settings)
-        given += setting_texts({f"vary.{key}": values for key, values in varied.items()})
-        draft = draft_study(path, [*recipe_settings(epsilon, secret=False), *given], graph_choices(compared))
+        given += recipe_settings(epsilon, secret=False)
+        draft = draft_study(path, with_options(given, changes), graph_choices(compared))
         require_outside_data(draft.experiment, out)
-    tell_assumptions(draft.notes if epsilon is None else [*draft.notes, SEEDED_NOISE])
+        tell_assumptions(draft.notes if epsilon is None else [*draft.notes, SEEDED_NOISE])
+        tell_assumptions(checked_data_notes(draft, f"nashgossip data {path}"))
     return study(draft.content, out=out, **options)
+
+
+def checked_data_notes(draft: StudyDraft, more: str) -> list[str]:
+    """Checks a study, and returns the notes on the data of its first trial. The command `more` shows all of them.
+
+    A fault in the data thus stops a study before play, as it stops a run.
+    """
+    with reporting_all_problems(draft.content):
+        file = parse_study(draft.content)
+    require_no_problems(draft.content, file)
+    whole = file.whole()
+    base = whole.base()
+    experiment = experiment_of(base, settings=plan_trials(whole, base)[0].settings)
+    with warnings.catch_warnings(action="ignore", category=IgnoredSettingWarning):  # The study considers all points.
+        ready = prepare(experiment, examined=False)
+    caveats = privacy_caveats(ready.game) if isinstance(ready.game, Game) else ()
+    return [*data_lines(ready.game, ready.notes, more), *caveats]

@@ -134,15 +134,15 @@ class ProgressDisplay:
         return True
 
 
-def optional_display(*, wanted: bool) -> contextlib.AbstractContextManager[Progress]:
+def optional_display(*, wanted: bool, logs_notes: bool = False) -> contextlib.AbstractContextManager[Progress]:
     """Returns a `ProgressDisplay` if `wanted` is set and the output is a terminal or a notebook.
 
-    Otherwise it returns a `Progress` that only logs warnings.
+    Otherwise it returns a `Progress` that only logs warnings, and with `logs_notes` the other essential messages.
     """
     console = SafeConsole(stderr=True)
     if wanted and (console.is_terminal or console.is_jupyter):
         return ProgressDisplay(console)
-    return contextlib.nullcontext(_Silent())
+    return contextlib.nullcontext(_Silent(logs_notes))
 
 
 def in_notebook() -> bool:
@@ -151,7 +151,10 @@ def in_notebook() -> bool:
 
 
 class _Silent:
-    """A `Progress` that only logs warnings."""
+    """A `Progress` that only logs messages."""
+
+    def __init__(self, logs_notes: bool = False) -> None:
+        self._logs_notes = logs_notes
 
     def __call__(self, done: float, total: float, words: str) -> None:
         pass
@@ -160,5 +163,5 @@ class _Silent:
         pass
 
     def say(self, sentence: str, *, warning: bool = False) -> None:
-        if warning:
-            logging.getLogger(__name__).warning("%s", sentence)
+        if (warning or self._logs_notes) and (text := briefly(sentence)):
+            logging.getLogger(__name__).warning("%s", text)

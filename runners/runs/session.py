@@ -104,21 +104,18 @@ def run_experiment(
         with parsing_once():  # The default model may depend on the columns of a table.
             experiment = load_experiment(source, settings)
             ready = prepare(experiment, stack.enter_context(reading(experiment)))
-        with play_new_run(ready, out, progress=progress) as (run, _, _):
-            return run._load()
+        with new_run(ready, out) as run, optional_display(wanted=progress) as display:
+            if not isinstance(display, ProgressDisplay):  # A display shows them with the other notes.
+                tell_caller([*target_notice(ready.preprocessors), *ready.derived.notes()])
+            Session(ready, run, display).play()
+    return finished(run)
 
 
-@contextlib.contextmanager
-def play_new_run(
-    ready: Prepared, out: RunPath | str | None, requests: Collection[Request] = (), *, progress: bool
-) -> Iterator[tuple[Run, Outcome, Progress]]:
-    """Plays a run for a caller in Python, and keeps its directory locked while the caller fulfils the `requests`."""
-    with new_run(ready, out, requests) as run, optional_display(wanted=progress) as display:
-        if not isinstance(display, ProgressDisplay):  # A display shows them with the other notes.
-            tell_caller([*target_notice(ready.preprocessors), *ready.derived.notes()])
-        yield run, Session(ready, run, display).play(), display
+def finished(run: Run) -> Run:
+    """Loads a played run for a caller in Python, or raises OSError if the storage has refused a part of it."""
     if run._incomplete or run._unfulfilled:
         raise OSError(f"not all results are stored; free disk space, then run: nashgossip resume {run.path}")
+    return run._load()
 
 
 @contextlib.contextmanager

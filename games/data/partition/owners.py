@@ -101,7 +101,8 @@ def _assignment_note(source: str, owners: Mapping[str, str]) -> str:
     """States the owner of each player. Numbers from 0, as in a generated graph, are not names that failed to match."""
     if _are_numbered(owners):
         pairs = abridged([f"site {owner} is player {player}" for player, owner in owners.items()], 6)
-        return Detail(f"the sites in {source} get the graph's player numbers: {pairs}")
+        note = f"the sites in {source} get the graph's player numbers: {pairs}"
+        return Detail(note) if list(owners.values()) == sorted(owners.values(), key=natural_key) else note
     pairs = name_some([f"{owner} plays as {player}" for player, owner in owners.items()])
     return f"the players' names do not occur in {source}, so owners are assigned in order: {pairs}"
 

@@ -5,7 +5,7 @@ from typing import Annotated
 
 import typer
 
-from ...own_data.recipe import recipe_settings
+from ...own_data.options import recipe_settings, with_options
 from ..data_options import Dropped, Group, Label, Player, data_keys
 from ..options import (
     Address,
@@ -87,7 +87,7 @@ def run(
     with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
         with term.request(), parsing_once():
             keys = run_keys(runner, seed, moves, address) | data_keys(label, player, drop, group)
-            changes = [*recipe_settings(epsilon), *overrides(settings, keys)]
+            changes = with_options(recipe_settings(epsilon), overrides(settings, keys))
             draft = None
             if names_data(experiment):
                 draft = announce_draft(experiment, changes, out, ProgressDisplay(term.console, details=details))

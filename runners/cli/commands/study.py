@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from ...own_data.recipe import SEEDED_NOISE
+from ...own_data.options import SEEDED_NOISE
 from ..data_options import Dropped, Group, Label, Player
 from ..options import Address, AsJson, Jobs, Moves, StudyOut, Trusted, built_in, overrides, study_settings
 from ..terminal import INTERRUPTED, Terminal, terminal

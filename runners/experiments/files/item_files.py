@@ -16,7 +16,7 @@ from ....topology._support.cache import cache_folder
 from ....topology._support.extras import is_instance
 from ...storage.atomic import private_file
 from ..experiment import ExperimentError
-from .object_files import has_columns, table_file
+from .object_files import has_columns, lists_files, table_file
 
 _UNNAMED = object()
 """The label of an experiment without the key `data.label`. None states that there is no label."""
@@ -42,6 +42,7 @@ def with_item_files(content: Mapping[str, Any]) -> dict[str, Any]:
 
 def data_file(data: Any) -> str | None:
     """Saves a table or a set of arrays, and returns its path. The result is None for any other value."""
+    _require_one_split("the data", data)
     if _is_table(data):
         return table_file(data)
     arrays = _arrays_in(data)
@@ -72,7 +73,7 @@ def _with_files(section: Mapping[str, Any], prefix: str, label: Any) -> dict[str
             source = keys.get(f"{stem}source")
             files = _file_keys(source, keys.get(f"{stem}test"), label, of_player=key.startswith("data.players."))
             keys |= {stem + inner: value for inner, value in files.items()}
-        if _FILE_KEY.fullmatch(key) and not isinstance(keys[name], list):  # A list holds varied values.
+        if _FILE_KEY.fullmatch(key) and not lists_files(keys[name]):
             keys[name] = data_file(keys[name]) or keys[name]
         if _SECTION.fullmatch(key) and isinstance(keys[name], Mapping):
             keys[name] = _with_files(keys[name], f"{key}.", label)

@@ -4,12 +4,14 @@ Each reference ends with a hash of the content, so a changed object gives a diff
 data set is a table if each cell holds one value, and otherwise a set of arrays.
 """
 
+import csv
 import hashlib
 import io
 import re
 from collections.abc import Mapping
 from dataclasses import is_dataclass
 from inspect import isclass, isfunction
+from pathlib import PurePath
 from typing import Any
 
 import networkx as nx
@@ -47,7 +49,7 @@ def with_object_files(value: Any, key: str) -> Any:
         return name if key.endswith(".kind") else {"kind": name}
     if _NAME_KEY.fullmatch(key) and (isfunction(value) or isclass(value)):
         return reference_to(value)["kind"]
-    if getattr(value, "ndim", 0) and _NETWORK_FILE_KEY.fullmatch(key) and not _lists_names(value):
+    if getattr(value, "ndim", 0) and _NETWORK_FILE_KEY.fullmatch(key) and not lists_files(value):
         return _csv_file(value)
     if _FILE_KEY.fullmatch(key) and has_columns(value):
         return table_file(value)
@@ -75,19 +77,23 @@ def table_file(table: Any) -> str:
     return _cached_file(content, "datasets", "table-{}.parquet")
 
 
-def _lists_names(array: Any) -> bool:
-    """Returns whether an array lists the names of files, as the values of a varied key may."""
-    return array.ndim == 1 and all(isinstance(cell, str) for cell in array)
+def lists_files(value: Any) -> bool:
+    """Returns whether a value is a sequence of paths or tables, as the values of a varied key are."""
+    is_sequence = isinstance(value, list | tuple) or getattr(value, "ndim", 0) == 1
+    return is_sequence and all(isinstance(one, str | PurePath | None) or has_columns(one) for one in value)
 
 
 def _csv_file(table: Any) -> str:
     """Saves a frame or an array of edges, events or times, or a matrix, and returns the path."""
     import pandas as pd
 
-    frame = pd.DataFrame(table)
+    frame = pd.DataFrame(table.toarray() if hasattr(table, "toarray") else table)
+    if isinstance(frame.columns, pd.RangeIndex) and len(frame) == len(frame.columns):
+        frame = frame.set_axis(frame.index, axis="columns")  # The index of a matrix may name the players.
     has_names = not isinstance(frame.columns, pd.RangeIndex)
     is_matrix = has_names and set(frame.index) == set(frame.columns)
-    return _cached_file(frame.to_csv(index=is_matrix, header=has_names).encode(), "graphs", "table-{}.csv")
+    text = frame.to_csv(index=is_matrix, header=has_names, quoting=csv.QUOTE_NONNUMERIC)
+    return _cached_file(text.encode(), "graphs", "table-{}.csv")
 
 
 def _graph_reference(graph: Any, key: str) -> str | dict[str, str]:

@@ -10,9 +10,11 @@ from typer.testing import CliRunner
 import nashgossip as ng
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
+from nashgossip.runners.experiments.files.overrides import with_settings
 from nashgossip.runners.experiments.files.python_values import setting_texts
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.own_data.arguments import path_and_settings
+from nashgossip.runners.own_data.options import recipe_settings, with_options
 
 SITES = ["west", "north", "east"]
 QUICK = {"model.kind": "naive-bayes", "play.moves": 3, "play.samples": 100, "play.measure": 100}
@@ -70,8 +72,9 @@ def test_the_call_and_the_command_agree(table, label):
 @pytest.mark.slow
 def test_a_run_draws_secret_noise_and_a_study_warns_that_it_does_not(table, caplog):
     arguments = {"label": "kind", "player": "site", "epsilon": np.float64(4)}
-    with pytest.warns(UserWarning, match="does not cover"):
-        run = ng.run_data(table, **arguments)
+    run = ng.run_data(table, **arguments, settings={"privacy": {"delta": 1e-6}})
+    assert "schema-draft.yaml" in caplog.text
+    assert "ε does not cover" in str(run)
     assert run.experiment.privacy.secret
     assert run.summary["privacy"]["epsilon_max"] == pytest.approx(4, abs=0.01)
     assert "not private" not in caplog.text
@@ -95,11 +98,24 @@ def test_arrays_and_pairs_are_data(table):
     assert {spec.owner for spec in prepared(arrays, "kind", "site").game.specs.values()} == set(SITES)
 
 
-@pytest.mark.parametrize("form", [nx.Graph, nx.to_pandas_edgelist, nx.to_pandas_adjacency, nx.to_numpy_array])
+@pytest.mark.parametrize(
+    "form", [nx.Graph, nx.to_pandas_edgelist, nx.to_pandas_adjacency, nx.to_numpy_array, nx.adjacency_matrix]
+)
 def test_a_frame_or_an_array_is_a_graph(table, form):
     game = prepared(table, "kind", "site", form(nx.path_graph(SITES))).game
     senders = {spec.owner: len(game.graph.pred[player].keys() - {player}) for player, spec in game.specs.items()}
     assert senders == {"west": 1, "north": 2, "east": 1}
+
+
+def test_a_name_in_a_frame_of_edges_is_no_comment(table):
+    edges = pd.DataFrame({"from": ["a", "b", "#c"], "to": ["b", "#c", "a"]})
+    assert prepared(table.drop(columns="site"), "kind", graph=edges).game.graph.has_edge("#c", "a")
+
+
+def test_a_whole_section_overrides_only_the_options_that_it_names():
+    settings = setting_texts({"privacy": {"delta": 1e-6, "secret": False}})
+    privacy = with_settings({}, with_options(recipe_settings(2), settings))["privacy"]
+    assert privacy == {"epsilon": 2, "recipe": True, "delta": 1e-6, "secret": False}
 
 
 class Shifted:

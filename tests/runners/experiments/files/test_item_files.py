@@ -5,6 +5,7 @@ import pandas as pd
 import pytest
 
 from nashgossip.runners import build_game, load_experiment
+from nashgossip.runners.experiments.files.python_values import plain_settings
 
 PAIR = {"generator": "complete", "arguments": {"n": 2}}
 
@@ -63,3 +64,10 @@ def test_an_array_holds_measured_times():
     np.savetxt("times.csv", [1.0, 3.0])
     from_file = load_experiment("ring", settings | {"network.compute": {"kind": "trace", "file": "times.csv"}})
     assert load_experiment("ring", settings).network.compute == from_file.network.compute
+
+
+def test_the_values_of_a_varied_file_stay_separate():
+    frames = table(0, ["red", "blue"]), table(1, ["red", "blue"])
+    varied = plain_settings({"data.file": np.array(["a.csv", "b.csv"]), "data.test.file": frames})
+    assert varied["data.file"] == ["a.csv", "b.csv"]
+    assert [file.rpartition(".")[2] for file in varied["data.test.file"]] == ["parquet", "parquet"]

@@ -54,6 +54,7 @@ def run(
     as_json: AsJson = False,
     modules: Trusted = None,
     details: Details = False,
+    report: Annotated[bool, typer.Option("--report", help="Also write the HTML report of an experiment.")] = False,
     pooled: Pooled = False,
     label: Label = None,
     player: Player = None,
@@ -96,7 +97,8 @@ def run(
             ready, draft = with_engine(ready, draft, out)
             if pooled:
                 require_pooling(ready)
-            asked = {Request.POOLED: pooled, Request.PLOTS: True, Request.REPORT: bool(draft), Request.DETAILS: details}
+            report = report or bool(draft)
+            asked = {Request.POOLED: pooled, Request.PLOTS: True, Request.REPORT: report, Request.DETAILS: details}
             requests = [request for request, wanted in asked.items() if wanted]
             # Playing such a file again for an audit would spend ε again.
             if draft or (requested.privacy.uses_recipe and is_written_file(run_path(experiment))):

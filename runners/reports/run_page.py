@@ -159,7 +159,8 @@ def _played(view: Run) -> list[str]:
     scheme = "" if experiment.alpha.scheme is None else f" by the scheme {experiment.alpha.scheme}"
     if experiment.alpha.rule is not None:
         scheme += f", with weights from the rule {split_reference('weighting rule', experiment.alpha.rule)[0]}"
-    model = experiment.model.family if experiment.model.kind == "family" else experiment.model.kind
+    kinds = [experiment.model.kind, *(own["kind"] for own in experiment.model.players.values() if own.get("kind"))]
+    model = experiment.model.family if experiment.model.kind == "family" else " or ".join(dict.fromkeys(kinds))
     learns = f"Each player weights its own data and its neighbours' rows{scheme}, and its model is {model}."
     if (exchange := Exchange.of(experiment.play.exchange)) is not None:
         route = "with a server, and not along the graph" if exchange.name == "fedavg" else "instead of rows"

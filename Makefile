@@ -28,8 +28,8 @@ help: ## what can be made
 	@grep -hE '^[a-z-]+:.*## ' Makefile | sed -E 's/^([a-z-]+):.*## /  make \1\t/' | expand -t 26
 	@echo 'Variables: PYTHON, VENV, DEMO_ARGS, TEST_ARGS, BENCH_ARGS, TEST_JOBS; NASHGOSSIP_DATA is a folder to look for data in first.'
 
-demo: $(VENV)/.package ## ten players gossip their way to the equilibrium on real digits
-	@$(BIN)/nashgossip run demo $(DEMO_ARGS)
+demo: $(VENV)/.package ## ten Ray actors with two kinds of models gossip asynchronously on real digits
+	@$(BIN)/nashgossip run mixed-models --report $(DEMO_ARGS)
 	@printf '\nNext, play your own data (class folders of images, one table per site, or an .npz file):\n' >&2
 	@echo '  $(BIN)/nashgossip run PATH' >&2
 

@@ -39,7 +39,7 @@ graph design: games/theory/graph_design/test_design.py::test_played_error_matche
 stratified messages: runners/engines/test_stratified_play.py::test_the_floor_is_as_predicted_and_far_below_that_of_independent_rows
 class-balanced messages: runners/engines/test_balanced.py::test_a_class_five_hops_away_arrives_in_full
 diagnosis: runners/evaluation/diagnosis/test_diagnosis.py::test_healthy_runs_raise_no_alarm
-the demo: runners/experiments/library/test_demo.py::test_demo_converges_as_predicted
+the demo: runners/experiments/library/test_demo.py::test_mixed_models_converge_gain_and_write_a_report
 
 # Exchanges
 parameters on Ray: agents/exchange/parameters/test_on_ray.py::test_synchronous_ray_equals_rounds

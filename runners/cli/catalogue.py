@@ -5,7 +5,7 @@ from typing import TypedDict
 from ..experiments.files.built_in import built_in_names
 
 _GROUPS = {
-    "First steps": ("ring demo digits", "alpha-sweep baselines"),
+    "First steps": ("ring mixed-models demo digits", "alpha-sweep baselines"),
     "Images": (
         "niid-bench data-or-parameters x-rays digits-hvae three-kinds painters crowd",
         "niid-bench data-or-parameters x-rays",

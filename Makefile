@@ -30,8 +30,8 @@ help: ## what can be made
 
 demo: $(VENV)/.package ## ten Ray actors with two kinds of models gossip asynchronously on real digits
 	@$(BIN)/nashgossip run mixed-models --report $(DEMO_ARGS)
-	@printf '\nNext, play your own data (class folders of images, one table per site, or an .npz file):\n' >&2
-	@echo '  $(BIN)/nashgossip run PATH' >&2
+	@printf '\nNext, try the Python example in README.md, or play a table:\n' >&2
+	@echo '  $(BIN)/nashgossip run examples/clinics/patients.csv --label diagnosis --player clinic' >&2
 
 test: $(VENV)/.dev ## the quick tests, which cover every module
 	@$(BIN)/pytest -n $(TEST_JOBS) --dist loadfile -m "not slow" $(TEST_ARGS)

@@ -17,6 +17,7 @@ from ...games import Batch, ExponentialFamily, Space, SpaceError
 from ...games.model_traits import ModelTags
 from ...games.space import from_matrix, require_real, to_matrix
 from ...topology import named
+from ...topology._support.extras import is_instance
 from ...topology._support.plugins import Reference, split_reference
 from .protocol import Array, GenerativeModel, HasClasses, Source, State, not_learned, require_at_least, require_whole
 from .sampling import allocate
@@ -57,7 +58,7 @@ class _Refitted(ABC):
         """Fits a new estimator to at most `rows` rows, sampled from the sources in proportion to their weights.
 
         Raises:
-            SpaceError: a source lacks variables.
+            SpaceError: a source lacks variables that the model cannot impute.
         """
         self._fit(self._to_training(self._draw(sources, rng)), int(rng.integers(2**31)))
 
@@ -148,6 +149,7 @@ class SynthesizerModel(_Refitted):
 
     No private row occurs twice in a fit. Some safeguards of a synthesizer count rows, such as the minimum leaf size of
     a tree. Repeated rows would defeat these safeguards, and the synthesizer would then reproduce the private rows.
+    A missing value is imputed from the nearest row of the fit that has one, so the synthesizer sees no NaN.
 
     Arguments:
         space: scalar variables, which are the columns of the table.
@@ -211,8 +213,13 @@ class SynthesizerModel(_Refitted):
         factory: Callable[..., Any] = named("synthesizer", name, {})
         return cls(space, make=partial(factory, **arguments) if arguments else factory, **options)
 
+    def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
+        """Returns complete rows, whose missing variables are those of the nearest of 1,000 generated rows."""
+        return _hot_deck([batch, self.generate(1000, rng)], self.space, rng).select(slice(len(batch)))
+
     def _draw(self, sources: Sequence[Source], rng: np.random.Generator) -> Batch:
-        return _subsampled(sources, self.space, self._rows, rng)
+        rows = _hot_deck(_subsampled(sources, self._rows, rng), self.space, rng)
+        return rows.select(rng.permutation(len(rows)))
 
     def _to_training(self, rows: Batch) -> Any:
         return copied_arrays(rows)
@@ -233,6 +240,8 @@ class SynthesizerModel(_Refitted):
             if hasattr(self._fitted, "_set_random_state"):  # SDV 1 has a seed of its own, the same after each fit
                 self._fitted._set_random_state(seed)
             frame = self._fitted.sample(n)
+        if is_instance(frame, "torch", "Tensor"):
+            frame = frame.detach().cpu()
         if np.ndim(frame) == 2 and not hasattr(frame, "columns") and np.shape(frame)[1] == len(self.space.names):
             import pandas as pd
 
@@ -406,19 +415,31 @@ def _resampled(sources: Sequence[Source], space: Space, n: int, rng: np.random.G
     return Batch.concatenate(drawn)
 
 
-def _subsampled(sources: Sequence[Source], space: Space, most: int, rng: np.random.Generator) -> Batch:
-    """Samples at most `most` shuffled rows in proportion to the source weights, without repeating a private row.
+def _subsampled(sources: Sequence[Source], most: int, rng: np.random.Generator) -> list[Batch]:
+    """Samples at most `most` rows in proportion to the source weights, without repeating a private row.
 
     A source with m rows and the weight w has enough rows for a sample of total size m / w. The sample is no larger than
     the m / w of any private source. It is also no larger than the largest m / w among all sources. If a source of
     received rows has too few rows for its weight, all its rows are repeated equally often.
     """
-    whole = [_whole_rows(source.batch, space) for source in sources]
+    parts = [source.batch for source in sources]
     limits = [(len(source.batch) / source.weight, source.own) for source in sources if source.weight > 0]
     size = min(most, max(limit for limit, _ in limits), *(limit for limit, own in limits if own))
     counts = allocate([source.weight for source in sources], int(size + 1e-10), rng)
-    drawn = [rows.select(np.resize(rng.permutation(len(rows)), k)) for rows, k in zip(whole, counts, strict=True) if k]
-    return Batch.concatenate(drawn).select(rng.permutation(int(counts.sum())))
+    return [rows.select(np.resize(rng.permutation(len(rows)), k)) for rows, k in zip(parts, counts, strict=True) if k]
+
+
+def _hot_deck(parts: Sequence[Batch], space: Space, rng: np.random.Generator) -> Batch:
+    """Concatenates rows of scalar variables. A missing value is that of the nearest row that has one, or else 0."""
+    if all(name in part.space for part in parts for name in space.names):
+        return Batch.concatenate([part.restrict(space) for part in parts])
+    import pandas as pd
+    from sklearn.impute import KNNImputer
+
+    table = pd.concat(pd.DataFrame(dict(part.arrays), dtype=float) for part in parts).reindex(columns=space.names)
+    tie_breaker = rng.random(len(table))  # Otherwise equal rows would all have the same donor.
+    filled = KNNImputer(n_neighbors=1, keep_empty_features=True).fit_transform(np.c_[table, tie_breaker])
+    return space.batch({v.name: filled[:, k].astype(v.dtype) for k, v in enumerate(space)})
 
 
 def _whole_rows(batch: Batch, space: Space) -> Batch:

@@ -7,14 +7,17 @@ from ..reports.plots import curves
 from ..storage.stored import Stored
 from ..studies.figures import draw_figure
 from ..studies.results import Study
+from .source import run_or_study
 
 
 def draw_convergence(run: Outcome | Stored, axis: Axis | None = None, *, ax: Panels | None = None) -> Picture | None:
     """Draws the measured and the predicted distance to the equilibrium, and returns the matplotlib figure.
 
-    `run` is an `Outcome`, a `Run` or its directory, or a `Study`, whose figure `convergence` is drawn. For `axis` and
+    `run` is an `Outcome`, a `Run`, a `Study` or a directory. A study shows its figure `convergence`. For `axis` and
     `ax` see `Outcome.draw_convergence`. The result is None if no distance was measured, or if there is no record yet.
     """
+    if not isinstance(run, Outcome):
+        run = run_or_study(run, most=2)  # The plot needs no rows of single players.
     if not isinstance(run, Study):
         return curves.draw_convergence(run, axis, ax=ax)
     if "convergence" in run.figures:

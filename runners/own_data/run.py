@@ -51,6 +51,7 @@ def run_data(
             generator such as `ring`. The default is a complete graph, or a small world for more than 20 sites.
         epsilon: the budget ε of differential privacy for each player. Every call spends it again.
         settings: any keys of an experiment, such as `{"play.moves": 20, "seed": 1}`. They replace what is assumed.
+            `{"data.test": frame}` gives test rows, in place of a random fifth of the data.
         out: the run directory, which must be new. The default is a new directory in `runs`.
         progress: whether to show progress in a terminal or a notebook. Otherwise the logger `nashgossip` reports
             what is assumed.

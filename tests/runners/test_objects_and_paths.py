@@ -20,7 +20,6 @@ OF_RUNS = {
     "audit_run": lambda run: runners.audit_run(run, shadows=0).settings,
     "classify": lambda run: runners.classify(run, "new.npz", player=0).to_dict(),
     "compare": lambda run: len(runners.compare([run, run]).table),
-    "draw_convergence": lambda run: len(runners.draw_convergence(run).axes),
     "draw_graph": lambda run: len(runners.draw_graph(run).axes),
     "draw_influence": lambda run: len(runners.draw_influence(run).axes),
     "draw_mixtures": lambda run: len(runners.draw_mixtures(run).axes),
@@ -40,7 +39,11 @@ OF_STUDIES = {
     "read_study": lambda found: runners.read_study(found).summary(),
     "study": lambda found: runners.study(found, jobs=1).summary(),
 }
-OF_BOTH = {"save_for_paper": partial(runners.save_for_paper, folder="paper"), "write_report": runners.write_report}
+OF_BOTH = {
+    "draw_convergence": lambda found: len(runners.draw_convergence(found).axes),
+    "save_for_paper": partial(runners.save_for_paper, folder="paper"),
+    "write_report": runners.write_report,
+}
 CALLS = OF_RUNS | OF_STUDIES | OF_BOTH
 
 
@@ -74,7 +77,7 @@ def test_the_table_has_every_public_function_that_takes_a_run_or_study():
     things = [getattr(runners, name[8:], None) for name in names if name.startswith("runners.")]
     firsts = {one.__name__: next(iter(inspect.signature(one).parameters)) for one in filter(inspect.isfunction, things)}
     others = {name for name, first in firsts.items() if first != "game"} - CALLS.keys()
-    assert others == {"build_game", "load_experiment", "run_experiment"}
+    assert others == {"build_game", "load_experiment", "run_data", "run_experiment", "study_data"}
 
 
 @pytest.mark.slow_after(1)

@@ -46,4 +46,5 @@ def without_notice() -> Iterator[None]:
 
 @cache
 def _log_once(note: str) -> None:
-    logging.getLogger(__name__).warning("%s; a key that you give is not derived", note)
+    remedy = "; a key that you give is not derived" if note.startswith("derived settings") else ""
+    logging.getLogger(__name__).warning("%s%s", note, remedy)

@@ -104,6 +104,8 @@ def draft_experiment(path: Path, settings: Sequence[str] = ()) -> Draft:
     given_data = given.get("data", {})
     inspect = _inspector(given_data)
     roles = (given_data.get("label"), given_data.get("player"), given_data.get("group"))
+    if roles[0] is not None and roles[0] == roles[1]:
+        raise ExperimentError(f"--label and --player both name {roles[0]!r}, expected two different columns")
     layout = find_layout(path, *roles, named_sites=given_data.get("players", ()), inspect=inspect)
     data = DataDraft(layout, given_data, inspect, private=_has_budget(given))
     defaults = {"name": name, "description": "", "data": data.keys, "play": {"runner": "rounds"}}

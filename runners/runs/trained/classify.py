@@ -87,6 +87,7 @@ def classify(
         A pandas frame with the probability of each class, which has one column per class name. Its index names each
         file, or each row as `table.csv:1`. If `files` is a pandas frame, the result has its index.
         `frame.attrs["model"]` is `personal model` or `generator`, and `frame.attrs["population"]` is `own` or `all`.
+        Class names are strings, even for integer or Boolean labels, so compare them with `labels.astype(str)`.
         For a numeric target, the frame has one column with the predictions in the user's unit. Its name is
         `frame.attrs["target"]`, which is None for classes.
 

@@ -62,6 +62,8 @@ FUNCTIONS = {
     "generate": (lambda home, out: runners.generate(home / "run", rows=2).write(out), "rows.npz"),
     "run_experiment": (lambda home, out: runners.run_experiment("ring", out=out.parent), "about.json"),
     "study": (lambda home, out: runners.study(home / "sweep.yaml", out=out.parent), "points.parquet"),
+    "run_data": (lambda home, out: runners.run_data(home / "train.csv", out=out.parent), "about.json"),
+    "study_data": (lambda home, out: runners.study_data(home / "train.csv", out=out.parent), "points.parquet"),
     "compare": (lambda home, out: runners.compare([home / "run"] * 2, out=out.parent), "points.parquet"),
 }
 IN_OWN_DIRECTORY = {"resume", "conclude", "audit"}

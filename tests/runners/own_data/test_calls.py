@@ -138,6 +138,24 @@ def test_a_site_plays_a_class_with_fit_and_sample_on_the_terms_of_the_others(tab
     assert own.experiment.play.moves == default.experiment.play.moves
 
 
+class Copier:
+    def fit(self, frame):
+        assert frame.notna().all(axis=None)
+        self.frame = frame
+
+    def sample(self, n):
+        return self.frame.sample(n, replace=True)
+
+
+@pytest.mark.slow
+def test_a_synthesizer_gets_imputed_values_that_fit_their_rows(table):
+    table["u"] = table["u"].mask(np.random.default_rng(1).random(len(table)) < 0.4)
+    run = ng.run_data(table, label="kind", player="site", settings={"model.players.west.kind": Copier})
+    means = ng.generate(run, "west").table().groupby("kind")["u"].mean()
+    # Each class has about 50 observed training values. Imputing the overall mean would shift two classes by 1.2.
+    np.testing.assert_allclose(means, [0, 3, 6], atol=4 / np.sqrt(50))
+
+
 def test_wrong_arguments_are_explained(table):
     with pytest.raises(TypeError, match="label is a Series"):
         ng.run_data(table, label=table["kind"])
@@ -149,6 +167,8 @@ def test_wrong_arguments_are_explained(table):
         ng.run_data(dict(iter(table.groupby("site"))), label="kind")
     with pytest.raises(ValueError, match="'kinds'"):
         ng.run_data(table, label="kinds")
+    with pytest.raises(ValueError, match="both name 'kind'"):
+        ng.run_data(table, label="kind", player="kind")
     with pytest.raises(ValueError, match="In Python"):
         ng.run_data(table, label="kind", epsilon=0)
     with pytest.raises(ValueError, match="both graph and vary"):

@@ -57,6 +57,8 @@ figures:
     - 'converged {sum(trials.outcome() == "converged"):.0}, failures {sum(trials.failure_reported()):.0}, disagreements {sum(trials.disagreement_reported()):.0}'
   false-gains:
     - 'found {percent("true gain of one standard deviation", rows=10):.0} and {percent("true gain of one standard deviation", rows=20):.0}'
+  default-table-players:
+    - 'driver {value("kB into the driver per player"):.0} kB, {value("CPU ms of the driver per player"):.0} ms, {value("seconds in all") / 60:.0} min'
   largest-ray:
     - 'driver {value("peak GB of the driver"):.1} GB, {100 * value("CPU share of the driver in all"):.0} % in all, {100 * value("CPU share of the driver in play"):.1} % in play'
 timings:
@@ -68,6 +70,7 @@ timings:
   python benchmarks/timing/cluster.py costs: 73 23 0.46 2.0 11 15
   python benchmarks/timing/peers.py: 18 12 24 10 32 64
   python benchmarks/timing/default_games.py: 100 1.3 89 0.7
+  python benchmarks/timing/default_games.py --memory letters fashion --set play.moves=2 --set play.mode=synchronous --set cluster.players_per_actor=20: 0.99 0.91
   python benchmarks/timing/own_data.py --layouts heart: 18
   python benchmarks/cluster/sleeping_players.py: 0.5 83 71 85 77 84
   python benchmarks/timing/simulated_time.py: 1.47 1.70 313 3.2

@@ -8,7 +8,7 @@ the exchange improves their classification accuracy.
 """
 
 # %%
-# The example uses simulated patients in a CSV file. The data is non-IID: most patients of a clinic have the same
+# The example uses simulated patients. The data is non-IID: most patients of a clinic have the same
 # diagnosis.
 
 import numpy as np
@@ -34,40 +34,24 @@ for number in range(2000):
 patients = pd.DataFrame(rows)
 measured = ["age", "smokes", "oxygen", "visits"]
 patients[measured] = patients[measured].mask(rng.random((2000, 4)) < 0.1)
-patients.to_csv("patients.csv", index=False)
 
 # %%
-# The experiment runs with two self-weights. With 0.3, each clinic also learns from its two neighbours on a ring. With
-# 1, it trains alone. The test set contains 30 % of the patients. The code below also writes ``patients.yaml``, with
-# which these commands run the same comparison and plot it:
-#
-# .. code-block:: sh
-#
-#    nashgossip run patients.yaml
-#    nashgossip study patients.yaml --vary alpha.self_weight=0.3,1.0 --set seeds=5 --out clinics
-#    nashgossip report clinics
+# One call sets a fifth of the patients aside as test rows, plays the game on a ring, and lets each clinic train alone
+# for comparison. The clinics gain on the population of ``all`` clinics, and hardly on their ``own``.
 
-import yaml
+import nashgossip as ng
 
-from nashgossip.runners import run_experiment
+run = ng.run_data(patients, label="diagnosis", player="clinic", graph="ring")
+scores = run.frame("scores")
+accuracy = scores[scores["metric"] == "accuracy"].groupby("population")[["score", "alone", "gain"]].mean()
+print(accuracy.round(3))
 
-experiment = {
-    "name": "patients",
-    "topology": {"generator": "ring", "arguments": {"n": 8}},
-    "data": {"source": "table", "file": "patients.csv", "label": "diagnosis", "player": "clinic", "test_share": 0.3},
-    "play": {"moves": 20, "samples": 500},
-}
-with open("patients.yaml", "w", encoding="utf-8") as file:
-    yaml.safe_dump(experiment, file)
+# %%
+# The plot compares the generators' distance to the equilibrium with its prediction.
 
-accuracy = {
-    weight: [
-        run_experiment(experiment, [f"alpha.self_weight={weight}", f"seed={seed}"]).frame("outcome")["accuracy"].mean()
-        for seed in range(5)
-    ]
-    for weight in (0.3, 1.0)
-}
-for weight, found in accuracy.items():
-    method = "training alone" if weight == 1 else "with exchange"
-    error = np.std(found, ddof=1) / np.sqrt(5)
-    print(f"{method}: test accuracy {np.mean(found):.3f} ± {error:.3f} (mean ± standard error of 5 seeds)")
+figure = ng.draw_convergence(run)
+
+# %%
+# A clinic's synthetic patients have the columns, categories and missing values of the table.
+
+print(ng.generate(run, "clinic 0", rows=8).table())

@@ -1,4 +1,4 @@
-"""Two programs of examples/ come to what they say; that all run is seen when the site is made."""
+"""Examples give the results that they describe. Building the site runs all of them."""
 
 import runpy
 from pathlib import Path
@@ -42,3 +42,10 @@ def test_own_model_becomes_the_predicted_mixture(run):
 @pytest.mark.slow
 def test_own_graph_converges(run):
     assert run("own_graph.py")["outcome"].outcome == "converged"
+
+
+@pytest.mark.slow
+def test_clinics_gain_on_the_population_of_all(run):
+    scores = run("patients.py")["scores"].query("metric == 'accuracy'")
+    assert set(scores.query("population == 'all'")["verdict"]) == {"gained"}
+    assert "lost" not in set(scores["verdict"])

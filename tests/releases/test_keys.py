@@ -129,8 +129,11 @@ def test_an_unknown_key_is_still_refused():
     assert load_study("ring", ["play.looks=3"]).settings == {"play.measurements": 3}
 
 
+@pytest.mark.slow_after(45)
 @pytest.mark.parametrize(
-    "file", sorted(Path(__file__).parent.glob("*.*/studies/*.yaml")), ids=lambda file: f"{file.parts[-3]}-{file.stem}"
+    "file",
+    sorted(Path(__file__).parent.glob("*.*/studies/*.yaml"), reverse=True),
+    ids=lambda file: f"{file.parts[-3]}-{file.stem}",
 )
 def test_a_built_in_study_keeps_the_points_and_figures_of_each_numbered_release(file):
     released, current = load_study(file), load_study(file.stem)

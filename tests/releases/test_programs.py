@@ -12,7 +12,7 @@ import pytest
 
 from nashgossip.runners import experiment_names, load_experiment, load_study, study_names
 
-from ..manual.inputs import write_houses, write_patients
+from ..manual.inputs import copy_clinics, write_houses, write_patients
 from ..manual.pages import run_command, shell_lines
 
 HERE = Path(__file__).parent
@@ -99,6 +99,7 @@ def test_a_page_runs_from_top_to_bottom(page, tmp_path, monkeypatch):
     monkeypatch.syspath_prepend(tmp_path)
     write_patients()
     write_houses()
+    copy_clinics("Oslo", "Kiel", "Gent")
     for language, code in blocks(page):
         if language != "sh" and (name := re.match(SAVED, code)):
             (tmp_path / name[1]).write_text(code, "utf-8")

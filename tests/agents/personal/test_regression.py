@@ -147,6 +147,7 @@ def test_a_model_that_does_not_fit_the_task_is_refused_before_play(personal: Per
         play(two_towns(personal), moves=1)
 
 
+@pytest.mark.slow_after(2)
 @pytest.mark.parametrize("method", ["final", "continual", "relay", "fedavg", "d-psgd"])
 def test_a_network_learns_from_the_other_town_at_any_scale(method: Any) -> None:
     exchange = None if method in ("final", "continual") else Exchange(method)

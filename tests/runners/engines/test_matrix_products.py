@@ -123,6 +123,7 @@ def assert_product(engine, graphs, method):
     np.testing.assert_allclose(found, expected, rtol=0, atol=noise + 1e-9)
 
 
+@pytest.mark.slow_after(40)
 @pytest.mark.parametrize("method", METHODS)
 @pytest.mark.parametrize("kind", SEQUENCES)
 @pytest.mark.parametrize("engine", ENGINES)

@@ -89,6 +89,7 @@ def test_texts_are_neither_mathematics_nor_markup(tmp_path: Path) -> None:
     assert svg.count(">$\\frac{$</text>") == 2, "in the legend and at the axis"
 
 
+@pytest.mark.slow
 def test_too_many_points_are_refused_before_they_are_listed(tmp_path: Path) -> None:
     many = {f"topology.arguments.{letter}": list(range(100)) for letter in "abcdefghij"}
     for content in ({"vary": many}, {"mode": "sample", "trials": 10**90}):

@@ -40,6 +40,7 @@ def seven(_: object) -> float:
     return 7.0
 
 
+@pytest.mark.slow
 def test_runs_store_their_scores_and_are_compared_by_r2(prices: dict[str, Any], tmp_path: Path) -> None:
     runs: list[Any] = [run_experiment(prices, {ALPHA: alpha}, out=tmp_path / str(alpha)) for alpha in (9000, 1)]
     good = runs[1]

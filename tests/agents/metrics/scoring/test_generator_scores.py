@@ -41,6 +41,7 @@ def outputs(game: Game, measurements: Measurements) -> dict[str, Any]:
     return {name: value for name, value in flat(finite(values)).items() if value is not None}
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("measurements", "lacking"),
     [(TESTED, ""), (Measurements(), ""), (replace(TESTED, baseline=False), ""), (TESTED, "size"), (TESTED, "town")],

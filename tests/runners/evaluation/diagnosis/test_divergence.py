@@ -24,6 +24,7 @@ def star():
     return ready.game, steps.outcome()
 
 
+@pytest.mark.slow
 def test_a_slow_fluctuation_of_a_star_is_no_divergence(star):
     assert star[1].outcome != "diverging"
     assert "oscillation or divergence" not in [signature.name for signature in star[1].diagnosis.signatures]

@@ -62,6 +62,7 @@ def test_the_prediction_starts_at_the_distance_of_the_private_rows():
     np.testing.assert_allclose(play(game, moves=1).prediction.replay.squares[0], expected)
 
 
+@pytest.mark.slow_after(2)
 @pytest.mark.parametrize(
     ("runner", "settings"),
     [

@@ -28,6 +28,7 @@ def test_copies_of_rows_add_no_evidence(differences, verdict):
     assert (copied.verdict, widened.verdict) == ("gained", verdict)
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("files", [1, 2])
 def test_a_run_counts_its_test_patients(tmp_path, files):
     rng = np.random.default_rng(0)

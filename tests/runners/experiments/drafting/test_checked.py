@@ -63,6 +63,7 @@ def test_data_without_a_meaningful_score_is_refused(tmp_path):
         draft(tmp_path, TABLE[["label"]].assign(remark=[f"text {k}" for k in range(120)]))
 
 
+@pytest.mark.slow
 def test_the_command_parses_each_file_once_and_shows_the_classes(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "data").mkdir()

@@ -252,6 +252,7 @@ def test_data_command_needs_a_draft_for_parts_that_no_loader_finds(names, expect
     assert has_site_files(ROOT) == expected
 
 
+@pytest.mark.slow_after(3)
 @pytest.mark.parametrize("suffix", ["csv", "npz", "parquet"])
 @pytest.mark.parametrize("placeholder", [-1, np.nan, "hidden"])
 def test_withheld_test_labels_are_passed_over(suffix, placeholder):

@@ -107,6 +107,7 @@ def test_a_long_game_gets_a_longer_time_limit_for_moves():
     assert with_chosen_engine(ready, TWO_CORES)[0].engine.deployment.patience > ready.experiment.play.patience
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("setting", "is_open"),
     [("moves=2", True), ("runner=rounds", False), ("play.workers=2", False), ("cluster.restarts=2", False)],

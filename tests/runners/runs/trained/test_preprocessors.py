@@ -52,6 +52,7 @@ def labels(run, file):
     return classify(run, file, player=0, with_class=True)["class"].tolist()
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("options", [{}, {"sheet": "patients"}])
 def test_classify_reads_the_sheet_that_the_run_read(options):
     workbook("rows.xlsx", patients=TABLE, archive=TABLE[:5])

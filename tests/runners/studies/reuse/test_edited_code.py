@@ -39,6 +39,7 @@ def played(out, content=TINY):
     return len(rows)
 
 
+@pytest.mark.slow
 def test_an_edited_slot_repeats_the_trials(cells, tmp_path, caplog):
     assert [played(tmp_path), played(tmp_path)] == [2, 0]
     cells.CONFIG.own = 50.25

@@ -45,6 +45,7 @@ def visits(name, values, rows):
     return pd.DataFrame({"fever": np.linspace(36, 40, len(values) * rows), name: values * rows})
 
 
+@pytest.mark.slow_after(12)
 @pytest.mark.parametrize("rows", [2, 3, 20])
 @pytest.mark.parametrize(("name", "values"), PEOPLE)
 def test_people_with_several_rows_are_left_out_with_a_note(name, values, rows):

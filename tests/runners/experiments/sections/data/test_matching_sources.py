@@ -124,6 +124,7 @@ def two_sets(first, second):
     return {"source": "own_sets:Trees", "players": {"0": {"names": first}, "1": {"names": second}}}
 
 
+@pytest.mark.slow_after(10)
 @pytest.mark.parametrize(("first", "second"), list(permutations(CONTAINERS, 2)))
 def test_pixels_get_one_scale_in_all_containers(first, second):
     one, other = private_sets({"players": {"0": CONTAINERS[first], "1": CONTAINERS[second]}})

@@ -218,6 +218,7 @@ def test_a_draft_writes_its_task_and_refuses_a_constant_target():
         )
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("form", ["table", "arrays", "parquet", "paths"])
 def test_predictions_are_those_that_were_scored_in_the_unit_of_the_file(form):
     target = prices(20, 1)
@@ -235,6 +236,7 @@ def test_predictions_are_those_that_were_scored_in_the_unit_of_the_file(form):
     assert np.nanmean(np.load("new.npz")["price"]) == pytest.approx(5000, abs=4 * target.std() / np.sqrt(64))
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("scale", [1e-6, 1e6])
 def test_exchanged_arrays_keep_their_dependence_on_the_target(scale):
     rng = np.random.default_rng(2)

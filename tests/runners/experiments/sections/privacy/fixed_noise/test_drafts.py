@@ -89,6 +89,7 @@ def test_a_replaced_row_changes_no_message_of_a_draft(answers, source, rows, set
     require_covered(answers, lambda row: drafted(source(row), *settings), rows, model)
 
 
+@pytest.mark.slow_after(3)
 @pytest.mark.parametrize(("source", "column"), [(parquet_images, "image"), (folders, "content")])
 @pytest.mark.parametrize(
     ("shape", "odd", "option"),

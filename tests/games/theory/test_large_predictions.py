@@ -71,10 +71,10 @@ def test_a_replay_in_parts_with_few_histories_reports_its_error(monkeypatch: pyt
     game = game_on(nx.barabasi_albert_graph(30, 2, seed=0))
     options = {"moves": 12, "network": Network(Duration("exponential"), link=Link(latency=0.3, loss=0.1))}
     exact = play(game, "virtual", **options).prediction
-    monkeypatch.setattr(f"{THEORY}.move_inputs._AT_ONCE", 4)
+    monkeypatch.setattr(f"{THEORY}.replays.move_inputs._AT_ONCE", 4)
     assert play(game, "virtual", **options).prediction.replay.squares == pytest.approx(exact.replay.squares)
-    monkeypatch.setattr(f"{THEORY}.replay._MOST_EXACT", 0)
-    monkeypatch.setattr(f"{THEORY}.replay._FEWER_HISTORIES", {0: 16})
+    monkeypatch.setattr(f"{THEORY}.replays.states._MOST_EXACT", 0)
+    monkeypatch.setattr(f"{THEORY}.replays.states._FEWER_HISTORIES", {0: 16})
     outcome = play(game, "virtual", **options)
     sampled, late = outcome.prediction, np.arange(13) > 6
     assert exact.floor_error == 0 < abs(sampled.noise_floor_rms - exact.noise_floor_rms) < 4 * sampled.floor_error

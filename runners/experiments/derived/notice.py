@@ -19,8 +19,8 @@ def disclosure_notes(assignments: Iterable[str]) -> list[str]:
     if not any(one.endswith(".options.clusters=true") for one in assignments):
         return []
     return [
-        "messages of the default table model can reveal more about private rows than those of plain trees; "
-        "set model.kind=trees to reveal less, or privacy.epsilon to bound the leak"
+        "messages of the default trees can reveal more about private rows than those of plain trees; "
+        "set model.kind=trees for plain ones, or privacy.epsilon to bound the leak"
     ]
 
 

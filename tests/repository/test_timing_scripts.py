@@ -69,6 +69,12 @@ def test_every_script_has_a_test():
     assert untested == {"fedavg_fluke"}  # It runs only in an environment with fluke.
 
 
+def test_actor_start():
+    printed = output("actor_start", "--actors", "3", "--repeats", "1")
+    assert count("# s (# to #)", printed) == 2
+    assert count("an actor imports # lines", printed) == 1
+
+
 def test_virtual(output_here):
     assert count("# times the time (minimal loop: #)", output_here("virtual", "--players=6")) == 1
     assert count("# players # moves/s", output_here("virtual", "growth", "--players=6")) == 2

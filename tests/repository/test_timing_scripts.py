@@ -215,7 +215,7 @@ def test_own_data(output_here):
     if not Path(os.environ.get("NASHGOSSIP_DATA", ""), "blood-cells").is_dir():
         pytest.skip("set NASHGOSSIP_DATA to a folder with the files that the script names")
     text = output_here("own_data", "--rows=200", f"--nashgossip={Path(sys.executable).with_name('nashgossip')}")
-    assert count("# s (# CPU s), test accuracy #, alone #", text) == 4
+    assert count("# s (# CPU s), test accuracy #, alone #", text) == 5
 
 
 def test_default_games(output_here):

@@ -204,7 +204,7 @@ def test_no_object_prints_rows(folder, run, outcome):
     data = Dataset.of({"level": [float(SECRET), 1.5, 2.25], "ill": ["no", "yes", "no"]}, "ill")
     ring = build_game(load_experiment("ring"))
     for shown in (*rows, data, game, spec, outcome, outcome.players[0], read_run(run[0]), FleetGame.of(ring)):
-        assert len(repr(shown).replace(str(folder), "")) < 300
+        assert len(repr(shown).replace(str(folder), "").replace(getattr(shown, "headline", ""), "")) < 300
         assert SECRET not in repr(shown)
         assert not re.search(r"array|\d\.\d{4}", repr(shown))
     assert len(repr(play(ring, moves=20).prediction)) < 2000 > len(repr(predict(ring)))

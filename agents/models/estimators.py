@@ -149,7 +149,7 @@ class SynthesizerModel(_Refitted):
 
     No private row occurs twice in a fit. Some safeguards of a synthesizer count rows, such as the minimum leaf size of
     a tree. Repeated rows would defeat these safeguards, and the synthesizer would then reproduce the private rows.
-    A missing value is imputed from the nearest row of the fit that has one, so the synthesizer sees no NaN.
+    A missing value is imputed from a near row of the fit that has one, so the synthesizer sees no NaN.
 
     Arguments:
         space: scalar variables, which are the columns of the table.
@@ -214,7 +214,7 @@ class SynthesizerModel(_Refitted):
         return cls(space, make=partial(factory, **arguments) if arguments else factory, **options)
 
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
-        """Returns complete rows, whose missing variables are those of the nearest of 1,000 generated rows."""
+        """Returns complete rows, whose missing variables are those of a near one among 1,000 generated rows."""
         return _hot_deck([batch, self.generate(1000, rng)], self.space, rng).select(slice(len(batch)))
 
     def _draw(self, sources: Sequence[Source], rng: np.random.Generator) -> Batch:
@@ -430,7 +430,7 @@ def _subsampled(sources: Sequence[Source], most: int, rng: np.random.Generator) 
 
 
 def _hot_deck(parts: Sequence[Batch], space: Space, rng: np.random.Generator) -> Batch:
-    """Concatenates rows of scalar variables. A missing value is that of the nearest row that has one, or else 0."""
+    """Concatenates rows of scalar variables. A missing value is that of a near row that has one, or else 0."""
     if all(name in part.space for part in parts for name in space.names):
         return Batch.concatenate([part.restrict(space) for part in parts])
     import pandas as pd

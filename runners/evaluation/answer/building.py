@@ -33,7 +33,7 @@ _OLD_SCORES = re.compile(" (Compared with training alone|The players care about|
 """The sentences on scores in a headline of version 0.7 or earlier. These versions stored no separate status."""
 
 _ON_SCORED_MODELS = ("Final predictions are", "Scores and gains describe", "The scores describe")
-"""The beginnings of the stored sentences that only say which models were scored, and report no failure."""
+"""The beginnings of the stored sentences that only state which models were scored, and report no failure."""
 
 _FEW_ROWS: Final = 20
 """With fewer rows than this, a single row changes a player's accuracy by more than five points."""

@@ -76,6 +76,7 @@ def play_run(
         if resumed:
             with term.request():
                 session.restore(changed=changed)
+            requests |= requests_in(directory.about)  # The upgrade of an earlier format may have added some.
         outcome = _play_or_exit(session, directory, term)
     _finish_run(outcome, ready, directory, term, requests, without_budget=without_budget)
 

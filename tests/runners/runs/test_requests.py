@@ -10,9 +10,9 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
+from nashgossip.runners.after_play import fulfilling
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.reports import figures, run_page
-from nashgossip.runners.runs import driver_scores
 from nashgossip.runners.runs.session import Session
 
 from ..cli.pictures import no_layout as no_layout
@@ -21,7 +21,7 @@ from ..cli.pictures import no_pictures as no_pictures
 SMALL = ["--moves", "1", "--set", "play.samples=30", "--set", "model.kind=naive-bayes"]
 RUN = ["run", "rows.csv", "--pooled", "--details", *SMALL, "--out", "run"]
 STEPS = {
-    "pooled": (driver_scores, "keep_pooled_scores"),
+    "pooled": (fulfilling, "keep_pooled_scores"),
     "play": (Session, "_keep_models"),
     "plots": (figures, "draw_run"),
     "report": (run_page, "write_run_report"),
@@ -66,7 +66,8 @@ def test_resume_fulfils_the_requests(step, error, status):
     first = stopped(step, error)
     assert first.exit_code == status
     assert ("nashgossip resume run" if status == 130 else "nashgossip conclude run") in first.stderr
-    models = {file: file.stat().st_mtime_ns for file in Path("run/models").glob("*")}
+    stored = [] if step == "play" else Path("run/models").rglob("*")  # Without their index, they are written again.
+    models = {file: file.stat().st_mtime_ns for file in stored}
     resumed = call("resume", "run")
     assert {file: file.stat().st_mtime_ns for file in models} == models
     assert_fulfilled(resumed)

@@ -240,6 +240,8 @@ class SynthesizerModel(_Refitted):
             if hasattr(self._fitted, "_set_random_state"):  # SDV 1 has a seed of its own, the same after each fit
                 self._fitted._set_random_state(seed)
             frame = self._fitted.sample(n)
+        if isinstance(frame, tuple) and is_instance(self._fitted, "sklearn.base", "DensityMixin"):
+            frame = rng.permutation(frame[0])  # A mixture returns rows sorted by component, and their components.
         if is_instance(frame, "torch", "Tensor"):
             frame = frame.detach().cpu()
         if np.ndim(frame) == 2 and not hasattr(frame, "columns") and np.shape(frame)[1] == len(self.space.names):

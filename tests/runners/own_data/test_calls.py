@@ -5,6 +5,7 @@ import numpy as np
 import pandas as pd
 import pytest
 from matplotlib.text import Text
+from sklearn.mixture import GaussianMixture
 from typer.testing import CliRunner
 
 import nashgossip as ng
@@ -154,6 +155,14 @@ def test_a_synthesizer_gets_imputed_values_that_fit_their_rows(table):
     means = ng.generate(run, "west").table().groupby("kind")["u"].mean()
     # Each class has about 50 observed training values. Imputing the overall mean would shift two classes by 1.2.
     np.testing.assert_allclose(means, [0, 3, 6], atol=4 / np.sqrt(50))
+
+
+@pytest.mark.slow
+def test_a_mixture_of_scikit_learn_plays_as_a_class(table):
+    mixture = {"kind": GaussianMixture, "options": {"n_components": 3}}
+    run = ng.run_data(table, label="kind", player="site", settings={"model.players.west": mixture})
+    first_rows = ng.generate(run, "west", rows=3000).table().head(500)
+    np.testing.assert_allclose(first_rows.groupby("kind")["u"].mean(), [0, 3, 6], atol=4 / np.sqrt(50))
 
 
 def test_wrong_arguments_are_explained(table):

@@ -183,7 +183,8 @@ def _load(name: str, options: Collection[str]) -> Any:
     found = named("model kind", name, _KINDS)
     if name in _KINDS:
         return found()
-    is_synthesizer = hasattr(found, "fit") and hasattr(found, "sample") and not hasattr(found, "learn")
+    builds_a_model = hasattr(found, "learn") or hasattr(found, "from_options")
+    is_synthesizer = hasattr(found, "fit") and hasattr(found, "sample") and not builds_a_model
     return _synthesizer_factory(found) if is_synthesizer else found
 
 

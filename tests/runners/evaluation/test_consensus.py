@@ -145,7 +145,7 @@ def test_large_networks_report_a_scaled_sample_and_nothing_to_a_driver_without_r
     for name, player in players.items():
         learner = player.exchanger.local.learner
         learner.set(learner.get() + name)
-    options = {"first": True, "last": False}
+    options = {"absent": (), "first": True, "last": False}
     assert "parameters" not in Measurements()._function(game, states=False, **options)(players[0], None)
     monkeypatch.setattr(parameters, "MOST_COMPARED", 100)
     measure = Measurements()._function(game, **options)

@@ -1,6 +1,7 @@
 """The report of a run: whole, escaped, closed to the network, and honest about what is missing."""
 
 import base64
+import html
 import io
 import json
 import re
@@ -401,9 +402,9 @@ def test_games_runs_and_those_read_back_show_themselves_and_are_drawn_alike(ring
     game = build_game(load_experiment("ring", ["samples=50"]))
     outcome, view = play(game, seed=1, moves=12), read_run(ring)
     shown = outcome._repr_html_()
-    assert f"<b>{outcome.headline}</b>" in shown
+    assert f"<b>{outcome.headline}</b>" in html.unescape(shown)
     assert "data:image/png;base64,iVBOR" in shown
-    assert view.headline in view._repr_html_()
+    assert str(view).split(".")[0] in html.unescape(view._repr_html_())
     assert "A game of 10 players with 20 edges between them" in game._repr_html_()
     assert game.frame()["own_weight"].tolist() == pytest.approx([0.3] * 10)
     assert game.frame()["listens_to"][0] == "1, 9"

@@ -113,8 +113,8 @@ def test_a_table_that_goes_on_says_so_until_it_is_scrolled(browser: Any, report:
     page.wait_for_function("!document.querySelector('.scroll:has(#table)').classList.contains('right')")
     first = page.locator("#table tbody th").first.bounding_box()
     assert first["x"] >= 0, "whose row it is stays in sight"
-    wide, _ = opened(browser, report, viewport={"width": 1280, "height": 844})
-    assert not wide.is_visible(".hint:has(+ .scroll > #table)")
+    page.add_style_tag(content="#table tr > :nth-child(n + 3), #table caption { display: none; }")
+    hint.wait_for(state="hidden")  # The table now fits.
 
 
 def test_the_lines_of_a_sheet_bear_the_names_of_their_players(browser: Any, report: Path) -> None:

@@ -148,4 +148,5 @@ def test_no_other_module_writes_files_for_spreadsheets():
     writer = re.compile(r"\b(to_csv|to_excel|write_csv|savetxt|csv\.writer|DictWriter|CSVWriter|writerows?)\(")
     files = [file for layer in ("topology", "games", "agents", "runners") for file in (root / layer).rglob("*.py")]
     writing = [file.relative_to(root).as_posix() for file in files if writer.search(file.read_text("utf-8"))]
-    assert writing == ["runners/storage/export.py"]
+    # The first one caches a graph for our own reader, so its cells must not be escaped.
+    assert sorted(writing) == ["runners/experiments/files/object_files.py", "runners/storage/export.py"]

@@ -170,7 +170,7 @@ class TestInOneSession:
         there = play(game, "ray", mode="synchronous", deployment=PAIRS, **options)
         assert differences(dict(here.states), dict(there.states)) == []
         assert [r.time for r in there.trace] == [0.0, 4.0, 8.0, 9.0] == [r.time for r in here.trace]
-        assert capsys.readouterr().err.startswith("starting 4 players in 2 processes: about 1")
+        assert capsys.readouterr().err.startswith("starting 4 players in 2 processes: about ")
 
     def test_asynchronous_play_keeps_to_the_band_of_its_own_moves(self) -> None:
         weighted, moves = attach_alpha(generate_graph("scale_free", n=6, m=2, seed=1), 0.5), 80

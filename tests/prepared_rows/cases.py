@@ -8,8 +8,15 @@ _RULES_OF_0_6_0 = (
     "integer_arrays imputed_cells label_values matched_kinds matched_classes matched_scales common_test_rows "
     "known_test_columns bounds_in_file_units listed_variables model_tags derived_settings"
 )
+_RULES_OF_0_7_0 = (
+    f"{_RULES_OF_0_6_0} missing_class_labels numeric_targets standardised_with_classes derived_within_budgets "
+    "derived_table_models"
+)
+_RULES_OF_0_8_0 = f"{_RULES_OF_0_7_0} fitted_test_rows derived_per_player derived_curves"
 
 RULES = {
+    "0.8.0": {"reading_rules": _RULES_OF_0_8_0.split()},
+    "0.7.0": {"reading_rules": _RULES_OF_0_7_0.split()},
     "0.6.0": {"reading_rules": _RULES_OF_0_6_0.split()},
     "version 3": {"rules_version": 3, "blind": False},
     "version 2": {"rules_version": 2, "blind": False, "declared": False},

@@ -1,4 +1,4 @@
-"""Every source gives the rows that version 0.6.0 gave, with the reading rules of each release."""
+"""Every source gives its recorded rows with the reading rules of each release."""
 
 import json
 
@@ -50,7 +50,7 @@ def _beside_the_samples(samples, monkeypatch):
 @pytest.mark.slow
 @pytest.mark.exhaustive_after(2 * len(EXPERIMENTS))
 @pytest.mark.parametrize("name", EXPERIMENTS)
-@pytest.mark.parametrize("rules", sorted(RULES))  # The newest and the oldest rules come first.
+@pytest.mark.parametrize("rules", RULES)
 def test_an_experiment_prepares_the_recorded_rows(name, rules):
     assert of_case(name, RULES[rules]) == RECORDED[key_of(name, rules)]
 
@@ -68,7 +68,7 @@ def test_the_hashes_notice_a_missing_rule(name, rule):
     assert of_case(name, {"reading_rules": others}) != RECORDED[key_of(name, "0.6.0")]
 
 
-def test_the_record_has_every_case_and_version_0_6_0_refused_none():
+def test_the_record_has_every_case_and_only_rules_before_0_6_0_refuse_any():
     cases = [key_of(name, rules) for name in EXPERIMENTS for rules in RULES]
     assert list(RECORDED) == [*cases, *(key_of(path, "draft") for path in DRAFTS)]
     assert not [key for key, hashes in RECORDED.items() if "refused" in hashes and "version" not in key]

@@ -12,6 +12,8 @@ from .sample_files import write_samples
 
 RECORDED = json.loads(RECORD.read_text())
 
+NEWEST, *BETWEEN, OLDEST = RULES
+
 CHANGED_BY = {
     "table: polish.csv": "european_encodings",
     "table: pairs.csv": "number_pairs",
@@ -50,7 +52,7 @@ def _beside_the_samples(samples, monkeypatch):
 @pytest.mark.slow
 @pytest.mark.exhaustive_after(2 * len(EXPERIMENTS))
 @pytest.mark.parametrize("name", EXPERIMENTS)
-@pytest.mark.parametrize("rules", RULES)
+@pytest.mark.parametrize("rules", [NEWEST, OLDEST, *BETWEEN])
 def test_an_experiment_prepares_the_recorded_rows(name, rules):
     assert of_case(name, RULES[rules]) == RECORDED[key_of(name, rules)]
 

@@ -22,7 +22,7 @@ from scipy.optimize import nnls
 from nashgossip.agents.actors.routing import choose_relays, hops_of
 from nashgossip.games import Game, Gaussian, PlayerSpec
 from nashgossip.runners import Deployment, Measurements, cluster
-from nashgossip.runners.engines.cluster.driver import round_calls
+from nashgossip.runners.engines.cluster.driver import round_calls, watchdog
 from nashgossip.runners.engines.cluster.driver.partition import homes_of
 from nashgossip.runners.engines.cluster.session import ray_session
 from nashgossip.topology import attach_alpha, generate_graph
@@ -139,7 +139,8 @@ def fit_costs(players: int, rounds: int, counts: list[int]) -> tuple[np.ndarray,
     sizes = np.array([loads(*trial).sum(axis=0) for trial in trials])
     measured = []
     # The driver calls each actor once per observation, however slow this machine is. `estimate` adds the other calls.
-    with patch.object(round_calls, "_BATCH_S", 3600.0):
+    # The watchdog's polls follow the wall time, and no actor waits for them, so they are not a cost of an observation.
+    with patch.object(round_calls, "_BATCH_S", 3600.0), patch.object(watchdog, "_INTERVAL_S", 3600.0):
         for trial, size in zip(trials, sizes, strict=True):
             measured.append(seconds_per_round(*trial, rounds)[1:])
             driver, actors = 1e3 * measured[-1]

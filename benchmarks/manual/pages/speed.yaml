@@ -62,18 +62,18 @@ figures:
   largest-ray:
     - 'driver {value("peak GB of the driver"):.1} GB, {100 * value("CPU share of the driver in all"):.0} % in all, {100 * value("CPU share of the driver in play"):.1} % in play'
 timings:
-  python benchmarks/timing/foundation.py: 2,100 0.24
-  python benchmarks/timing/growth.py players: 143 1,036
-  python benchmarks/timing/virtual.py: 3,060 0.24 8.7
-  python benchmarks/timing/virtual.py growth: 12
-  python benchmarks/timing/fleet.py: 603 4.3
-  python benchmarks/timing/cluster.py costs: 73 23 0.46 2.0 11 15
-  python benchmarks/timing/peers.py: 18 12 24 10 32 64
-  python benchmarks/timing/default_games.py: 100 1.3 89 0.7
-  python benchmarks/timing/default_games.py --memory letters fashion --set play.moves=2 --set play.mode=synchronous --set cluster.players_per_actor=20: 0.99 0.91
-  python benchmarks/timing/own_data.py --layouts heart: 18
-  python benchmarks/cluster/sleeping_players.py: 0.5 83 71 85 77 84
-  python benchmarks/timing/simulated_time.py: 1.47 1.70 313 3.2
-  python benchmarks/timing/simulated_estimate.py: 63 43 61 49 129
-  python benchmarks/timing/processes.py costs: 6.9 4.1 38 71 31 15
+  python benchmarks/timing/foundation.py: 3,300 0.25
+  python benchmarks/timing/growth.py players --players 300 1000: 96 1,023
+  python benchmarks/timing/virtual.py: 5,200 0.19 10.8
+  python benchmarks/timing/virtual.py growth: 11.5
+  python benchmarks/timing/fleet.py: 390 2.8
+  python benchmarks/timing/cluster.py costs: 72 28 0.20 1.3 7.4
+  python benchmarks/timing/peers.py: 12 8 17 7 21 58
+  python benchmarks/timing/default_games.py: 60 1.3 77 1.1
+  python benchmarks/timing/default_games.py --memory letters fashion --set play.moves=2 --set play.mode=synchronous --set cluster.players_per_actor=20: 1.00 0.90
+  python benchmarks/timing/own_data.py --layouts heart: 13
+  python benchmarks/cluster/sleeping_players.py: 0.5 88 77 90 83 86
+  python benchmarks/timing/simulated_time.py: 1.72 1.99 263 2.7
+  python benchmarks/timing/simulated_estimate.py: 49 44 73 130
+  python benchmarks/timing/processes.py costs: 3.7 7.1 2.8 5.1 25 42 46 76 20 29 10 18
 constants: 5 1.42

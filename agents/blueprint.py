@@ -86,7 +86,7 @@ class Blueprint:
             )
         if self.source is not None and spec.release is not None:
             spec = with_release(spec, release_of(self.spec))
-        model = model_of(spec)
+        model = model_of(spec, (self.seed, self.index))
         if spec.space is not None and model.space != spec.space:
             raise GameError(
                 f"player {self.name} has a model over {', '.join(model.space.names)}, but `PlayerSpec.space` has "

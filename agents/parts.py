@@ -23,6 +23,7 @@ from .exchange.rows.best_response import BestResponse
 from .mailbox import Mailbox
 from .models.exponential_family import ExponentialFamilyModel
 from .models.protocol import GenerativeModel, State
+from .models.seeding import is_built_in, seed_of, seeded_result
 from .plugins import Plugin
 from .releases import with_own_release
 from .streams import PURPOSES
@@ -52,14 +53,16 @@ class Trainer(Part, Protocol):
         """Trains on the rows that the player holds after a move."""
 
 
-def model_of(spec: PlayerSpec) -> GenerativeModel:
-    """Creates a new model from the specification of a player."""
+def model_of(spec: PlayerSpec, key: tuple[int, ...] = (0,)) -> GenerativeModel:
+    """Creates a new model from the specification of a player. `key` seeds the initial weights of a user's model."""
     if spec.commons:
         from .models.estimators import Commons
 
         return Commons(spec.variables, spec.family)
     if spec.model is not None:
-        return with_own_release(spec.model(), spec)
+        is_ours = is_built_in(getattr(spec.model, "source", spec.model))
+        model = spec.model() if is_ours else seeded_result(seed_of(*key), spec.model)
+        return with_own_release(model, spec)
     assert spec.family is not None  # PlayerSpec has one of the two
     return ExponentialFamilyModel(
         spec.family,

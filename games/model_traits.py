@@ -25,8 +25,8 @@ _PACKAGE = __name__.partition(".")[0]
 _CORE_METHODS = frozenset({"__init__", "learn", "generate"})
 _CLASS_METHODS = frozenset({"class_shares", "class_probabilities", "generate_classes"})
 
-_OUTSIDE_MECHANISM = frozenset({"__init__", "losses", "draw", "generate"})
-"""The methods that a subclass can replace under a privacy budget. They get no rows, or run inside of DP-SGD."""
+_WITHOUT_ROWS = frozenset({"__init__", "draw", "generate"})
+"""The methods that a subclass can replace under a privacy budget, because they get no rows."""
 
 BUILDING_ON_CPU = ContextVar("building_on_cpu", default=False)
 """Whether models are currently built on the CPU, for use by the driver. The driver may lack the players' device."""
@@ -157,12 +157,18 @@ def members_below(model: Any, attribute: str) -> set[str]:
     return members
 
 
+def uses_dp_sgd(model_class: type) -> bool:
+    """Returns whether a class spends a privacy budget on training steps, by its nearest declaration of a mechanism."""
+    declared = (declared_tags(base) for base in model_class.__mro__)
+    return next((tags.privacy for tags in declared if tags is not None and tags.privacy), None) == "steps"
+
+
 def unaccounted_methods(model_class: type) -> list[str]:
     """Returns the methods of a built-in model that a user's subclass replaces, and that could bypass its accountant."""
     own: set[str] = set()
     for base in model_class.__mro__:
         if base.__module__.startswith(f"{_PACKAGE}.") and Protocol not in base.__bases__:
-            return sorted(name for name in own - _OUTSIDE_MECHANISM if isfunction(getattr(base, name, None)))
+            return sorted(name for name in own - _WITHOUT_ROWS if isfunction(getattr(base, name, None)))
         own.update(vars(base))
     return []
 

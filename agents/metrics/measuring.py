@@ -11,6 +11,7 @@ from ...games import Batch
 from ...games.exchange.settings import merges_parameters
 from ...games.player_spec import class_histogram
 from ..models.protocol import GenerativeModel, HasClasses
+from ..models.seeding import seeded_for
 from ..player import Player
 from . import measures
 from .finishing import Findings, Finishing
@@ -58,6 +59,11 @@ class PlayerMeasurement:
 
     def __call__(self, player: Player, test: Batch | Sequence[Batch] | None) -> dict[str, Any]:
         """Returns the results by the fields of `Observation` that they belong to. `test` is the player's test rows."""
+        # Scores call a user's model in many ways, and each call may use the global random generators.
+        with seeded_for(player.model, *player.key, player.moves):
+            return self._results(player, test)
+
+    def _results(self, player: Player, test: Batch | Sequence[Batch] | None) -> dict[str, Any]:
         results: dict[str, Any] = {}
         found: dict[str, Any] = {}  # the fields of `Findings`
         if self.rows:

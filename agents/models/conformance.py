@@ -16,6 +16,7 @@ from ...games.space import is_text
 from .estimators import copied_arrays
 from .protocol import GenerativeModel, HasLogDensity, HasMeanParameters, HasParameters, Source
 from .sampling_check import stratification_fault
+from .seeding import global_states
 
 
 class ConformanceError(AssertionError):
@@ -144,7 +145,7 @@ class _Bench:
         try:
             np.random.seed(None)  # noqa: NPY002 - reseeded to detect a model that seeds it
             random.seed(None)
-            before, rows, modules = _global_states(), _copied(self._low), len(sys.modules)
+            before, rows, modules = global_states(), _copied(self._low), len(sys.modules)
             try:
                 model = self._train(self._factory(), Source(rows, 1.0))
             except Exception as error:
@@ -152,7 +153,7 @@ class _Bench:
             self._first = None
             with suppress(Exception):  # another check reports a failure of `generate`
                 self._first = self._sample(model)
-            self._globals_kept = _global_states() == before
+            self._globals_kept = global_states() == before
             if not self._globals_kept and len(sys.modules) > modules:  # a lazy import may have drawn random numbers
                 return self._model
         finally:
@@ -359,14 +360,6 @@ def _example_values(v: Variable, shape: tuple[int, ...], high: bool, rng: np.ran
 
 def _centre(batch: Batch) -> NDArray[np.float64]:
     return np.asarray(batch.matrix().mean(axis=0))
-
-
-def _global_states() -> tuple[Any, ...]:
-    states: list[Any] = [repr(np.random.get_state()), random.getstate()]  # noqa: NPY002 - watched, not used
-    torch = sys.modules.get("torch")
-    if torch is not None:
-        states.append(torch.random.get_rng_state().numpy().tobytes())
-    return tuple(states)
 
 
 def _odd_leaf(state: Any) -> str | None:

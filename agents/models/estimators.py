@@ -2,11 +2,9 @@
 
 import copy
 import inspect
-import random
 import sys
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any, Self, final
 
@@ -19,8 +17,19 @@ from ...games.space import from_matrix, require_real, to_matrix
 from ...topology import named
 from ...topology._support.extras import is_instance
 from ...topology._support.plugins import Reference, split_reference
-from .protocol import Array, GenerativeModel, HasClasses, Source, State, not_learned, require_at_least, require_whole
+from .protocol import (
+    Array,
+    GenerativeModel,
+    HasClasses,
+    Source,
+    State,
+    not_learned,
+    require_at_least,
+    require_whole,
+    seeded_learning,
+)
 from .sampling import allocate
+from .seeding import seeded_call, seeded_globals, seeded_result
 
 # --- estimators that are fitted anew in each move ---------------------------------------------------------------------
 
@@ -227,11 +236,13 @@ class SynthesizerModel(_Refitted):
     def _fit_new(self, training: Any, seed: int) -> Any:
         import pandas as pd  # imported late, as it takes half a second
 
-        frame = pd.DataFrame({name: values.copy() for name, values in training.items()})
-        with seeded_globals(seed):
+        def fit() -> Any:
+            frame = pd.DataFrame({name: values.copy() for name, values in training.items()})
             fitted = self._make(frame) if _takes_rows(self._make) else self._make()
             fitted.fit(frame)
-        return fitted
+            return fitted
+
+        return seeded_result(seed, fit)
 
     def _sample(self, n: int, rng: np.random.Generator) -> Batch:
         """Samples n rows from the synthesizer, and rounds and clips each value to the range of its variable."""
@@ -274,20 +285,6 @@ def _takes_rows(make: Callable[..., Any]) -> bool:
         return False
     wanted = [p for p in inspect.signature(make).parameters.values() if p.kind not in (p.KEYWORD_ONLY, p.VAR_KEYWORD)]
     return bool(wanted) and (wanted[0].default is None or wanted[0].default is inspect.Parameter.empty)
-
-
-@contextmanager
-def seeded_globals(seed: int) -> Iterator[None]:
-    """Seeds the global generators of Python, NumPy and torch inside the block, and restores them afterwards."""
-    with ExitStack() as at_end:
-        at_end.callback(random.setstate, random.getstate())
-        random.seed(seed)
-        at_end.callback(np.random.set_state, np.random.get_state())  # noqa: NPY002
-        np.random.seed(seed)  # noqa: NPY002
-        if (torch := sys.modules.get("torch")) is not None:
-            at_end.callback(torch.random.set_rng_state, torch.random.get_rng_state())
-            torch.default_generator.manual_seed(seed)
-        yield
 
 
 # --- models that keep rows --------------------------------------------------------------------------------------------
@@ -505,12 +502,14 @@ class GeneratorWithClassifier:
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Trains the generator and the classifier on the sources."""
-        self._generator.learn(sources, rng)
-        self._classifier.learn(sources, rng)
+        for model in (self._generator, self._classifier):
+            with seeded_learning(model, rng):
+                model.learn(sources, rng)
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
         """Samples n rows from the generator."""
-        return self._generator.generate(n, rng)
+        with seeded_call(self._generator, rng):
+            return self._generator.generate(n, rng)
 
     def class_probabilities(self, batch: Batch) -> Array:
         """Returns the classifier's class probabilities for each row, `[n, classes]`."""

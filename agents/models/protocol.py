@@ -3,7 +3,7 @@
 import os
 import sys
 from collections.abc import Callable, Container, Hashable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import lru_cache
 from threading import get_ident
 from time import perf_counter
@@ -17,6 +17,7 @@ from ...games import Batch, BatchError, Privacy, Space, SpaceError
 from ...games.privacy import PrivacySpent
 from ...games.space import is_numeric_scalar
 from ...topology._compat.adapters import released
+from .seeding import is_built_in, seeded_call
 
 Array: TypeAlias = NDArray[np.float64]
 
@@ -42,7 +43,8 @@ class Source(NamedTuple):
 class GenerativeModel(Protocol):
     """A black-box model that trains on weighted batches and generates batches. Any object with these methods works.
 
-    While a model runs, numerical libraries use only its player's share of the CPU cores.
+    While a model runs, numerical libraries use only its player's share of the CPU cores. A game also seeds the global
+    random generators for the calls of a user's model, so threads run these calls one at a time.
 
     `check_model` tests an implementation. A model may set the attribute `stratifies = True` to declare that it supports
     stratified sampling (`gossip.sampling: stratified`). In that case, `generate` must draw every array of random
@@ -316,8 +318,9 @@ class Request(NamedTuple):
         """
         # A batchable model limits its own threads.
         limit = None if self.threads is None or kind_of(self.model) is not None else self.threads
+        seeded = seeded_learning if self.method == "learn" else seeded_call
         try:
-            with WaitingFor(lambda: [self.player], self.model):
+            with seeded(self.model, self.rng), WaitingFor(lambda: [self.player], self.model):
                 call = getattr(self.model, self.method)
                 if self.for_message and hasattr(type(self.model), f"_{self.method}_message"):
                     call = getattr(self.model, f"_{self.method}_message")
@@ -343,6 +346,14 @@ class Request(NamedTuple):
             return answer if self.rounding is None else self.rounding(answer)
         except BatchError as error:
             raise ModelError(str(self.player), self.move, str(error)) from error
+
+
+def seeded_learning(model: Any, rng: np.random.Generator) -> AbstractContextManager[None]:
+    """Returns the `seeded_call` of `learn`, unless the model has a privacy budget.
+
+    Such a model may draw its noise from the global generators, and seeding would make that noise guessable.
+    """
+    return nullcontext() if is_built_in(model) or accountant_of(model) is not None else seeded_call(model, rng)
 
 
 @contextmanager

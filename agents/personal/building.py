@@ -4,7 +4,6 @@ import copy
 import inspect
 import sys
 from collections.abc import Callable, Hashable, Mapping, Sequence
-from contextlib import nullcontext
 from functools import partial
 from typing import Any, Protocol
 
@@ -25,6 +24,7 @@ from ..models.protocol import HasClasses, HasCompletion, HasLogDensity, HasValue
 from ..models.scikit_learn.classifier import SklearnClassifier
 from ..models.scikit_learn.predictor import SklearnPredictor
 from ..models.scikit_learn.regressor import SklearnRegressor
+from ..models.seeding import seeded_result
 
 _STEPS_PER_MOVE = 200
 """The default of the option `steps` with continual training."""
@@ -66,7 +66,7 @@ def personal_model_of(spec: PlayerSpec, seed: int) -> PersonalModel:
     if spec.model is None:
         assert spec.family is not None
         return ExponentialFamilyModel(spec.family, smoothing=spec.smoothing)
-    model: PersonalModel = spec.model()
+    model: PersonalModel = seeded_result(seed, spec.model)
     return model
 
 
@@ -84,6 +84,10 @@ def build_personal(
     Raises:
         ValueError: the model is of no supported kind, or does not fit the variables or the options.
     """
+    return seeded_result(seed, partial(_built, personal, space, label, seed, columns))
+
+
+def _built(personal: Personal, space: Space, label: str | None, seed: int, columns: Sequence[Column]) -> PersonalModel:
     kind, options = personal.kind, dict(personal.options)
     if isinstance(kind, str) and kind == ENSEMBLE:
         kind = ensemble_for(space, label)
@@ -92,30 +96,26 @@ def build_personal(
         from ..models.neural.classification.mlp import mlp
 
         kind = {"cnn": cnn, "mlp": mlp}[kind]
-    seeding = _seeding()
-    with seeding(seed):
-        if isinstance(kind, type) or not any(hasattr(kind, name) for name in ("forward", "fit", "learn")):
-            model = _called(kind, options, space, label, seed)
-            if not isinstance(kind, type | ModelFactory) and hasattr(model, "forward"):
-                model = _copy(model)  # A function may return the same network at each call.
-        else:
-            model = _copy(kind)
-        wrapper = _wrapper_of(model, space, label)
-        parameters = () if wrapper is None else inspect.signature(wrapper).parameters.values()
-        known = [*_parameters(kind), *(p.name for p in parameters if p.kind is p.KEYWORD_ONLY)]
-        for option in options:
-            require_name("option", option, known)
-        if options.get("label_smoothing") and has_numeric_target(space, label):
-            raise ValueError(f"label_smoothing applies to classes, but the target {label} is numeric; leave it out")
-        if is_continual(personal):
-            if wrapper in (None, SklearnClassifier, SklearnRegressor):
-                raise ValueError(f"it is {personal.name}, but {ONLY_NETWORKS_CONTINUE}")
-            options.setdefault("steps", _STEPS_PER_MOVE)
-        if wrapper in (SklearnClassifier, SklearnRegressor):
-            options["columns"] = columns
-        built: PersonalModel = model if wrapper is None else wrapper(model, space, label, **options)
-    if seeding is not _seeding():  # The user's function imported torch, so its initial weights were not seeded.
-        return build_personal(personal, space, label, seed, columns)
+    if isinstance(kind, type) or not any(hasattr(kind, name) for name in ("forward", "fit", "learn")):
+        model = _called(kind, options, space, label, seed)
+        if not isinstance(kind, type | ModelFactory) and hasattr(model, "forward"):
+            model = _copy(model)  # A function may return the same network at each call.
+    else:
+        model = _copy(kind)
+    wrapper = _wrapper_of(model, space, label)
+    parameters = () if wrapper is None else inspect.signature(wrapper).parameters.values()
+    known = [*_parameters(kind), *(p.name for p in parameters if p.kind is p.KEYWORD_ONLY)]
+    for option in options:
+        require_name("option", option, known)
+    if options.get("label_smoothing") and has_numeric_target(space, label):
+        raise ValueError(f"label_smoothing applies to classes, but the target {label} is numeric; leave it out")
+    if is_continual(personal):
+        if wrapper in (None, SklearnClassifier, SklearnRegressor):
+            raise ValueError(f"it is {personal.name}, but {ONLY_NETWORKS_CONTINUE}")
+        options.setdefault("steps", _STEPS_PER_MOVE)
+    if wrapper in (SklearnClassifier, SklearnRegressor):
+        options["columns"] = columns
+    built: PersonalModel = model if wrapper is None else wrapper(model, space, label, **options)
     return built
 
 
@@ -249,12 +249,3 @@ def _require_task(name: str, space: Space, label: str | None, *, classifies: boo
             f"{name} is a regressor, but its target is {label}, expected a scalar numeric variable among "
             f"{abridged(space.names, 12)}; name it with data.label or Personal(label=...)"
         )
-
-
-def _seeding() -> Callable[[int], Any]:
-    """Returns a context manager that seeds the initial weights of networks, if torch is in use."""
-    if "torch" not in sys.modules:
-        return nullcontext
-    from ..models.neural.tensors import initial_weights
-
-    return initial_weights

@@ -23,6 +23,7 @@ from ..models.protocol import (
     note_activity,
 )
 from ..models.sampling import own_sources
+from ..models.seeding import seeded_call
 from ..player import Player
 from ..streams import PURPOSES, keyed_stream
 from .building import PersonalModel, inputs_of, personal_model_of
@@ -62,7 +63,8 @@ def train_personal(player: Player, *, alone: bool = False, played: object = None
     rng = keyed_stream(*player.key, PURPOSES.index("personal"))
     new_model = partial(_new_model, player, int(rng.integers(2**31)))
     model = new_model()
-    with nullcontext() if player.threads is None else limited_threads(player.threads):
+    threads = nullcontext() if player.threads is None else limited_threads(player.threads)
+    with threads, seeded_call(model, rng):
         if not (exchanger.sends_rows or exchanger.forwards or alone):
             return _fine_tuned(player, model, rng)
         sources = own_sources(player.data, 1.0) if alone else own_and_received(player, model, rng)

@@ -1,11 +1,11 @@
 """States what the privacy budgets of a game do not cover."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
 from ..game import Game
 from ..metadata.columns import Column
 from ..metadata.inferences import of_columns
-from ..model_traits import unaccounted_methods
+from ..model_traits import ModelTraits, unaccounted_methods, uses_dp_sgd
 
 
 def privacy_caveats(game: Game) -> tuple[str, ...]:
@@ -18,11 +18,8 @@ def privacy_caveats(game: Game) -> tuple[str, ...]:
     for spec in game.specs.values():
         if spec.private is not None:
             sentences += spec.private.exclusions or inferred_columns(spec.columns)
-            if spec.traits is not None and (methods := unaccounted_methods(spec.traits.model_class)):
-                sentences.append(
-                    f"ε does not cover the code with which {spec.traits.name} replaces {', '.join(methods)} of a "
-                    "built-in model; check that only the inherited code uses the private rows and the budget."
-                )
+            if spec.traits is not None:
+                sentences += _of_model(spec.traits)
             if spec.personal is not None:
                 sentences.append(
                     "ε does not cover personal models and their scores, which use the private rows without noise; "
@@ -43,3 +40,24 @@ def inferred_columns(columns: Iterable[Column]) -> tuple[str, ...]:
     there is no such column.
     """
     return tuple(inference.caveat() for inference in of_columns(columns))
+
+
+def _of_model(traits: ModelTraits) -> Iterator[str]:
+    """Yields the caveats on the code and the noise of a player's generator."""
+    methods = unaccounted_methods(traits.model_class)
+    if "losses" in methods:
+        methods.remove("losses")
+        yield (
+            f"ε does not cover the method losses of {traits.name}, which sees private rows without noise; check that "
+            "it uses them only one by one, in the loss function of a RowLosses."
+        )
+    if methods:
+        yield (
+            f"ε does not cover the code with which {traits.name} replaces {', '.join(methods)} of a built-in model; "
+            "check that only the inherited code uses the private rows and the budget."
+        )
+    if uses_dp_sgd(traits.model_class):
+        yield (
+            f"ε holds for {traits.name} only in simulation, because DP-SGD seeds its noise, and torch keeps only 32 "
+            "bits of a seed on a CPU; for real data use a model with one release, such as the default."
+        )

@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 
 from ...agents import HasClasses, Source
 from ...agents.models.protocol import UnsuitableDataError, predicted_classes
+from ...agents.models.seeding import seeded_call
 from ...agents.personal.building import PersonalModel, personal_model_of
 from ...games import Batch, Dataset, Exchange, Gossip, PlayerSpec, Privacy
 from ...games.data.partition.parts import Part
@@ -27,7 +28,7 @@ from ...games.data.partition.private_rows import (
 from ...games.data.pipeline import PreparedData
 from ...games.data.reading_rules import DataRule
 from ...games.data.streams import Purpose, spawned_rng
-from ...games.model_traits import ModelFactory
+from ...games.model_traits import ModelFactory, uses_dp_sgd
 from ...games.peer_sampling import SAMPLERS
 from ...games.personal import SAME
 from ...games.player_spec import class_histogram
@@ -160,11 +161,14 @@ def _with_behaviour(
     gossip = _with_loaded_order(experiment.gossip)
     exchange = Exchange.of(experiment.play.exchange)
     entries = by_player(experiment.model.players, players, "model.players")
+    traits = (spec.traits for player, spec in specs.items() if player in budgets)
+    has_dp_sgd = any(uses_dp_sgd(one.model_class) for one in traits if one is not None)
     completed = {}
     for player, spec in specs.items():
         budget = None
         if player in budgets and player not in commons:
-            budget = replace(budgets[player], exclusions=exclusions(experiment, spec, parts.get(player)))
+            uncovered = exclusions(experiment, spec, parts.get(player), allows_secret=not has_dp_sgd)
+            budget = replace(budgets[player], exclusions=uncovered)
         completed[player] = replace(
             spec,
             start="reference" if experiment.model.start == "reference" else "data",
@@ -346,5 +350,6 @@ def _teacher(experiment: Experiment, players: Sequence[Hashable], k: int, datase
     if not isinstance(teacher, HasClasses):
         raise ExperimentError(f"data.distil needs models that classify, but the model of player {players[k]} does not")
     for _ in range(calls):
-        teacher.learn([Source(rows, 1.0, own=True)], rng)
+        with seeded_call(teacher, rng):
+            teacher.learn([Source(rows, 1.0, own=True)], rng)
     return teacher

@@ -25,7 +25,7 @@ from .paths import RunPath, StorageError, listing, reaching, real_path
 
 # --- notes in about.json ---------------------------------------------------------------------------------------------
 
-FORMAT = 8
+FORMAT = 9
 """The storage format that this version writes. `upgrade_run` converts runs of earlier formats.
 
 Format 1 stores records in numbered parts (`run-00000.parquet`, …), and calls measurements `looks`. Format 2 has one
@@ -41,6 +41,7 @@ scikit-learn classifier may be stored with the columns of its frame. Runs keep t
 the scores of a numeric target and of a constant answer, and table models may have clusters and received rows.
 In format 8, black-box players and their records hold embeddings, and single players may have their own message size.
 The folder `personal` holds what predictions for the own population need.
+In format 9, the state of a network holds the scales of its variables, and the attributes that training has changed.
 """
 
 REQUESTS = "requests"

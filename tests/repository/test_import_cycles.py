@@ -112,6 +112,7 @@ CORE = [
     "games",
     "agents",
     *(f"agents/models/{name}" for name in ("accounting", "checkpoints", "exponential_family", "protocol", "sampling")),
+    "agents/models/seeding",
     *(f"agents/metrics/{name}" for name in ("declaration", "gains", "ragged", "recorded", "results")),
     *(f"agents/metrics/{name}" for name in ("finishing", "view_table", "views")),
     "agents/weighting/rules",

@@ -158,7 +158,7 @@ def train_alone(
         ModelError: the model failed.
         ValueError: the factory of the model returned the player's own model.
     """
-    spec, model = player.spec, model_of(player.spec)
+    spec, model = player.spec, model_of(player.spec, player.key)
     if model is player.model:
         raise ValueError("`PlayerSpec.model` returned the player's own model, expected a new one at each call")
     if not private:

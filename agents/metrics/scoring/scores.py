@@ -42,7 +42,8 @@ def score(player: Player, test: Batch | Sequence[Batch], label: str) -> Scores |
         if player.moves or scores.by_byte is None:
             return scores
         try:
-            return replace(scores, untouched=score_model(model_of(player.spec), test, label).bits_per_byte)
+            untrained = model_of(player.spec, player.key)
+            return replace(scores, untouched=score_model(untrained, test, label).bits_per_byte)
         except ValueError:  # an untrained model may be unable to score texts
             return scores
 

@@ -33,7 +33,6 @@ from .tensors import (
     stratify_by,
     to_batch,
     to_float64,
-    to_tensors,
     torch_stream,
 )
 from .training import SourceRows, TorchModel, named_architecture, require_label
@@ -106,6 +105,7 @@ class DependencyNetwork(TorchModel["Gibbs"]):
 
     model_tags = ModelTags(label=True, privacy="steps")
     stratifies = True
+    _needs_unit_scale = True
 
     def __init__(
         self,
@@ -221,7 +221,7 @@ class DependencyNetwork(TorchModel["Gibbs"]):
             return np.empty((0, self.space[self._label].categories or 1))
         use_threads(self.threads)
         stream = torch.Generator(self.device).manual_seed(0)
-        pieces = _pieces(self._network_rows(to_tensors(self.space, batch, self.device)), len(batch), self.chunk)
+        pieces = _pieces(self._network_rows(self._scaled_tensors(batch)), len(batch), self.chunk)
         sweeps = self._class_sweeps if self._alone is None else 0
         with torch.inference_mode():
             shares = [self.network.class_shares(rows, self._label, n, stream, sweeps) for rows, n in pieces]
@@ -232,15 +232,15 @@ class DependencyNetwork(TorchModel["Gibbs"]):
         stream = torch_stream(rng, self.device)
         if n == 0:
             return self.space.empty()
-        rows = {} if given is None else self._network_rows(to_tensors(self.space, given, self.device))
-        with torch.inference_mode():
+        rows = {} if given is None else self._network_rows(self._scaled_tensors(given))
+        with torch.inference_mode(), self._mode.seeded(stream):
             whole = self.network.complete(
                 rows, n, stream, self._sweeps, self.chunk, noise=self._pixel_noise, label=self._label
             )
         for v in filter(is_image, self.space):
             planes = whole[v.name]
             whole[v.name] = (planes.movedim(1, -1) if _channels_last(v) else planes).reshape(-1, *v.shape)
-        drawn = to_batch(self.space, whole)
+        drawn = to_batch(self.space, self._unit_scales.to_data(whole))
         kept = {} if given is None else {name: given[name] for name in rows}  # not rounded to float32
         return self.space.batch({**drawn.arrays, **kept})
 

@@ -26,6 +26,9 @@ _SMALL: Mapping[str, Any] = {
 }
 """The settings of the default U-Net, which has half a million parameters and suits small images."""
 
+_MARGIN, _NARROWEST = 0.1, 0.5
+"""Pixels fit the range from 0 to 1 if they leave it by at most `_MARGIN`, as noise does, and span `_NARROWEST`."""
+
 _MEMORY = 0.05
 """The weight of a minibatch in the moving average of class frequencies. The average spans about 20 minibatches."""
 
@@ -45,7 +48,8 @@ class DiffusionModel(TorchModel["_Denoiser"]):
             pipeline's scheduler, or otherwise `DDIMScheduler`.
         inference_steps: the number of denoising steps per generated image.
         pixels: the pixel values that stand for black and for white in the data. These values are rescaled to −1 and 1
-            for the network. Most schedulers clip samples to this range (`clip_sample`, `clip_sample_range`).
+            for the network. Most schedulers clip samples to this range (`clip_sample`, `clip_sample_range`). With
+            None, they are 0 and 1 if the training pixels fit that range, and otherwise the extreme training pixels.
         training: the training options of `TorchModel`. The defaults are 100 steps with a batch size of 64.
 
     Raises:
@@ -73,7 +77,7 @@ class DiffusionModel(TorchModel["_Denoiser"]):
         model: str | Path | Mapping[str, Any] | None = None,
         scheduler: str | Mapping[str, Any] | None = None,
         inference_steps: int = 25,
-        pixels: tuple[float, float] = (0.0, 1.0),
+        pixels: tuple[float, float] | None = None,
         **training: Any,
     ) -> None:
         images = [v for v in space if is_image(v)]
@@ -83,12 +87,14 @@ class DiffusionModel(TorchModel["_Denoiser"]):
                 f"a diffusion model is over one image and a class or none, the space has {', '.join(space.names)}; "
                 "select its variables with the option `variables`"
             )
-        if inference_steps < 1 or not pixels[0] < pixels[1]:
+        if inference_steps < 1 or (pixels is not None and not pixels[0] < pixels[1]):
             raise ValueError(
                 f"inference_steps is {inference_steps} and pixels {pixels}, expected at least 1, and a < b"
             )
         self._image, self._class = images[0], classes[0] if classes else None
-        self._inference_steps, self._pixels = inference_steps, (float(pixels[0]), float(pixels[1]))
+        self._inference_steps = inference_steps
+        self._given_pixels = None if pixels is None else (float(pixels[0]), float(pixels[1]))
+        self._extremes: tuple[float, float] | None = None
         refuse_privacy("a diffusion model", training.get("privacy"))
         self._scheduler, self._noise_scheduler = _schedulers(model, scheduler)
         shape = images[0].shape if len(images[0].shape) == 3 else (1, *images[0].shape)
@@ -109,8 +115,11 @@ class DiffusionModel(TorchModel["_Denoiser"]):
             SpaceError: the rows lack the image or the class.
         """
         rows = whole_rows(self.space, minibatch)
+        images = rows[self._image.name].reshape(-1, *self.network.shape)
+        seen = [float(images.min()), float(images.max()), *(self._extremes or ())]
+        self._extremes = min(seen), max(seen)
         low, high = self._pixels
-        clean = (rows[self._image.name].reshape(-1, *self.network.shape) - low) / (high - low) * 2 - 1
+        clean = (images - low) / (high - low) * 2 - 1
         noise = normal(clean.shape, stream)
         last = self._scheduler.config.num_train_timesteps
         times = torch.randint(last, (len(clean),), generator=stream, device=self.device)
@@ -128,6 +137,17 @@ class DiffusionModel(TorchModel["_Denoiser"]):
     def draw(self, n: int, stream: Any) -> Rows:
         """Samples n images, each with its class if the model has one."""
         return joined([self._denoise(size, stream) for size in chunk_sizes(n, self.chunk)])
+
+    @property
+    def _pixels(self) -> tuple[float, float]:
+        """The values that stand for black and for white."""
+        if self._given_pixels is not None:
+            return self._given_pixels
+        low, high = self._extremes or (0.0, 1.0)
+        if low == high:
+            return (0.0, 1.0) if 0 <= low <= 1 else (low - 0.5, high + 0.5)
+        fits_unit_range = low >= -_MARGIN and high <= 1 + _MARGIN and high - low >= _NARROWEST
+        return (0.0, 1.0) if fits_unit_range else (low, high)
 
     def _squared_error(self, rows: Rows) -> Tensor:
         prediction = self.network(rows["noisy"], rows["times"], rows.get("class"))

@@ -44,7 +44,6 @@ from .tensors import (
     stratify_by,
     to_batch,
     to_float64,
-    to_tensors,
     torch_stream,
     uniform,
 )
@@ -114,6 +113,7 @@ class HVAE(TorchModel["Hierarchy"]):
 
     model_tags = ModelTags(privacy="steps")
     stratifies = True
+    _needs_unit_scale = True
 
     def __init__(
         self,
@@ -250,7 +250,7 @@ class HVAE(TorchModel["Hierarchy"]):
         if not batch:
             return self.space.empty()
         parts = self._in_chunks(batch, lambda rows: self.network.complete(rows, stream, self.chunk, self._sweeps))
-        whole = to_batch(self.space, joined(parts))
+        whole = to_batch(self.space, self._unit_scales.to_data(joined(parts)))
         return self.space.batch({**whole.arrays, **batch.arrays})  # the original values, not rounded to float32
 
     def log_density(self, batch: Batch) -> NDArray[np.float64]:
@@ -272,7 +272,7 @@ class HVAE(TorchModel["Hierarchy"]):
             weights = torch.stack([self.network.propose(rows, stream)[1] for _ in range(draws)])
             return torch.logsumexp(weights, 0) - float(np.log(draws))
 
-        return to_float64(torch.cat(self._in_chunks(batch, estimate)))
+        return to_float64(torch.cat(self._in_chunks(batch, estimate))) - self._unit_scales.log_volume(batch)
 
     def class_probabilities(self, batch: Batch) -> NDArray[np.float64]:
         """Returns the class probabilities q(c | x) of each row, `[n, classes]`.
@@ -295,13 +295,14 @@ class HVAE(TorchModel["Hierarchy"]):
         if self.network.log_sigma is None:
             flips = uniform(image.shape, stream) < self._corruption
             return {**rows, self._image: torch.where(flips, 1 - image, image)}
-        return {**rows, self._image: image + self._corruption * normal(image.shape, stream)}
+        deviation = self._corruption / self._unit_scales.scale_of(self._image)
+        return {**rows, self._image: image + deviation * normal(image.shape, stream)}
 
     def _in_chunks(self, batch: Batch, function: Callable[[Rows], Result]) -> list[Result]:
         """Applies a function to each chunk of the rows, without gradients, and returns the results."""
         use_threads(self.threads)
         with torch.inference_mode():
-            return [function(rows) for rows in cut(to_tensors(self.space, batch, self.device), _CHUNK)]
+            return [function(rows) for rows in cut(self._scaled_tensors(batch), _CHUNK)]
 
 
 # --- decoder and encoder ----------------------------------------------------------------------------------------------

@@ -117,7 +117,7 @@ class Trainer:
             LossError: a loss or a parameter was not finite. The module and the optimiser are restored.
             MemoryLimitError: the device ran out of memory. The module and the optimiser are restored.
         """
-        before = copy.deepcopy((_learned(self.module), self.optimizer.state_dict()))
+        before = copy.deepcopy((learned_tensors(self.module), self.optimizer.state_dict()))
         total = torch.zeros((), device=self._parameters[0].device)
         try:
             for k in range(steps):
@@ -214,7 +214,7 @@ def as_array(tensor: Tensor) -> NDArray[Any]:
 
 def as_arrays(module: nn.Module) -> dict[str, NDArray[Any]]:
     """Returns copies of a module's trainable parameters and buffers, by name. Frozen parameters are omitted."""
-    return {name: as_array(tensor) for name, tensor in _learned(module).items()}
+    return {name: as_array(tensor) for name, tensor in learned_tensors(module).items()}
 
 
 def load_arrays(module: nn.Module, arrays: Mapping[str, Any]) -> None:
@@ -223,7 +223,7 @@ def load_arrays(module: nn.Module, arrays: Mapping[str, Any]) -> None:
     Raises:
         ArchitectureError: the names or shapes differ. The message lists the first differences.
     """
-    own = {name: tuple(tensor.shape) for name, tensor in _learned(module).items()}
+    own = {name: tuple(tensor.shape) for name, tensor in learned_tensors(module).items()}
     given = {name: np.shape(array) for name, array in arrays.items()}
     odd = [
         f"{name} has shape {given.get(name, 'none')}, expected {own.get(name, 'none')}"
@@ -238,8 +238,8 @@ def load_arrays(module: nn.Module, arrays: Mapping[str, Any]) -> None:
     _fill(module, {name: torch.as_tensor(np.array(array)) for name, array in arrays.items()})
 
 
-def _learned(module: nn.Module) -> dict[str, Tensor]:
-    """Returns the tensors that training can change: each trainable parameter once, and the persistent buffers."""
+def learned_tensors(module: nn.Module) -> dict[str, Tensor]:
+    """Returns the tensors that a `Trainer` stores: each trainable parameter once, and the persistent buffers."""
     saved = module.state_dict()
     trained = {name: p.detach() for name, p in module.named_parameters() if p.requires_grad}
     return trained | {name: buffer for name, buffer in module.named_buffers() if name in saved}
@@ -247,7 +247,7 @@ def _learned(module: nn.Module) -> dict[str, Tensor]:
 
 def _fill(module: nn.Module, tensors: Mapping[str, Tensor]) -> None:
     with torch.no_grad():
-        for name, tensor in _learned(module).items():
+        for name, tensor in learned_tensors(module).items():
             tensor.copy_(tensors[name])
 
 

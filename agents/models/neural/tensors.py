@@ -13,9 +13,9 @@ from numpy.typing import NDArray
 from torch import Tensor, nn
 from torch.func import functional_call, stack_module_state, vmap
 
-from ....games import Batch, Space, Variable
+from ....games import Batch, BatchError, Space, Variable
 from ....games.messages.stratified import Stratified
-from .modes import global_seed
+from ..seeding import seeded_globals
 
 # --- rows -------------------------------------------------------------------------------------------------------------
 
@@ -38,9 +38,36 @@ def to_tensors(space: Space, batch: Batch, device: torch.device, pick: NDArray[n
     return rows
 
 
-def to_batch(space: Space, rows: Rows) -> Batch:
-    """Converts tensors to a batch over `space`."""
-    return space.batch({v.name: rows[v.name].cpu().numpy().astype(v.dtype) for v in space})
+def to_batch(space: Space, rows: Rows, rng: np.random.Generator | None = None) -> Batch:
+    """Converts tensors to a batch over `space`.
+
+    Floats of a discrete variable are clipped to its range and rounded. With `rng`, bits and counts are rounded at
+    random, which keeps their mean: 0.3 becomes 1 with the probability 0.3.
+
+    Raises:
+        BatchError: a value is not valid for its variable, such as NaN.
+    """
+    arrays = {}
+    for v in space:
+        values = rows[v.name].detach().cpu()
+        if not values.is_floating_point():
+            arrays[v.name] = values.numpy().astype(v.dtype)
+        elif v.kind == "real":
+            arrays[v.name] = values.double().numpy().astype(v.dtype)
+        else:
+            arrays[v.name] = _rounded(v, values.double().numpy(), rng).astype(v.dtype)
+    return space.batch(arrays)
+
+
+def _rounded(variable: Variable, values: NDArray[np.float64], rng: np.random.Generator | None) -> NDArray[np.float64]:
+    if not np.isfinite(values).all():
+        raise BatchError("finite", f"variable {variable.name!r} holds NaN or an infinity")
+    values = values.clip(*variable.bounds)
+    nearest = values.round()
+    if rng is None or variable.kind == "categorical" or np.array_equal(nearest, values):
+        return nearest
+    lower = np.floor(values)
+    return np.asarray(lower + (rng.random(values.shape) < values - lower))
 
 
 def to_float64(values: Tensor) -> NDArray[np.float64]:
@@ -128,7 +155,7 @@ def initial_weights(seed: int) -> Iterator[None]:
     >>> bool((first.weight == second.weight).all())
     True
     """
-    with global_seed(seed, torch.device("cpu")):
+    with seeded_globals(seed):
         yield
 
 

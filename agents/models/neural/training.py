@@ -1,14 +1,14 @@
 """The base class of PyTorch models. This class trains and samples the models individually or in stacks."""
 
-import copy
 import inspect
 import logging
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property, partial
-from typing import Any, Generic, NamedTuple, TypeAlias, TypeVar, final
+from typing import Any, ClassVar, Generic, NamedTuple, TypeAlias, TypeVar, final
 
 import numpy as np
 import torch
@@ -25,8 +25,11 @@ from ..accounting import PrivacyPlan
 from ..protocol import ModelError, Source, State, require_at_least, require_whole
 from ..sampling import PrivateMinibatches, minibatches
 from ..schedule_accounting import ScheduleAccountant, StepAccountant, dp_sgd_accountant
+from .attributes import Path, Snapshot, layer_settings
 from .devices import choose_device
 from .modes import TrainingMode
+from .scales import Scales
+from .side_effects import is_pure, require_no_side_channel, require_rows_apart
 from .steps import (
     LossError,
     MemoryLimitError,
@@ -35,6 +38,7 @@ from .steps import (
     Trainer,
     as_array,
     is_out_of_memory,
+    learned_tensors,
     use_threads,
 )
 from .tensors import Rows, Stack, TorchStream, initial_weights, joined, length, to_batch, to_tensors, torch_stream
@@ -52,8 +56,7 @@ _STACKED = 64
 _ALONE: set[type] = set()
 """The model classes for which stacking has failed, and which are therefore called separately."""
 
-_CHANGING = {
-    "network",
+_INTERNAL = {
     "accountant",
     "_mode",
     "_trainer",
@@ -62,7 +65,13 @@ _CHANGING = {
     "_query",
     "_stands_for_others",
     "_requested_device",
+    "_unit_scales",
+    "_untrained_values",
+    "_withheld_paths",
 }
+"""The attributes of `TorchModel` that are neither settings of a model nor changed by its subclass."""
+
+_CHANGING = {"network", *_INTERNAL}
 """The attributes that are ignored when the settings of two models are compared."""
 
 _EXECUTION = {"chunk", "device", "threads"}
@@ -70,12 +79,6 @@ _EXECUTION = {"chunk", "device", "threads"}
 
 _COMPARED = (str, int, float, tuple, type(None), Space, torch.device)
 """The types of attribute values that can be compared to decide whether two models can be stacked."""
-
-_NEAR, _TRIED = 0.02, 8
-"""The settings of the test that the loss of a row does not depend on the other rows in its batch.
-
-`_NEAR` is the standard deviation of the noise that is added to the weights. `_TRIED` is the number of test rows.
-"""
 
 
 @dataclass(frozen=True)
@@ -105,11 +108,14 @@ class TorchModel(ABC, Generic[Net]):
     of `learn` takes `steps` Adam steps, each on a minibatch that is sampled from the sources in proportion to their
     weights.
 
-    The network is in training mode only during these steps, and its random layers, such as dropout, are seeded from the
-    `rng` of `learn`. Layers that `make` returns in evaluation mode stay in that mode.
+    The network is in training mode only during these steps. Layers that `make` returns in evaluation mode stay in that
+    mode. The global generators of torch, NumPy and Python are seeded from `rng`, so `losses` and `draw` may use them.
 
-    Eight or more models with the same architecture in one process train as one batched computation, if they implement
-    `draw` and have no privacy budget, dropout or batch normalisation.
+    `state` also holds the frozen parameters and the attributes that training has changed, such as averaged weights. To
+    find them, the model keeps a copy of their initial values. Modules and containers must exist before training.
+
+    Eight or more models with the same architecture and attributes in one process train as one batched computation, if
+    they implement `draw` and have no privacy budget, dropout, batch normalisation or side effects.
 
     Arguments:
         space: the variables.
@@ -137,7 +143,8 @@ class TorchModel(ABC, Generic[Net]):
         device: `auto`, `cpu`, `cuda`, …. `auto` selects a CUDA device if there is one.
         threads: the number of threads per CPU operation.
         privacy: the differential privacy budget of the private rows; None for no privacy. With a budget, the private
-            rows are used only through `PrivateSteps`.
+            rows are used only through `PrivateSteps`, provided that `losses` only passes them on to its `RowLosses`.
+            The first call of `learn` tests this on invented rows, but cannot detect every other use.
         plan: the planned training, from which the noise is calibrated; None if `privacy` specifies the noise.
             With calibrated noise, the model takes only the planned steps, at no more than the planned sampling rates.
 
@@ -173,6 +180,12 @@ class TorchModel(ABC, Generic[Net]):
 
     Set it to True if the model draws every array of random numbers with the rows along the first axis.
     """
+
+    _needs_unit_scale: ClassVar[bool] = False
+    """Whether real values are brought to the size of about 1 for the network; see `Scales`."""
+
+    _changes_only_by_gradients: ClassVar[bool] = False
+    """Whether frozen parameters and attributes are known to stay constant, so that no copy of them is needed."""
 
     def __init__(
         self,
@@ -223,11 +236,15 @@ class TorchModel(ABC, Generic[Net]):
         self._first, self._epochs = self._trainer.state() if anew else None, epochs
         self.accountant: StepAccountant | None = None
         self._private: PrivateSteps | None = None
+        self._unit_scales = Scales(space if self._needs_unit_scale else ())
+        self._withheld_paths: set[Path] | None = None
+        self._mode = TrainingMode(self.network, type(self))
         if privacy is not None:
             self.accountant = dp_sgd_accountant(privacy, None if plan is None else plan.schedule(batch, steps))
-            self._private = PrivateSteps(self.network, parts or {"all": ("",)}, self.accountant)
-            self._require_rows_apart()
-        self._mode = TrainingMode(self.network)
+            with self._mode.enabled():
+                self._private = PrivateSteps(self.network, parts or {"all": ("",)}, self.accountant)
+            with suppress(AttributeError):  # A subclass may set attributes later. `learn` then detects the fault.
+                require_rows_apart(self, self._trial_losses, _INTERNAL)
 
     @abstractmethod
     def losses(self, minibatch: Sequence[SourceRows], stream: Any) -> Iterator[RowLosses]:
@@ -242,9 +259,12 @@ class TorchModel(ABC, Generic[Net]):
     def draw(self, n: int, stream: TorchStream) -> Rows:
         """Samples n new rows as tensors, which `generate` converts to a batch.
 
+        Floats are valid for discrete variables too. They are clipped to the variable's range. A bit is then sampled
+        with the given probability, a count is rounded up or down at random, and a category is rounded.
+
         A model that implements this method can be stacked with other models of its kind, so that they all run as one
-        batched network. `losses` and `draw` are then called on a single model object with the weights of all these
-        models, so the two methods must have no side effects. If a model overrides `generate`, it is not stacked.
+        batched network. It is not stacked if it overrides `generate`, or if a trial of `losses` or `draw` shows a side
+        effect.
         """
         raise NotImplementedError(f"{type(self).__name__} needs a method `draw` or `generate`")
 
@@ -259,8 +279,8 @@ class TorchModel(ABC, Generic[Net]):
         if n == 0:
             return self.space.empty()
         try:
-            with torch.no_grad():
-                return to_batch(self.space, self.draw(n, stream))
+            with torch.no_grad(), self._mode.seeded(stream):
+                return to_batch(self.space, self._unit_scales.to_data(self.draw(n, stream)), rng)
         except Exception as error:
             if not is_out_of_memory(error):
                 raise
@@ -299,11 +319,21 @@ class TorchModel(ABC, Generic[Net]):
         Raises:
             LossError: a loss was not finite. The model is left unchanged.
             MemoryLimitError: memory ran out. The model is left unchanged.
+            PrivacyError: with a privacy budget, `losses` was found to use private rows outside of DP-SGD.
         """
         use_threads(self.threads)
-        if self._private is not None and self.accountant is not None and any(source.own for source in sources):
-            self._learn_privately(self._private, sources, rng)
-            return
+        before = self._other_state()
+        try:
+            self._unit_scales.fit(sources, private=self.accountant is not None)
+            if self._private is not None and self.accountant is not None and any(source.own for source in sources):
+                self._learn_privately(self._private, sources, rng)
+            else:
+                self._learn_openly(sources, rng)
+        except Exception:
+            self._load_other_state(before)
+            raise
+
+    def _learn_openly(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
         stream = torch_stream(rng, self.device)
         steps = self._next_steps
         if self._epochs is not None:
@@ -318,6 +348,7 @@ class TorchModel(ABC, Generic[Net]):
             self._train(losses, steps, stream)
             return
         before = self._trainer.state()  # a failed call would otherwise restore only the initial weights
+        self._untrained_values.undo(self)
         self._trainer.load(self._first)
         try:
             self._train(losses, steps, stream)
@@ -347,9 +378,9 @@ class TorchModel(ABC, Generic[Net]):
 
     @final
     def state(self) -> State:
-        """Returns the state of the network, the optimiser and any privacy accountant."""
+        """Returns the state of the network, the optimiser, the changed attributes and any privacy accountant."""
         spent = {} if self.accountant is None else {"privacy": self.accountant.state()}
-        return {**self._trainer.state(), **spent}
+        return {**self._trainer.state(), **self._other_state(), **spent}
 
     @final
     def load(self, state: State) -> None:
@@ -364,6 +395,7 @@ class TorchModel(ABC, Generic[Net]):
             raise PrivacyError(
                 f"the state is from a model {there} privacy, but this one is {here}; use the original privacy settings"
             )
+        self._load_other_state(state)  # It comes first, because training may have created buffers.
         self._trainer.load(state)
         if isinstance(self.accountant, ScheduleAccountant) and self._private is not None:
             self.accountant = self._private.accountant = self.accountant.for_state(state["privacy"])
@@ -393,10 +425,10 @@ class TorchModel(ABC, Generic[Net]):
         if not self._mode.stackable or not all(isinstance(value, _COMPARED) for value in own.values()):
             return None
         shapes = tuple((name, tuple(p.shape), p.requires_grad) for name, p in self.network.named_parameters())
-        settings = tuple(sorted(own.items())), str(self.network), shapes, self._trainer.pace
         try:
+            settings = tuple(sorted(own.items())), layer_settings(self.network), shapes, self._trainer.pace
             hash(settings)
-        except TypeError:  # a list somewhere inside
+        except (TypeError, RuntimeError):  # an object that cannot be hashed, or a tensor that cannot be read
             return None
         return settings
 
@@ -409,6 +441,10 @@ class TorchModel(ABC, Generic[Net]):
         See `Batchable.at_once` for the arguments and the result.
         """
         if len(models) < _LEAST:
+            return [None] * len(models)
+        # In a stack, a side effect would be lost, or would reach the wrong player.
+        if self._mode.runs_users_code and not is_pure(self, partial(self._rehearse, method, requests[0]), _INTERNAL):
+            _ALONE.add(type(self))
             return [None] * len(models)
         # Stacks run in parallel with one thread each, as threads that share an operation wait for the slowest.
         workers = usable_cpus() if self.device.type == "cpu" else 1
@@ -424,11 +460,32 @@ class TorchModel(ABC, Generic[Net]):
         return self._steps if self._trainer.steps and self._first is None else self._warmup
 
     def _train(self, losses: Callable[[int], Iterator[Tensor]], steps: int, stream: torch.Generator) -> None:
-        with self._mode.seeded(stream):
+        with self._mode.enabled(), self._mode.seeded(stream):
             self._trainer.take(losses, steps)
+
+    @cached_property
+    def _untrained_values(self) -> Snapshot:
+        """The values that the trainer does not store, from before the first training or loading."""
+        if self._private is not None:
+            _ = self._query  # It is fixed now too, so that a restored model draws the same noise.
+        ignored = {*_INTERNAL, "_first", *(f"network.{name}" for name in learned_tensors(self.network))}
+        return Snapshot(self, ignored | set(vars(self)) if self._changes_only_by_gradients else ignored)
+
+    def _other_state(self) -> State:
+        """Returns the parts of the state that the trainer and the accountant lack. Empty parts are left out."""
+        attributes = self._untrained_values.saved_changes(self, withheld=self._withheld_paths or ())
+        parts = {"attributes": attributes, "scales": self._unit_scales.state()}
+        return {name: part for name, part in parts.items() if part}
+
+    def _load_other_state(self, state: State) -> None:
+        self._untrained_values.load_changes(self, state.get("attributes", ()), self.device)
+        # Earlier versions stored no scales, and trained on the unchanged values.
+        self._unit_scales.load(state.get("scales", None if state.get("steps") else {}))
 
     def _learn_privately(self, private: PrivateSteps, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Takes DP-SGD steps. They are charged to the budget in advance, and a failed step is not refunded."""
+        if self._withheld_paths is None and self._mode.runs_users_code:
+            self._withheld_paths = require_no_side_channel(self, self._trial_losses, _INTERNAL)
         filled = PrivateMinibatches(sources, self.batch, private.accountant.max_rate)
         coins, stream = private.streams(filled, self._steps, rng, self.device, (self._query, self._trainer.state()))
         steps = private.accountant.affordable(filled.rate, self._steps)
@@ -463,38 +520,28 @@ class TorchModel(ABC, Generic[Net]):
         for source, pick in zip(sources, picks, strict=True):
             private = source.own and expected > 0
             count = source.weight * expected if private else len(pick)
-            rows = to_tensors(self.space, source.batch, self.device, pick)
-            minibatch.append(SourceRows(source, rows, count, private))
+            minibatch.append(SourceRows(source, self._scaled_tensors(source.batch, pick), count, private))
         return minibatch
 
-    def _require_rows_apart(self) -> None:
-        """Raises `PrivacyError` if the loss of a row depends on the other rows in its batch.
+    def _scaled_tensors(self, batch: Batch, pick: NDArray[np.int64] | slice = slice(None)) -> Rows:
+        """Returns the selected rows on the device and the scale of the network."""
+        return self._unit_scales.to_network(to_tensors(self.space, batch, self.device, pick))
 
-        With such a dependence, clipping the per-sample gradients would not bound the influence of a row.
+    def _trial_losses(self, rows: Batch, stream: torch.Generator) -> Iterator[RowLosses]:
+        """Yields the losses of a minibatch that consists of these rows, as if they were private."""
+        minibatch = self._minibatch([Source(rows, 1.0, own=True)], [np.arange(len(rows))], expected=len(rows))
+        with self._mode.enabled():
+            yield from self.losses(minibatch, stream)
 
-        The loss of a row must stay the same when another row in its batch is replaced. The test perturbs the initial
-        weights, because weights of 0 could hide a dependence.
-        """
-        before = copy.deepcopy(self.network.state_dict())
-        rng = np.random.default_rng(0)
-        bits = {v.name: rng.integers(min(v.categories or 2, 2), size=(_TRIED, *v.shape)) for v in self.space}
-        source = Source(self.space.batch({v.name: bits[v.name].astype(v.dtype) for v in self.space}), 1.0)
-        stream = torch.Generator(self.device).manual_seed(0)
-        with torch.no_grad():
-            for p in self.network.parameters():
-                p.add_(_NEAR * torch.randn(p.shape, generator=stream, device=self.device))
-            for each in self.losses(self._minibatch([source], [np.arange(_TRIED)]), stream):
-                first = []
-                for other in range(1, min(length(each.rows), _TRIED)):
-                    with initial_weights(0):  # fixes the network's own random numbers
-                        pair = {name: values[[0, other]] for name, values in each.rows.items()}
-                        first.append(each.loss(pair)[0])
-                if not all(torch.allclose(first[0], loss, rtol=1e-5, atol=1e-6, equal_nan=True) for loss in first):
-                    raise PrivacyError(
-                        f"the network of this {type(self).__name__} cannot learn privately: the loss of a row depends "
-                        "on the other rows in its batch; use an architecture that keeps rows apart"
-                    )
-        self.network.load_state_dict(before)
+    def _rehearse(self, method: str, request: tuple[Any, ...], stream: torch.Generator) -> None:
+        """Calls the code that a stack would run for a request, with one minibatch and without a gradient step."""
+        if method != "learn":
+            self.draw(max(request[0], 1), stream)
+            return
+        (picks,) = minibatches(request[0], self.batch, 1, np.random.default_rng(0))
+        with self._mode.enabled():
+            for each in self.losses(self._minibatch(request[0], picks), stream):
+                each.loss(each.rows)
 
 
 def whole_rows(space: Space, minibatch: Sequence[SourceRows]) -> Rows:
@@ -580,6 +627,8 @@ def _learn_stacked(models: Sequence[TorchModel[Any]], requests: _Requests) -> li
     """
     first, trainers = models[0], [model._trainer for model in models]
     steps = first._next_steps
+    for model, (sources, _) in zip(models, requests, strict=True):
+        model._unit_scales.fit(sources)
     streams = [torch_stream(rng, first.device) for _, rng in requests]
     picks = [list(minibatches(sources, first.batch, steps, rng)) for sources, rng in requests]
     batches = {id(source.batch): source.batch for sources, _ in requests for source in sources}
@@ -590,7 +639,8 @@ def _learn_stacked(models: Sequence[TorchModel[Any]], requests: _Requests) -> li
         groups: dict[tuple[_Part, ...], dict[int, list[Rows]]] = {}
         for player, (sources, _) in enumerate(requests):
             parts = _parts(sources, picks[player][k], tensors)
-            groups.setdefault(tuple(parts), {})[player] = list(parts.values())
+            scaled = map(models[player]._unit_scales.to_network, parts.values())
+            groups.setdefault(tuple(parts), {})[player] = list(scaled)
         for kinds, parts_of in groups.items():
             players = list(parts_of)
             rows = [_stacked(part) for part in zip(*parts_of.values(), strict=True)]
@@ -650,7 +700,11 @@ def _generate_stacked(models: Sequence[TorchModel[Any]], requests: _Requests) ->
     stack = Stack([model.network for model in models], [], [torch_stream(rng, first.device) for _, rng in requests])
     with torch.no_grad():
         drawn = stack.compute(lambda rows, stream: first.draw(n, stream), [])
-    return [(to_batch(first.space, {name: rows[k] for name, rows in drawn.items()}),) for k in range(len(models))]
+    answers: list[tuple[Any] | None] = []
+    for k, (model, (_, rng)) in enumerate(zip(models, requests, strict=True)):
+        own = model._unit_scales.to_data({name: values[k] for name, values in drawn.items()})
+        answers.append((to_batch(model.space, own, rng),))
+    return answers
 
 
 def _is_empty(model_class: type) -> bool:

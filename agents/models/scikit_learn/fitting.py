@@ -12,8 +12,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games.space import Units
-from ..estimators import seeded_globals
 from ..protocol import Array, State
+from ..seeding import seeded_globals
 from .frames import Layout
 
 _ROUNDING = 1e-7

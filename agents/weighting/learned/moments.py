@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 from ....games import Batch, Space
 from ....games.families.base import Array
 from ...models.protocol import GenerativeModel
+from ...models.seeding import seeded_call
 from .features import Features
 
 _MOST_CLASSES = 32
@@ -79,7 +80,9 @@ class Moments:
         """
         self.fitted = self._features.orders < 2
         if not self.fitted.all():
-            errors = (self.mean(model.generate(_GENERATED, rng)) - self.target)[: len(self.fitted)]
+            with seeded_call(model, rng):
+                generated = model.generate(_GENERATED, rng)
+            errors = (self.mean(generated) - self.target)[: len(self.fitted)]
             self.fitted |= errors**2 <= self._variances[0] + 4 * self._spreads / _GENERATED
 
     def mean(self, batch: Batch) -> Array:

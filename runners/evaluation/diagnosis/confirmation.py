@@ -11,6 +11,7 @@ from itertools import compress
 import numpy as np
 
 from ....agents.models.sampling import own_sources
+from ....agents.models.seeding import seeded_call
 from ....agents.parts import model_of
 from ....games import FleetGame, Game, PlayerSpec, predict
 from ....games.checks.rounding_warning import inflates_variances
@@ -275,7 +276,8 @@ def _trained_alone(spec: PlayerSpec) -> Array | None:
         model = model_of(spec)
     rng, path = np.random.default_rng(0), list[Array]()
     for _ in range(_MOST_STEPS):
-        model.learn(own_sources(spec.parts, 1.0), rng)
+        with seeded_call(model, rng):
+            model.learn(own_sources(spec.parts, 1.0), rng)
         if (mean := getattr(model, "mean_parameters", None)) is None:
             return None
         path.append(np.array(mean, np.float64))

@@ -13,6 +13,7 @@ import numpy as np
 from ....agents import HasClasses
 from ....agents.metrics.scoring.own_population import for_own_population
 from ....agents.models.protocol import HasValues, predicted_classes
+from ....agents.models.seeding import seeded_globals
 from ....games import Batch, Dataset, Space, Variable
 from ....games.data.coding import Scale
 from ....games.data.errors import warn_misread
@@ -106,12 +107,11 @@ def classify(
     groups = predictor.reader.read(inputs)
     _warn_of_scales(predictor.player, groups, predictor.reader.preprocessor.template)
 
-    if predictor.target is None:
-        frame = pd.concat([_classified(predictor, rows) for rows in groups])
-        if not with_class:
-            frame = frame.iloc[:, 1:].copy()
-    else:
-        frame = pd.concat([_predicted_values(predictor, rows) for rows in groups])
+    predicted = _classified if predictor.target is None else _predicted_values
+    with seeded_globals(0):  # A user's model may draw random numbers while it predicts.
+        frame = pd.concat([predicted(predictor, rows) for rows in groups])
+    if predictor.target is None and not with_class:
+        frame = frame.iloc[:, 1:].copy()
     if isinstance(files, pd.DataFrame):
         frame.index = files.index
     frame.attrs["target"] = predictor.target
@@ -226,7 +226,7 @@ def _imputed(how: Preprocessing, player: StoredPlayer, rows: Dataset) -> Dataset
     masks = cells_to_impute(rows, how)
     method = ROW_MEAN
     if masks and how.imputation == "median" and player.state is not None:
-        generated = player.model().generate(_MEDIAN_ROWS, np.random.default_rng(0))
+        generated = player.sample(_MEDIAN_ROWS)
         rows = replace(rows, batch=Medians.of(Dataset("generated rows", generated)).fill(rows.batch, masks))
         method = f"the median of their column in rows that player {player.title} generates"
     for note in imputation_notes(rows, how, method):
@@ -241,7 +241,7 @@ def _warn_of_scales(player: StoredPlayer, groups: Sequence[Rows], template: Data
     arrays = [part for part in arrays if part.variable.name not in exempt]
     if not arrays or player.state is None:
         return
-    generated = player.model().generate(_COMPARED_ROWS, np.random.default_rng(0))
+    generated = player.sample(_COMPARED_ROWS)
     for variable, values, _ in arrays:
         if variable.name not in generated.space:
             continue

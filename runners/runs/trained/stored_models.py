@@ -10,6 +10,7 @@ import numpy as np
 
 from ....agents import Commons, ExponentialFamilyModel, GenerativeModel
 from ....agents.garbage import allocating_in_bulk
+from ....agents.models.seeding import seeded_call, seeded_for
 from ....agents.parts import model_of
 from ....games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space, Variable, family_for
 from ....games.data.preprocessing.columns.gap_variables import without_gaps
@@ -139,13 +140,20 @@ class StoredPlayer:
         model.load(state)
         return model
 
+    def sample(self, rows: int) -> Batch:
+        """Returns generated rows with all variables of the model, which are the same in each call."""
+        model = self.model()
+        with seeded_for(model, 0):
+            return model.generate(rows, np.random.default_rng(0))
+
     def chunks(self, rows: int, seed: int) -> Iterator[Batch]:
         model = self.model()
         published = Space(tuple(v for v in model.space if v.publish and v.name not in self.latents))
         rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(_GENERATE, self.position)))
 
         def draw(count: int) -> Batch:
-            batch = rows_given(model, self.condition, count, rng) if self.condition else model.generate(count, rng)
+            with seeded_call(model, rng):
+                batch = rows_given(model, self.condition, count, rng) if self.condition else model.generate(count, rng)
             return without_gaps(batch, self.filled).restrict(published)
 
         for begun in range(0, rows, _AT_ONCE):

@@ -7,7 +7,7 @@ from typing import TypeAlias
 import torch
 from torch import Tensor, nn
 
-from ..modes import global_seed
+from ...seeding import seeded_globals
 from .outputs import OutputError
 from .switching import ModeSwitch
 
@@ -43,7 +43,7 @@ def rehearse(switch: ModeSwitch, blank: Tensor, read: Reader) -> Behaviour:
     Raises:
         OutputError: in training mode, the output does not identify the logits.
     """
-    with global_seed(0, blank.device), torch.enable_grad():
+    with seeded_globals(0), torch.enable_grad():
         try:
             return _observe(switch.of_copy(), blank, read)
         except OutputError:

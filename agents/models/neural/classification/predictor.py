@@ -17,11 +17,12 @@ from .....topology._support.ignored import warn_caller
 from ...classifiers import Inputs
 from ...protocol import Array, Source, State, note_activity, took_step
 from ...sampling import allocate
+from ...seeding import seeded_globals
 from ..adapting.outputs import OutputError
 from ..adapting.rehearsal import changed_buffers, copied_buffers, rehearse
 from ..adapting.switching import ModeSwitch
 from ..devices import choose_device
-from ..modes import global_seed, inference, running_statistics
+from ..modes import inference, running_statistics
 from .local_sgd import LocalSGD
 
 _CHUNK = 250
@@ -144,7 +145,7 @@ class TorchPredictor(ABC):
         inputs, targets, weights = self.inputs.fit(sources)
         counts = allocate(weights.tolist(), self._steps * self._batch, rng)
         batches = rng.permutation(np.repeat(np.arange(len(targets)), counts)).reshape(self._steps, self._batch)
-        with self._mode.training(), global_seed(int(rng.integers(2**63)), self._device), torch.enable_grad():
+        with self._mode.training(), seeded_globals(int(rng.integers(2**63))), torch.enable_grad():
             for step, rows in enumerate(batches):
                 took_step(step, self._steps)
                 note_activity()  # A personal model may train as long as all moves together.
@@ -185,7 +186,7 @@ class TorchPredictor(ABC):
             self._trainable(), rate=rate, momentum=momentum, weight_decay=weight_decay, proximal=proximal
         )
         constants = self.constants()
-        with self._mode.training(), global_seed(int(rng.integers(2**63)), self._device), torch.enable_grad():
+        with self._mode.training(), seeded_globals(int(rng.integers(2**63))), torch.enable_grad():
             for step, rows in enumerate(np.split(positions, np.cumsum([len(batch) for batch in batches])[:-1])):
                 took_step(step, len(batches))
                 note_activity()

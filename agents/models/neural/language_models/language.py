@@ -98,6 +98,7 @@ class LanguageModel(TorchModel[nn.Module]):
     """
 
     model_tags = ModelTags(large=True)
+    _changes_only_by_gradients = True
 
     def __init__(
         self,

@@ -340,6 +340,7 @@ def test_a_state_of_other_networks_is_refused() -> None:
 
 def test_a_loss_that_is_not_finite_leaves_the_model_as_it_was() -> None:
     model = DependencyNetwork(Space((VECTOR,)), steps=2)
+    model.learn([Source(Space((VECTOR,)).batch({"v": [[0.0, 1.0]]}), 1.0)], np.random.default_rng(0))
     before = weights(model)
     with pytest.raises(LossError, match="the model is as it was before them"):
         model.learn([Source(Space((VECTOR,)).batch({"v": [[1e38, 1.0]]}), 1.0)], np.random.default_rng(0))

@@ -228,3 +228,77 @@ def test_bits_that_are_drawn_one_by_one_have_the_probability_that_their_network_
     found = torch.bincount((drawn @ places.float()).long(), minlength=len(every)) / n
     assert float(expected.sum()) == pytest.approx(1.0, abs=1e-5)
     assert bool(((found - expected).abs() <= 5 * (expected / n).sqrt()).all())
+
+
+class Penalised(nn.Module):
+    def __init__(self, penalty: Any) -> None:
+        super().__init__()
+        self.m, self.penalty = nn.Parameter(torch.zeros(1)), penalty
+
+
+@pytest.mark.parametrize(
+    ("first", "same", "other"),
+    [
+        (0.0, 0.0, 9.0),
+        ([1, {"a": 2}], [1, {"a": 2}], [1, {"a": 3}]),
+        (torch.zeros(2), torch.zeros(2), torch.ones(2)),
+        (torch.tanh, torch.tanh, torch.relu),
+    ],
+)
+def test_networks_with_other_plain_attributes_have_other_kinds(first: Any, same: Any, other: Any) -> None:
+    class Mine(Centre):
+        def __init__(self, penalty: Any) -> None:
+            TorchModel.__init__(self, Space((Variable("x", "real"),)), lambda: nn.Sequential(Penalised(penalty)))
+
+    assert Mine(first).kind == Mine(same).kind != Mine(other).kind
+
+
+def count_calls(model: Any) -> Any:
+    model.calls += 1
+    return model.calls
+
+
+def average_in_a_buffer(model: Any) -> Any:
+    model.network.average = 0.5 * model.network.average + 0.5 * model.network["m"].detach()
+    return model.network.average
+
+
+def draw_from_numpy(model: Any) -> Any:
+    return np.random.random()  # noqa: NPY002
+
+
+@pytest.mark.parametrize("effect", [count_calls, average_in_a_buffer, draw_from_numpy])
+@pytest.mark.parametrize("method", ["losses", "draw"])
+def test_a_model_with_side_effects_works_alone(method: str, effect: Any) -> None:
+    class WithEffect(Centre):
+        def __init__(self) -> None:
+            super().__init__()
+            self.calls = 0
+            self.network.register_buffer("average", torch.zeros(1))
+
+        def losses(self, minibatch: Sequence[SourceRows], stream: Any) -> Iterator[RowLosses]:
+            x = torch.cat([part.rows["x"] for part in minibatch]) + (effect(self) if method == "losses" else 0)
+            yield RowLosses(lambda rows: (rows["x"] - self.network["m"]).square(), {"x": x})
+
+        def draw(self, n: int, stream: Any) -> Rows:
+            return {"x": super().draw(n, stream)["x"] + (effect(self) if method == "draw" else 0)}
+
+    alone, stack = [WithEffect() for _ in range(3)], [WithEffect() for _ in range(3)]
+    sources = [[Source(alone[0].space.batch({"x": np.full(9, float(k))}), 1.0, own=True)] for k in range(3)]
+    expected = [move(model, k, sources[k]) for k, model in enumerate(alone)]
+    for before, after in zip(expected, side_by_side(stack, sources), strict=True):
+        np.testing.assert_allclose(before["x"], after["x"], atol=1e-5)
+    assert stack[0].kind is None
+
+
+def test_each_network_of_a_stack_keeps_the_scale_of_its_rows() -> None:
+    image = Variable("x", "real", (4, 4))
+    make = partial(HVAE, image, {"z": 2}, architecture=Fast(width=8), steps=2, batch=10)
+    pixels = np.random.default_rng(0).random((20, 4, 4))
+    sources = [[Source(Space((image,)).batch({"x": scale * pixels}), 1.0, own=True)] for scale in (1, 16, 255, 1)]
+    expected = [move(make(), k, own, 1) for k, own in enumerate(sources)]
+    stack = [make() for _ in sources]
+    found = run_batched({k: partial(move, model, k, sources[k], 1) for k, model in enumerate(stack)})
+    assert stack[0].kind is not None
+    for k, before in enumerate(expected):
+        np.testing.assert_allclose(before["x"], found[k]["x"], atol=0.01)

@@ -17,10 +17,10 @@ from sklearn.preprocessing import StandardScaler
 from sklearn.svm import SVC
 
 from nashgossip.agents.models.classifiers import Inputs
-from nashgossip.agents.models.estimators import seeded_globals
 from nashgossip.agents.models.protocol import Source, predicted_classes
 from nashgossip.agents.models.sampling import own_sources
 from nashgossip.agents.models.scikit_learn.classifier import SklearnClassifier
+from nashgossip.agents.models.seeding import seeded_globals
 from nashgossip.games import Dataset, Space
 from nashgossip.games.data.errors import DatasetWarning
 from nashgossip.runners.storage.checkpoints import CheckpointStore

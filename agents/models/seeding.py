@@ -1,0 +1,107 @@
+"""Seeds the global random generators of Python, NumPy and torch while a user's code runs."""
+
+import random
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
+from threading import RLock
+from typing import Any, TypeVar
+
+import numpy as np
+
+Result = TypeVar("Result")
+
+_PACKAGE = __name__.partition(".")[0]
+
+_GLOBAL_GENERATORS = RLock()
+
+
+@contextmanager
+def seeded_globals(seed: int) -> Iterator[None]:
+    """Seeds the global generators inside the block, including those of torch's devices, and restores them afterwards.
+
+    Threads share these generators, so only one thread at a time is inside such a block.
+
+    >>> with seeded_globals(3):
+    ...     first = random.random()
+    >>> with seeded_globals(3):
+    ...     random.random() == first
+    True
+    """
+    with _GLOBAL_GENERATORS, ExitStack() as at_end:
+        at_end.callback(random.setstate, random.getstate())
+        random.seed(seed)
+        at_end.callback(np.random.set_state, np.random.get_state())  # noqa: NPY002
+        np.random.seed(seed % 2**32)  # noqa: NPY002
+        if (torch := sys.modules.get("torch")) is not None:
+            at_end.callback(torch.random.set_rng_state, torch.random.get_rng_state())
+            torch.default_generator.manual_seed(seed)
+            if torch.accelerator.is_available():
+                devices = torch.get_device_module()
+                for index in range(devices.device_count()):
+                    at_end.callback(devices.set_rng_state, devices.get_rng_state(index), index)
+                torch.manual_seed(seed)
+        yield
+
+
+def seeded_result(seed: int, function: Callable[[], Result]) -> Result:
+    """Returns the result of a function without side effects, for which the global generators are seeded.
+
+    If the function imports torch, which was therefore not seeded, it is called again.
+    """
+    had_torch = "torch" in sys.modules
+    with seeded_globals(seed):
+        result = function()
+    return result if had_torch or "torch" not in sys.modules else seeded_result(seed, function)
+
+
+def seed_of(*key: int) -> int:
+    """Returns a seed that depends on a key of non-negative integers."""
+    return int(np.random.SeedSequence(key).generate_state(1)[0])
+
+
+def seeded_for(model: object, *key: int) -> AbstractContextManager[None]:
+    """Seeds the global generators from a key of non-negative integers, unless the model is built in.
+
+    Built-in models seed them only where it is necessary, so that threads can run these models in parallel.
+    """
+    return nullcontext() if is_built_in(model) else seeded_globals(seed_of(*key))
+
+
+@contextmanager
+def seeded_call(model: object, rng: np.random.Generator) -> Iterator[None]:
+    """Seeds the global generators for one call of a model that gets `rng`, unless the model is built in.
+
+    The model draws the same numbers from `rng` as without the block. If it draws none, the block advances `rng`, so
+    that the next call gets another seed.
+    """
+    if is_built_in(model):
+        yield
+        return
+    before = _next_number(rng)
+    with seeded_for(model, before):
+        yield
+    if _next_number(rng) == before:
+        rng.bit_generator.random_raw()
+
+
+def is_built_in(code: object) -> bool:
+    """Returns whether this package defines a function, a class, or the class of an object."""
+    return str(getattr(code, "__module__", "")).partition(".")[0] == _PACKAGE
+
+
+def global_states() -> tuple[Any, ...]:
+    """Returns a value that changes whenever a global generator of the CPU is used."""
+    states: list[Any] = [repr(np.random.get_state()), random.getstate()]  # noqa: NPY002 - watched, not used
+    if (torch := sys.modules.get("torch")) is not None:
+        states.append(torch.random.get_rng_state().numpy().tobytes())
+    return tuple(states)
+
+
+def _next_number(rng: np.random.Generator) -> int:
+    """Returns the next raw number of a generator, without advancing it."""
+    bits = rng.bit_generator
+    state = bits.state
+    number = int(bits.random_raw())
+    bits.state = state
+    return number

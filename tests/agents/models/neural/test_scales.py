@@ -1,0 +1,83 @@
+"""Generated tensors become valid rows of the same mean, and scaled networks answer on the scale of the data."""
+
+import numpy as np
+import pytest
+import torch
+
+from nashgossip.agents import Source
+from nashgossip.agents.models.neural import HVAE, DependencyNetwork, Fast
+from nashgossip.agents.models.neural.tensors import to_batch
+from nashgossip.games import BatchError, Privacy, Space, Variable
+
+LABEL, IMAGE = Variable("c", "categorical", categories=2), Variable("x", "real", (6, 6))
+SPACE = Space((LABEL, IMAGE))
+
+
+@pytest.mark.parametrize(("kind", "value"), [("binary", 0.95), ("binary", 0.3), ("count", 2.25)])
+def test_random_rounding_keeps_the_mean(kind, value):
+    n, fraction = 10_000, value % 1
+    rows = to_batch(Space((Variable("x", kind),)), {"x": torch.full((n,), value)}, np.random.default_rng(0))
+    assert rows["x"].mean() == pytest.approx(value, abs=4 * np.sqrt(fraction * (1 - fraction) / n))
+
+
+def test_floats_are_clipped_and_categories_are_rounded():
+    space = Space((Variable("b", "binary"), Variable("n", "count"), Variable("c", "categorical", categories=3)))
+    rows = to_batch(space, dict.fromkeys("bnc", torch.tensor([-0.7, 7.0])), np.random.default_rng(0))
+    assert [rows[name].tolist() for name in "bnc"] == [[0, 1], [0, 7], [0, 2]]
+    classes = to_batch(Space((space["c"],)), {"c": torch.tensor([0.9, 1.2] * 20)}, np.random.default_rng(0))
+    assert set(classes["c"]) == {1}
+
+
+def test_a_discrete_value_that_is_not_finite_is_refused():
+    with pytest.raises(BatchError, match="'b'"):
+        to_batch(Space((Variable("b", "binary"),)), {"b": torch.tensor([torch.nan])})
+
+
+def hvae(**options):
+    return HVAE(IMAGE, {"z": 2}, label=LABEL, architecture=Fast(width=8), steps=3, batch=10, **options)
+
+
+def dependency_network(**options):
+    return DependencyNetwork(SPACE, sweeps=1, class_sweeps=1, steps=3, batch=10, **options)
+
+
+def rows_on(scale):
+    return SPACE.batch({"c": np.arange(30) % 2, "x": scale * np.random.default_rng(0).random((30, 6, 6))})
+
+
+def trained(make, scale, **options):
+    model = make(**options)
+    model.learn([Source(rows_on(scale), 1.0, own=True)], np.random.default_rng(0))
+    return model
+
+
+@pytest.mark.slow_after(1)
+@pytest.mark.parametrize("make", [hvae, dependency_network])
+def test_another_unit_changes_only_the_unit_of_the_answers(make):
+    small, large = trained(make, 16.0), trained(make, 256.0)
+    np.testing.assert_allclose(
+        small.class_probabilities(rows_on(16.0)), large.class_probabilities(rows_on(256.0)), atol=1e-5
+    )
+    labels = rows_on(1.0).restrict(Space((LABEL,)))
+    first, second = (model.complete(labels, np.random.default_rng(0))["x"] for model in (small, large))
+    np.testing.assert_allclose(16 * first, second, rtol=1e-4)
+
+
+def test_log_density_refers_to_the_unit_of_the_data():
+    small, large = (trained(hvae, scale).log_density(rows_on(scale)) for scale in (16.0, 256.0))
+    np.testing.assert_allclose(small - large, IMAGE.size * np.log(16), rtol=1e-4)
+
+
+def test_a_state_without_scales_continues_on_unchanged_values():
+    stored = dict(trained(hvae, 1.0).state())
+    del stored["scales"]
+    model = hvae()
+    model.load(stored)
+    model.learn([Source(rows_on(16.0), 1.0, own=True)], np.random.default_rng(0))
+    assert model.state()["scales"] == {"x": [0.0, 1.0]}
+
+
+def test_no_scale_is_estimated_under_a_privacy_budget():
+    with pytest.warns(UserWarning, match="values of x"):
+        model = trained(hvae, 16.0, privacy=Privacy(50.0, noise=1.0))
+    assert model.state()["scales"] == {"x": [0.0, 1.0]}

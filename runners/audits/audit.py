@@ -5,7 +5,7 @@ the targets, `row_attacks` and `table_attacks` have the attacks, `shadows` repla
 values. `auc` has the confidence intervals and the tests, and `findings` has the verdict.
 """
 
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 
 import networkx as nx
@@ -145,9 +145,7 @@ def audit_run(
     audit = audit_batches(experiment, game, kept, shadows=shadows, seed=seed, on_step=on_step, max_distance=farthest)
     notes = [f"{note[0].upper()}{note[1:]}." for note in notes if audit.shadows]
     if only_first:
-        notes.append(_ONLY_FIRST)
-        if (senders := len({one.sender for one in kept})) < len(game.specs):
-            notes.append(f"The run kept the messages of {senders:,} of {len(game.specs):,} players.")
+        notes += [_ONLY_FIRST, *_missing_first_messages(game, kept)]
     return replace(audit, notes=(*audit.notes, *notes), settings=written_content(directory.experiment))
 
 
@@ -237,6 +235,17 @@ def membership_auc(
             _attack(replace(unit, others=others), np.random.default_rng(number))
     found = (pooled([unit.scores[name] for unit in units if name in unit.scores]) for name in ATTACKS)
     return max((attack.auc for attack in found if attack is not None), default=None)
+
+
+def _missing_first_messages(game: Game, kept: Sequence[PublishedBatch]) -> Iterator[str]:
+    """Yields notes on the players whose first message a run should have kept, but lacks."""
+    if (senders := len({one.sender for one in kept})) < len(game.specs):
+        yield (
+            f"The run kept the messages of {senders:,} of {len(game.specs):,} players. No attack covers the others, "
+            "with or without shadow games."
+        )
+    if late := len({one.sender for one in kept if one.sequence}):
+        yield f"The first messages of {late:,} players were lost or not stored, so later ones were attacked instead."
 
 
 def _untested(game: Game, kept: Sequence[PublishedBatch], units: Sequence["_Unit"]) -> dict[Hashable, str]:

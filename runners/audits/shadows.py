@@ -14,7 +14,6 @@ from ..experiments.engine_settings import in_one_process
 from ..experiments.experiment import Experiment
 from ..experiments.prepare import prepare
 from ..experiments.sections.privacy.budgets import with_new_noise
-from ..runs.leaks.first_messages import first_messages
 from .gaps import MaskedRows
 from .groups import numbered
 from .victims import Victim, row_count
@@ -123,7 +122,7 @@ def _play_shadow(
         for _ in engine._observe(game, seed=seed, moves=settings.moves):
             pass
         return kept.batches
-    kept = first_messages(game)
+    kept = PublishedBatches.of(game, 1, keep_first=True)  # The limits of a stored run could exclude a victim.
     engine = engine.with_options(every=1).with_outputs(kept)
     for _ in engine._observe(game, seed=seed, moves=settings.moves):
         if pools.keys() <= {one.sender for one in kept.batches}:

@@ -504,7 +504,7 @@ class Session:
         if settings.batches:
             published = PublishedBatches.of(self._game, settings.batches, settings.stride)
         elif measures_leak(self._run, self._experiment):
-            published = first_messages(self._game)
+            published = first_messages(self._game, partial(self._progress.say, warning=True))
         else:
             return None
         if self._resume is not None:

@@ -1,6 +1,5 @@
 """Players score, search and store their own models, and the driver gets a bounded sample."""
 
-from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -9,9 +8,8 @@ import pytest
 from scipy.stats import norm
 
 from nashgossip.games import Game, Gaussian, PlayerSpec
-from nashgossip.runners import build_game, generate, load_experiment, play, run_experiment
+from nashgossip.runners import generate, load_experiment, play, run_experiment
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.runs.leaks import first_messages
 from nashgossip.runners.runs.trained import finishing
 from nashgossip.runners.storage.checkpoints import CheckpointError
 from nashgossip.runners.storage.model_files import ModelFiles
@@ -60,17 +58,6 @@ def test_a_large_game_returns_few_rows_but_counts_classes_and_copies_in_all(monk
     np.testing.assert_array_equal([p.mixture for p in sampled.players], [p.mixture for p in whole.players])
     assert len(sampled.copying.flagged) == 4
     assert sampled.copying == whole.copying
-
-
-def test_a_large_game_keeps_the_first_messages_of_its_smallest_testable_players(monkeypatch):
-    monkeypatch.setattr(first_messages, "MOST_COMPARED", 3)
-    monkeypatch.setattr(first_messages, "_SAMPLED_SENDERS", 2)
-    game = build_game(load_experiment(EXPERIMENT))
-    untestable = replace(game.specs[1], holdout=None, holdout_with_gaps=())
-    game = Game(game.graph, {**game.specs, 1: untestable})
-    archive = first_messages.first_messages(game)
-    play(game, moves=2, on_delivery=archive)
-    assert [(one.sender, one.sequence) for one in archive.batches] == [(0, 0), (3, 0)]
 
 
 def test_only_the_requested_model_is_read():

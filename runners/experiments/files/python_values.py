@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
+from functools import partial
 from pathlib import Path
 from typing import Any, TypeAlias
 
@@ -13,6 +14,7 @@ from ....topology._support.plugins import reference_to
 from ....topology._support.units import Timed
 from ...network.durations import Duration
 from ..experiment import ExperimentError
+from ..sections.model.kinds import is_synthesizer
 from ..sections.section import given
 from .item_files import with_item_files
 from .object_files import with_object_files
@@ -52,14 +54,20 @@ def plain_settings(settings: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def gives_own_generator(experiment: Any) -> bool:
-    """Returns whether a dictionary gives a player's generator as a Python object, which no experiment file can do.
+    """Returns whether a dictionary gives a player a class with `fit` and `sample`, which implies `model.kind: default`.
 
-    >>> [gives_own_generator({"model": {"players": {"a": {"kind": kind}}}}) for kind in ("trees", dict)]
-    [False, True]
+    Other classes and functions do not count. Programs written for 0.7.0 have them, and must keep their privacy.
+
+    >>> class Normal:
+    ...     fit = sample = print
+    >>> [gives_own_generator({"model": {"players": {"a": {"kind": kind}}}}) for kind in ("trees", dict, Normal)]
+    [False, False, True]
     """
     match experiment:
         case {"model": {"players": Mapping() as players}}:
-            return any(isinstance(entry, Mapping) and callable(entry.get("kind")) for entry in players.values())
+            kinds = [entry.get("kind") for entry in players.values() if isinstance(entry, Mapping)]
+            kinds = [kind.func if isinstance(kind, partial) else kind for kind in kinds]
+            return any(callable(kind) and is_synthesizer(kind) for kind in kinds)
     return False
 
 

@@ -131,6 +131,12 @@ def find_kind(name: str, options: Collection[str] = ()) -> ModelKind:
     return ModelKind(name, model, tags, declared, lacks_inherited_label=declaration.label and not tags.label)
 
 
+def is_synthesizer(kind: Any) -> bool:
+    """Returns whether a class has `fit` and `sample` instead of the interface of a model."""
+    builds_a_model = hasattr(kind, "learn") or hasattr(kind, "from_options")
+    return hasattr(kind, "fit") and hasattr(kind, "sample") and not builds_a_model
+
+
 def neural(name: str) -> Any:
     """Returns an attribute of `agents.models.neural`. The import is deferred, so that other games need no torch."""
     from .....agents.models import neural as networks
@@ -183,9 +189,7 @@ def _load(name: str, options: Collection[str]) -> Any:
     found = named("model kind", name, _KINDS)
     if name in _KINDS:
         return found()
-    builds_a_model = hasattr(found, "learn") or hasattr(found, "from_options")
-    is_synthesizer = hasattr(found, "fit") and hasattr(found, "sample") and not builds_a_model
-    return _synthesizer_factory(found) if is_synthesizer else found
+    return _synthesizer_factory(found) if is_synthesizer(found) else found
 
 
 def _synthesizer_factory(make: Any) -> Any:

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 import yaml
 
-from nashgossip.agents import Source, TreeModel
+from nashgossip.agents import NaiveBayesModel, Source, TreeModel
 from nashgossip.games.data.reading_rules import ALL_DATA_RULES, DataRule
 from nashgossip.runners import ExperimentError, load_experiment, run_experiment, study
 from nashgossip.runners.experiments.derived.notice import WITHHELD_NOTE
@@ -146,14 +146,30 @@ def test_invalid_message_keys_of_a_player_are_refused(setting, tmp_path):
         experiment(tmp_path, HALVES, f"model.players.0.{setting}")
 
 
-@pytest.mark.parametrize(("kind", "implied"), [("trees", False), (TreeModel, True)])
-def test_only_a_generator_that_is_an_object_implies_default(kind, implied, tmp_path):
+def new_trees(space):
+    return TreeModel(space)
+
+
+@pytest.mark.parametrize(
+    ("kind", "implied"),
+    [("trees", False), (TreeModel, False), (new_trees, False), (Constant, True), (partial(Constant, value=1), True)],
+)
+def test_only_a_class_with_fit_and_sample_implies_default(kind, implied, tmp_path):
     keys = content(tmp_path, topology=nx.cycle_graph(4)) | {"model": {"players": {"0": {"kind": kind}}}}
     assert derives_per_player(load_experiment(load_experiment(keys))) == implied
     assert not derives_per_player(load_experiment(keys, ["model.kind=trees"]))
     base = parse_study({"name": "s", "experiment": keys, "seeds": range(2)}).whole().base()
     assert derives_per_player(experiment_of(base)) == implied
     assert derives_per_player(experiment_of(base, settings=["model={}", BAYES])) == implied
+
+
+def test_an_old_script_keeps_its_messages_and_gets_the_predictor(tmp_path):
+    keys = content(tmp_path, model={"players": {"0": {"kind": NaiveBayesModel}}})
+    now, released = (prepare(load_experiment(keys, settings), examined=False) for settings in ([], [RELEASED]))
+    assert senders(now) == senders(released)
+    assert [samples for samples, _, _ in senders(now)] == [100] * 4
+    assert [spec.personal.name for spec in now.game.specs.values()] == ["ensemble", *OTHERS]
+    assert WITHHELD_NOTE in now.derived.notes()
 
 
 def test_drafts_say_default(tmp_path):

@@ -24,6 +24,7 @@ from ..evaluation.reference.prediction import simulate_run
 from ..evaluation.trace import Record
 from ..experiments.derived.notice import tell_caller
 from ..experiments.experiment import Experiment, inputs_of, releases_folder
+from ..experiments.files.code_record import recording_code
 from ..experiments.files.encoder_record import record_encoders
 from ..experiments.files.input_record import record_inputs, record_unchecked
 from ..experiments.files.loading import (
@@ -148,7 +149,8 @@ def new_run(ready: Prepared, out: RunPath | str | None, requests: Collection[Req
         try:
             record_encoders(run.folder, ready.experiment)
             _record_inputs(run, ready.experiment)
-            yield run
+            with recording_code(run.folder, ready.experiment):
+                yield run
         except BaseException:
             writer.discard()
             raise

@@ -25,6 +25,7 @@ from ..left_out import with_default, without_keys
 from ..sections.cluster import ClusterSection
 from ..sections.observe import ObserveSection
 from .built_in import built_in_list, built_in_names, built_in_text
+from .code_record import warn_of_changed_code
 from .encoder_record import with_recorded_encoders
 from .input_record import search_beside, verified_search
 from .inputs import SEARCH, Inputs, Search, locate, normalised
@@ -107,6 +108,8 @@ def load_stored(
 ) -> Experiment:
     """Loads the experiment of a run, with the input files, encoders and secret releases that it was played with.
 
+    A warning reports the user's classes and functions that have changed since then.
+
     Arguments:
         directory: the run.
         settings, to_play: see `load_experiment`.
@@ -129,6 +132,7 @@ def load_stored(
         raise ExperimentError(problem)
     if search.pinned:
         experiment = _load_file(where, list(settings), search, to_play=to_play, source=str(where))
+    warn_of_changed_code(experiment, directory, is_needed)
     experiment = with_recorded_encoders(experiment, directory, is_needed)
     return bound_to_run(experiment, directory)
 

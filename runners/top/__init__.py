@@ -29,6 +29,8 @@ if TYPE_CHECKING:
 
 _install()
 
+_SUBPACKAGES = ("agents", "games", "runners", "topology")
+
 _PLACES = {
     "games": ("Game", "Gaussian", "PlayerSpec", "load_dataset"),
     "runners": (
@@ -75,6 +77,8 @@ def __getattr__(name: str) -> Any:
         from importlib.metadata import version
 
         return version("nashgossip")
+    if name in _SUBPACKAGES:
+        return import_module(f"nashgossip.{name}")
     for folder, names in _PLACES.items():
         if name in names:
             return getattr(import_module(f"nashgossip.{folder}"), name)
@@ -82,4 +86,4 @@ def __getattr__(name: str) -> Any:
 
 
 def __dir__() -> list[str]:
-    return [*__all__, "__version__", "agents", "games", "runners", "topology"]
+    return [*__all__, "__version__", *_SUBPACKAGES]

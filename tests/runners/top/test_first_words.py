@@ -1,5 +1,7 @@
 """What people type first: `nashgossip` and `from nashgossip import …`."""
 
+import subprocess
+import sys
 from importlib.metadata import version
 
 import pytest
@@ -30,6 +32,13 @@ def test_the_package_offers_what_a_first_program_needs():
     assert {"play", "games", "__version__"} <= set(dir(nashgossip))
     with pytest.raises(AttributeError, match="no attribute 'plya'"):
         nashgossip.plya  # noqa: B018
+
+
+@pytest.mark.parametrize("name", ["agents", "games", "runners", "topology"])
+def test_a_new_interpreter_finds_each_listed_subpackage(name):
+    code = f"import nashgossip as ng; print({name!r} in dir(ng), ng.{name}.__name__)"
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False)
+    assert done.stdout.split() == ["True", f"nashgossip.{name}"], done.stderr
 
 
 @pytest.mark.parametrize(

@@ -1,8 +1,9 @@
 """Records what a version promises, so that later ones keep it: `make release NAME=0.2.0`.
 
-It writes the folder NAME beside this file: `surface.json` (names, arguments, members, commands, keys), `pages/`
-(the code of README and docs/), `examples/`, `extensions/`, `experiments/`, `studies/` and `runs.tar.xz` (what runs,
-studies and audits store). The tests of this folder hold every later version against all of it.
+It writes the folder NAME beside this file: `surface.json` (names, arguments, members, commands, keys),
+`unlisted.json` (what is new in other exported or released names), `pages/` (the code of README and docs/), `examples/`,
+`extensions/`, `experiments/`, `studies/` and `runs.tar.xz` (what runs, studies and audits store). The tests of this
+folder hold every later version against all of it.
 """
 
 import argparse
@@ -17,7 +18,7 @@ HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE))
 
 from record_runs import record_runs  # noqa: E402
-from surface import code_of, stored, surface  # noqa: E402
+from surface import code_of, stored, surface, unlisted  # noqa: E402
 
 
 def record_programs(checkout, folder):
@@ -55,6 +56,8 @@ def main():
         record_runs(runs, sys.executable)
         promised = surface() | {"files": stored(runs)}
         (draft / "surface.json").write_text(json.dumps(promised, indent=0, sort_keys=True) + "\n", "utf-8")
+        others = unlisted([draft, *(file.parent for file in HERE.glob("*/surface.json"))])
+        (draft / "unlisted.json").write_text(json.dumps(others, indent=0, sort_keys=True) + "\n", "utf-8")
         with tarfile.open(draft / "runs.tar.xz", "w:xz") as archive:
             for run in sorted(runs.iterdir()):
                 archive.add(run, run.name)

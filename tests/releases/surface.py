@@ -1,10 +1,12 @@
 """What programs of users can rely on: names, arguments, members, commands, keys and columns, as plain data."""
 
+import contextlib
 import dataclasses
 import importlib
 import inspect
 import json
 import re
+import warnings
 from pathlib import Path
 
 import pyarrow.parquet as pq
@@ -26,7 +28,43 @@ def surface():
 def public_names():
     """The dotted name of each object in the list of public names → the object."""
     names = [f"nashgossip.{line}" for line in PUBLIC.read_text("utf-8").splitlines() if not line.startswith("#")]
-    return {name: getattr(importlib.import_module(name.rpartition(".")[0]), name.rpartition(".")[2]) for name in names}
+    return {name: found(name) for name in names}
+
+
+def unlisted(folders):
+    """Describes the exported and the formerly released names, as far as the records in `folders` do not.
+
+    The list of public names lacks most of them. They keep working all the same, with the members that they have gained.
+    """
+    records = [recorded_names(folder) for folder in folders]
+    descriptions = {}
+    for name in sorted(set(_exported_names()).union(*records)):
+        with warnings.catch_warnings(action="ignore"), contextlib.suppress(ImportError):  # A name may be `GONE`.
+            description = described(found(name))
+            if all(record.get(name) != description for record in records):
+                descriptions[name] = description
+    return descriptions
+
+
+def recorded_names(folder):
+    """Returns the description of each name that a release has recorded. The first four recorded all their exports."""
+    names = json.loads((folder / "surface.json").read_text("utf-8"))["names"]
+    file = folder / "unlisted.json"
+    return names | json.loads(file.read_text("utf-8")) if file.exists() else names
+
+
+def found(name):
+    """What a dotted name stands for today; an error tells what to use instead."""
+    package, _, last = name.rpartition(".")
+    return getattr(importlib.import_module(package), last)
+
+
+def _exported_names():
+    for layer in ("topology", "games", "agents", "runners"):
+        folder = Path(importlib.import_module(f"nashgossip.{layer}").__file__).parent
+        for stub in folder.rglob("__init__.pyi"):
+            package = ".".join(["nashgossip", layer, *stub.parent.relative_to(folder).parts])
+            yield from (f"{package}.{name}" for name in importlib.import_module(package).__all__)
 
 
 def described(value):
@@ -42,14 +80,14 @@ def _arguments(call):
         parameters = inspect.signature(call).parameters.values()
     except (TypeError, ValueError):
         return None
-    found, named = [], False
+    words, named = [], False
     for p in parameters:
         if p.kind is p.KEYWORD_ONLY and not named:
-            found.append("*")
+            words.append("*")
         named = named or p.kind in (p.KEYWORD_ONLY, p.VAR_POSITIONAL)
         stars = {p.VAR_POSITIONAL: "*", p.VAR_KEYWORD: "**"}.get(p.kind, "")
-        found.append(f"{stars}{p.name}" + ("" if stars or p.default is p.empty else "="))
-    return " ".join(found)
+        words.append(f"{stars}{p.name}" + ("" if stars or p.default is p.empty else "="))
+    return " ".join(words)
 
 
 def _members(value):
@@ -59,13 +97,13 @@ def _members(value):
     for base in value.__mro__:
         if base.__module__.startswith("nashgossip"):
             fields |= set(vars(base)) | set(getattr(base, "__annotations__", ()))
-    found = {}
+    members = {}
     for name in sorted(fields):
         if not name.startswith("_") and name != "model_config":
             member = inspect.getattr_static(value, name, None)
             plain = inspect.isfunction(member) or isinstance(member, (staticmethod, classmethod))
-            found[name] = _arguments(getattr(value, name)) if plain else None
-    return found
+            members[name] = _arguments(getattr(value, name)) if plain else None
+    return members
 
 
 def _experiment():
@@ -109,14 +147,14 @@ def code_of(page):
 
 def stored(runs):
     """What the files of recorded runs hold: `run/summary.json` → its dotted keys, `run/records/run` → its columns."""
-    found = {}
+    files = {}
     for file in sorted(runs.rglob("*")):
         place = file.relative_to(runs).as_posix()
         if file.suffix == ".json":
-            found[place] = sorted(set(_json_keys(json.loads(file.read_text("utf-8")))))
+            files[place] = sorted(set(_json_keys(json.loads(file.read_text("utf-8")))))
         elif file.suffix == ".parquet":
-            found[place] = pq.read_schema(file).names
-    return found
+            files[place] = pq.read_schema(file).names
+    return files
 
 
 def _json_keys(value, prefix=""):

@@ -1,6 +1,5 @@
 """Whatever a released version promised, this one keeps: names, arguments, members, commands, flags and keys."""
 
-import importlib
 import inspect
 import json
 import warnings
@@ -11,7 +10,7 @@ import pytest
 from nashgossip.runners._compat.old_keys import renewed_settings
 from nashgossip.runners._compat.rule_versions import VERSION_KEYS
 
-from .surface import described, surface
+from .surface import described, found, recorded_names, surface, unlisted
 
 HERE = Path(__file__).parent
 RELEASES = sorted(file.parent.name for file in HERE.glob("*/surface.json"))
@@ -26,12 +25,6 @@ def taken_back(release):
     file = HERE / release / "taken-back.tsv"
     lines = file.read_text("utf-8").splitlines() if file.exists() else []
     return dict(line.split("\t") for line in lines)
-
-
-def found(name):
-    """What an old name stands for today; an error tells what to use instead."""
-    package, _, last = name.rpartition(".")
-    return getattr(importlib.import_module(package), last)
 
 
 def breaks(name, old):
@@ -87,7 +80,7 @@ def test_old_names_are_used_as_before(release):
     allowed = taken_back(release)
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", DeprecationWarning)
-        broken = [line for name, old in promised(release)["names"].items() for line in breaks(name, old)]
+        broken = [line for name, old in recorded_names(HERE / release).items() for line in breaks(name, old)]
     unexpected = [line for line in broken if not any(line.startswith(known) for known in allowed)]
     assert unexpected == []
     visible = [name for name in allowed if name != "nashgossip.agents.Guard.weigh("]  # it forwards, without a signature
@@ -101,6 +94,14 @@ def test_old_commands_flags_and_keys_are_taken(release):
         assert set(flags) <= set(today["commands"].get(command, ())), command
     assert set(renewed_settings(dict.fromkeys(old["keys"]), warn=False)) - {*today["keys"], *VERSION_KEYS} == set()
     assert set(old["study_keys"]) <= set(today["study_keys"])
+
+
+def test_new_members_of_unlisted_names_are_recorded():
+    actor = "nashgossip.agents.PlayerActor"
+    assert actor not in promised("0.7.0")["names"]
+    assert "loop_progress" in recorded_names(HERE / "0.7.0")[actor]["members"]
+    assert "loop_progress" in unlisted([HERE / "39448aa"])[actor]["members"]
+    assert all((HERE / release / "unlisted.json").exists() for release in RELEASES if "." in release)
 
 
 def test_what_breaks_is_seen():

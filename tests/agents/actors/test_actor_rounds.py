@@ -156,3 +156,11 @@ async def test_checkpoints_of_a_history_that_was_undone_are_removed(tmp_path: Pa
     assert [store.numbers() for store in stores] == [[0, 3, 6]] * 2
     await crew.play_rounds(1)
     assert {p.moves for p in crew.players().values()} == {7}
+
+
+async def test_an_actor_reports_the_progress_of_its_latest_loop() -> None:
+    game = undirected()
+    crew = await connected(blueprints(game, 1), size=len(game.players), synchronous=True)
+    await crew.play_rounds(1)
+    (progress,) = await crew.each("loop_progress")
+    assert progress[:4] == (1, "generating", len(game.players), len(game.players))

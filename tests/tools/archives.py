@@ -3,8 +3,9 @@
     python tests/tools/archives.py [--only PATTERN] PATH...
 
 A path is an archive, or a folder that is searched for `runs.tar.*`. Each run is resumed for three moves beyond its last
-record, unless it needs a Python object from its author's cache. An experiment file that `nashgossip run PATH` left in a
-run is played anew. These files beside an archive are checked too:
+record, unless it needs a Python object from its author's cache. The Python modules in a run's folder are trusted, so
+use only archives that you trust. An experiment file that `nashgossip run PATH` left in a run is played anew. These
+files beside an archive are checked too:
 
 - `expected.json` has the number of records or trials in each folder, and the summary of each run. A killed run is first
   played to its planned end. Its counts must stay, and its scores may be worse only within standard errors. Other
@@ -30,12 +31,13 @@ from typer.testing import CliRunner
 
 from nashgossip import read_run, read_study
 from nashgossip.runners.cli.main import app
+from nashgossip.runners.plain_values import flat
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "releases"))
 
 from promises import history_of, is_worse, require_history
 
-COUNTS = ("moves", "messages", "personal_models", "epsilon_max")
+COUNTS = ("records", "moves", "messages", "personal_models", "epsilon_max")
 
 SCORES = (("accuracy", "mean", -1), ("r2", "mean", -1), ("equilibrium_error", "rms", 1))
 """The section and the key of each score in a summary, and the sign that makes it a loss."""
@@ -102,7 +104,7 @@ def check_study(path, expected):
 
 
 def check_run(path, expected):
-    command("report", path, "--out", "report.html")
+    command("report", path, "--out", "report.html")  # Without --trust.
     records = len(read_run(path).times)
     assert records == expected.get("records", records), f"{records} records, expected {expected['records']}"
     changed = {}
@@ -116,7 +118,7 @@ def check_run(path, expected):
         for score in SCORES:
             check_score(path, expected["after_resume"], *score)
     for file in drafted_experiments(path):
-        command("run", file, "--out", f"{path.name}-{file.stem}")
+        command_with_modules(path, "run", file.resolve(), "--out", Path(f"{path.name}-{file.stem}").resolve())
         assert read_run(f"{path.name}-{file.stem}").ended
     if CACHED_OBJECT.search((path / "experiment.yaml").read_text("utf-8")):
         return "read and reported; its model is an object that the archive lacks"
@@ -131,7 +133,7 @@ def check_run(path, expected):
 def resume(path, *options):
     releases = {file: file.read_bytes() for file in path.glob("releases.safetensors")}
     history = history_of(path)
-    command("resume", path, *options)
+    command_with_modules(path, "resume", path.resolve(), *options)
     assert all(file.read_bytes() == stored for file, stored in releases.items()), "the privacy noise changed"
     require_history(path, history)
 
@@ -153,21 +155,37 @@ def drafted_experiments(run):
 
 def differences(path, expected):
     """Describes each entry of a run's summary that differs from `expected` by more than rounding."""
-    summary = read_run(path).summary
-    summary = {**(summary.get("privacy") or {}), **summary}  # `epsilon_max` is expected without its section
+    run = read_run(path)
+    privacy = run.summary.get("privacy") or {}  # `epsilon_max` is expected without its section
+    summary = flat({**privacy, **run.summary, "records": len(run.times)})
     return {
         key: f"{key} is {summary.get(key)}, and was {value}"
-        for key, value in expected.items()
+        for key, value in flat(expected).items()
         if summary.get(key) != pytest.approx(value)
     }
 
 
 def check_program(program):
-    result = subprocess.run([sys.executable, program], capture_output=True, text=True, timeout=900, check=False)
-    assert result.returncode == 0, result.stderr[-2000:]
+    printed = python(program)
     expected = program.with_suffix(".txt").read_text("utf-8")
-    assert result.stdout == expected, f"printed {result.stdout!r}, expected {expected!r}"
+    assert printed == expected, f"printed {printed!r}, expected {expected!r}"
     return "prints what it printed"
+
+
+def command_with_modules(run, *words):
+    """Runs a command that trusts the modules in a run's folder. Another process keeps them out of later checks."""
+    trusted = [f"--trust={file.stem}" for file in run.glob("*.py")]
+    if trusted:
+        python("-m", "nashgossip.runners", *words, *trusted, cwd=run)
+    else:
+        command(*words)
+
+
+def python(*words, cwd=None):
+    words = [sys.executable, *map(str, words)]
+    result = subprocess.run(words, cwd=cwd, capture_output=True, text=True, timeout=900, check=False)
+    assert result.returncode == 0, result.stderr[-2000:]
+    return result.stdout
 
 
 def command(*words):

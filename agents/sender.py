@@ -14,6 +14,7 @@ from ..games.exchange.arrays import OpenSpace
 from ..games.messages.balanced import ClassWeights
 from ..games.messages.rounding import round_rows
 from ..games.peer_sampling import PeerSampler
+from ..games.space import with_groups
 from .forecast import Forecast, SizeOf, Work
 from .mailbox import Mailbox, Received
 from .messages import Message
@@ -203,7 +204,8 @@ class Speaker:
         if self._attack is None:
             rows, weights = generate(self._samples)
             self.sequence += 1
-            return rows, weights, self.sequence - 1, 1
+            # A model that resamples its private rows would pass on their groups.
+            return with_groups(rows, None), weights, self.sequence - 1, 1
         heard = [received[0].batch for received in self._mailbox.read().values()]
         rng = self._streams["conduct"]
         context = AttackContext(
@@ -223,7 +225,7 @@ class Speaker:
         if self._first is None:
             self._first = output.batch.made()  # the sender keeps it in its state from now on
         self.sequence += output.messages
-        return output.batch, None, output.sequence, output.messages
+        return with_groups(output.batch, None), None, output.sequence, output.messages
 
     def _address(
         self, batch: Batch, weights: ClassWeights | None, listeners: Sequence[Hashable], sequence: int

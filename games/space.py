@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from hashlib import blake2b
-from typing import Any, Literal, NamedTuple, TypeVar, cast, final, get_args
+from typing import Any, Literal, NamedTuple, TypeAlias, TypeVar, cast, final, get_args
 
 import numpy as np
 from numpy.lib.mixins import NDArrayOperatorsMixin
@@ -18,6 +18,9 @@ from ..topology._support.phrases import first_names
 Result = TypeVar("Result")
 
 Kind = Literal["binary", "categorical", "count", "real"]
+
+Groups: TypeAlias = NDArray[np.int64]
+"""A number for the patient or other group of each row, `[n]`. A row with 0 is a group of its own."""
 
 _DTYPES: dict[str, np.dtype[Any]] = {
     "binary": np.dtype(np.uint8),
@@ -326,6 +329,8 @@ class Batch:
     """The pending computation of a lazy batch's rows, or None once the rows exist."""
     _pixels: tuple[str, ...] = field(default=(), repr=False)
     """The real variables that are still stored as bytes; see `batch_with_pixels`."""
+    _groups: Groups | None = field(default=None, repr=False)
+    """The groups of private rows; see `with_groups`."""
 
     def __repr__(self) -> str:
         return f"<Batch of {len(self):,} rows over {describe_variables(self.space)}>"
@@ -383,7 +388,8 @@ class Batch:
         )
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return Space.batch, (self.space, dict(self.arrays))  # validated again when it is unpickled
+        state = None if self._groups is None else {"_groups": self._groups}
+        return Space.batch, (self.space, dict(self.arrays)), state  # validated again when it is unpickled
 
     @property
     def nbytes(self) -> int:
@@ -440,6 +446,8 @@ class Batch:
         selected = self._derive(self.space, {n: a[chosen] for n, a in self._stored.items()})
         if pixels:
             selected.__dict__["_pixels"] = pixels
+        if self._groups is not None:
+            selected.__dict__["_groups"] = self._groups[chosen]
         return selected
 
     def cut(self, parts: int) -> "list[Batch]":
@@ -465,8 +473,8 @@ class Batch:
             return promise.batch(space, len(self))
         if self._pixels:
             compact = self.compact
-            return batch_with_pixels(space, {n: compact[n] for n in space.names})
-        return self._derive(space, {n: self.arrays[n] for n in space.names})
+            return with_groups(batch_with_pixels(space, {n: compact[n] for n in space.names}), self._groups)
+        return with_groups(self._derive(space, {n: self.arrays[n] for n in space.names}), self._groups)
 
     def _derive(self, space: Space, arrays: dict[str, NDArray[Any]]) -> "Batch":
         for array in arrays.values():
@@ -485,7 +493,33 @@ class Batch:
         space = batches[0].space
         if any(b.space != space for b in batches):
             raise SpaceError("concatenate needs batches over one space")
-        return batches[0]._derive(space, {n: np.concatenate([b[n] for b in batches]) for n in space.names})
+        joined = batches[0]._derive(space, {n: np.concatenate([b[n] for b in batches]) for n in space.names})
+        return with_groups(joined, groups_of(batches))
+
+
+def with_groups(batch: Batch, groups: Groups | None) -> Batch:
+    """Returns the rows with these groups, or without any. `games.folds` keeps the rows of a group together.
+
+    The groups follow their rows through `select`, `restrict`, `concatenate` and pickling. They are no variable, so
+    they are not modelled, compared or hashed. A sender removes them from its messages.
+    """
+    if groups is batch._groups:
+        return batch
+    copy = object.__new__(Batch)
+    copy.__dict__.update(batch.made().__dict__, _groups=groups)
+    return copy
+
+
+def groups_of(batches: Sequence[Batch]) -> Groups | None:
+    """Returns the groups of the rows of all batches, or None if no batch has groups."""
+    if all(batch._groups is None for batch in batches):
+        return None
+    return np.concatenate([np.zeros(len(b), np.int64) if b._groups is None else b._groups for b in batches])
+
+
+def over_space(space: Space, batch: Batch) -> Batch:
+    """Validates rows against a space whose variables may have other kinds or bounds, and keeps their groups."""
+    return with_groups(space.batch({name: batch[name] for name in space.names}), batch._groups)
 
 
 class Promise(ABC):

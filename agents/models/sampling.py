@@ -7,6 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...games import Batch, Space
+from ...games.space import over_space
 from .accounting import sampling_rate
 from .protocol import Source
 
@@ -167,4 +168,4 @@ def rows_over(space: Space, batch: Batch) -> Batch | None:
         return None
     if all(v == batch.space[v.name] for v in shared):
         return batch.restrict(Space(shared))
-    return Space(shared).batch({v.name: batch[v.name] for v in shared})  # the generator may have other bounds
+    return over_space(Space(shared), batch)  # the generator may have other bounds

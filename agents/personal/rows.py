@@ -9,6 +9,7 @@ from ...games import Space
 from ...games.checks.personal_scope import personal_variables
 from ...games.personal import Personal
 from ...games.player_spec import class_histogram
+from ...games.space import with_groups
 from ..deferred_calls import flush
 from ..exchange.interface import Participant
 from ..models.ensemble.model import Ensemble
@@ -89,9 +90,10 @@ def _with_generated_rows(
                 classes = classes[generator.class_shares()[classes] > 0]
             if label is not None and len(classes) and of_classes is not None:
                 labels = Space((generator.space[label],)).batch({label: np.resize(classes, n)})
-                source = source._replace(batch=of_classes(labels, rng))
+                rows = of_classes(labels, rng)
             else:
-                source = source._replace(batch=generator.generate(n, rng))
+                rows = generator.generate(n, rng)
+            source = source._replace(batch=with_groups(rows, None))  # A restored generator knows no groups either.
         replaced.append(source)
     return replaced
 

@@ -5,6 +5,7 @@ from typing import Any, cast
 
 import numpy as np
 
+from ...games.folds import folds_of
 from ...games.learned_weights import LearnedWeights
 from ...games.personal import Personal
 from ..exchange.interface import Participant
@@ -56,7 +57,8 @@ def validated_sources(
     privacy noise has smeared. `new_model` returns an untrained model with a log-density.
     """
     own, received = [s for s in sources if s.own], [s for s in sources if not s.own]
-    if not received or sum(len(s.batch) for s in own) < _FEWEST_ROWS:
+    folds = folds_of([s.batch for s in own], _FOLDS)
+    if not received or sum(map(len, folds)) < _FEWEST_ROWS or not np.concatenate(folds).any():
         return sources
 
     def scaled(private: list[Source], factor: float) -> list[Source]:
@@ -65,7 +67,7 @@ def validated_sources(
         return [s._replace(weight=s.weight / total) for s in chosen]
 
     def score(factor: float, fold: int) -> float:
-        held = [np.arange(len(s.batch)) % _FOLDS == fold for s in own]
+        held = [of_source == fold for of_source in folds]
         rest = [s._replace(batch=s.batch.select(~rows)) for s, rows in zip(own, held, strict=True) if not rows.all()]
         model: Any = new_model()
         model.learn(scaled(rest, factor), rng)

@@ -33,6 +33,7 @@ from ...games.peer_sampling import SAMPLERS
 from ...games.personal import SAME
 from ...games.player_spec import class_histogram
 from ...games.privacy import PrivacyError
+from ...games.space import groups_of, with_groups
 from ...topology import require_name
 from ...topology._support.plugins import load_plugin
 from .experiment import Experiment, ExperimentError
@@ -317,7 +318,7 @@ def _distilled(
     distilled = []
     for k, rows in enumerate(whole):
         labels = [predicted_classes(t, rows, t.class_probabilities(rows)) for j, t in enumerate(teachers) if j != k]
-        copies = [rows.space.batch({**rows.arrays, label: classes}) for classes in labels]
+        copies = [with_groups(rows.space.batch({**rows.arrays, label: one}), groups_of([rows])) for one in labels]
         distilled.append(Batch.concatenate([rows, *copies]))
     return distilled
 

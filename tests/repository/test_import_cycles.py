@@ -15,6 +15,7 @@ ORDER = {
     "games": [
         "errors",
         "space",
+        "folds",
         "metadata",
         "metadata/texts",
         "metadata/grid",

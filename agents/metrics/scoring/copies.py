@@ -11,8 +11,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, PlayerSpec
+from ....games.folds import first_rows
 from ....games.metadata.columns import Column
 from ....games.player_spec import exchangeable_rows
+from ....games.space import groups_of
 from ..finishing import CopySearch
 
 _FEWEST, _ENOUGH = 5, 10
@@ -126,8 +128,9 @@ class _PrivateRows:
     def _without_holdout(self, rows: _Cells, searched: NDArray[np.intp], where: str) -> Iterator[CopySearch]:
         """Treats each training row in turn as held out (leave-one-out).
 
-        The baseline is the share of training rows that equal another training row. It estimates how often a new real
-        row would equal a training row by chance. Only rows with the most frequent pattern of missing values are used.
+        The baseline is the share of training rows that equal a training row of another group. It estimates how often a
+        new real row would equal a training row by chance. Only rows with the most frequent pattern of missing values
+        are used.
 
         To be conservative, the test uses no more generated rows than training rows, and counts repeated copies once.
         It also halves all counts, because duplicates come in pairs.
@@ -137,8 +140,11 @@ class _PrivateRows:
         m = len(group)
         if held is None or m < _ENOUGH:
             return
-        counts = Counter(_keys(training[np.ix_(group, held)]))
-        duplicates = sum(count for count in counts.values() if count > 1)
+        keys = _keys(training[np.ix_(group, held)])
+        groups = groups_of(self._training)
+        persons = group if groups is None else first_rows(groups)[group]
+        counts = Counter(key for key, _ in set(zip(keys, persons.tolist(), strict=True)))
+        duplicates = sum(counts[key] > 1 for key in keys)
         drawn = searched[np.linspace(0, len(searched) - 1, min(m, len(searched))).astype(np.int64)]
         hits = len(counts.keys() & _keys(rows[np.ix_(drawn, held)]))
         evidence = (

@@ -8,6 +8,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, BoundaryError, Space
+from ....games.folds import folds_of
+from ....games.space import groups_of
 from ...models.protocol import GenerativeModel, HasLogDensity, Source, TooFewRowsError, accountant_of
 from ...parts import model_of
 from ...player import Player
@@ -75,17 +77,22 @@ def gain_of_clone(
     taught, compared = [], []
     sources = _joined(sources)
     parts = [holdout] if isinstance(holdout, Batch) else list(holdout or ())
+    own = [source.batch for source in sources if source.own]
+    is_grouped = groups_of(own) is not None
+    folds = dict(zip(map(id, own), folds_of(own, 2), strict=True))
     for source in sources:
         if source.own and (held_rows := _held_out_for(source, parts)):
             taught.append(source)
             compared.append(held_rows)
             continue
         order = rng.permutation(len(source.batch))
-        half = len(order) // 2
-        if half < 2:
+        is_taught = np.arange(len(order)) < len(order) // 2
+        if source.own and is_grouped:
+            is_taught = folds[id(source.batch)][order] == 0
+        if min(is_taught.sum(), (~is_taught).sum()) < 2:
             return None
-        taught.append(Source(source.batch.select(order[:half]), source.weight, source.own))
-        compared.append([source.batch.select(order[half:])])
+        taught.append(Source(source.batch.select(order[is_taught]), source.weight, source.own))
+        compared.append([source.batch.select(order[~is_taught])])
     better = clone()
     better.load(model.state())
     if accountant_of(better) is not None:

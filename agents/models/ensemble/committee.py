@@ -7,6 +7,8 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
+from ....games.folds import deal, independent_rows
+from ....games.space import Groups
 from ..protocol import Array
 from ..sampling import allocate
 from .members import Forest, Matrix, Network
@@ -29,6 +31,9 @@ _STAGES, _STAGE_ROWS, _SHRINKAGE = 40, 1500, 0.15
 """The number of trees of gradient boosting, the rows that each sees, and its learning rate."""
 
 _BATCH = 256
+
+_PENALTIES, _FOLDS = np.logspace(-2, 4, 7), 5
+"""The candidate penalties of the ridge regression, and the number of folds if rows have groups."""
 
 _SCHEDULE = ((0.015, 220), (0.003, 80))
 """The network's learning rates, each with its number of steps."""
@@ -59,7 +64,9 @@ class Committee:
     residual: float = 1.0
 
     @staticmethod
-    def fit(x: Matrix, y: NDArray[Any], weights: Array, classes: int, rng: np.random.Generator) -> "Committee":
+    def fit(
+        x: Matrix, y: NDArray[Any], weights: Array, classes: int, rng: np.random.Generator, groups: Groups | None = None
+    ) -> "Committee":
         """Fits the members to rows whose weights sum to 1. `classes` is 0 for a numeric target."""
         from sklearn import config_context  # imported late, so that players start without scikit-learn
 
@@ -72,7 +79,7 @@ class Committee:
         residual = 1.0
         if not classes:
             inputs = np.hstack([scaled, scaling.linear(x)])
-            trend = _trend(inputs, y, weights)
+            trend = _trend(inputs, y, weights, groups)
             y = y - trend(inputs)[:, 0]
             residual = float(np.sqrt(weights @ y**2)) or 1.0
             y = y / residual
@@ -112,11 +119,23 @@ def probabilities(logits: Array) -> Array:
     return np.asarray(softmax(np.c_[-logits, logits] / 2 if logits.shape[1] == 1 else logits, axis=1))
 
 
-def _trend(x: Array, y: Array, weights: Array) -> Network:
-    from sklearn.linear_model import RidgeCV
+def _trend(x: Array, y: Array, weights: Array, groups: Groups | None) -> Network:
+    """Fits a ridge regression. Its penalty is chosen by leaving out single rows, or else folds of whole groups."""
+    from sklearn.linear_model import Ridge, RidgeCV
 
     spread = x.std(axis=0).clip(min=1.0)
-    ridge = RidgeCV(np.logspace(-2, 4, 7)).fit(x / spread, y, sample_weight=weights * len(y))
+    x = x / spread
+    weights = weights * len(y)
+    ridge = RidgeCV(_PENALTIES)
+    if 1 < independent_rows(len(y), groups) < len(y):
+        folds = deal(np.arange(len(y)), groups, _FOLDS)
+        targets = np.tile(y[:, None], len(_PENALTIES))  # One fit tries all penalties, each on a copy of the target.
+        errors = np.zeros(len(_PENALTIES))
+        for held in folds == np.unique(folds)[:, None]:
+            fitted = Ridge(_PENALTIES).fit(x[~held], targets[~held], weights[~held])
+            errors += weights[held] @ (fitted.predict(x[held]) - targets[held]) ** 2
+        ridge = Ridge(_PENALTIES[errors.argmin()])
+    ridge.fit(x, y, sample_weight=weights)
     return Network([(ridge.coef_ / spread)[:, None]], [np.array([ridge.intercept_])])
 
 

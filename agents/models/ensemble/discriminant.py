@@ -11,6 +11,8 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from ....games.folds import independent_rows
+from ....games.space import Groups
 from ..estimation.cosines import SMOOTH, Cosines, low_share
 from ..protocol import Array
 from .members import Network
@@ -44,15 +46,22 @@ _NOISES = np.logspace(-3.5, 0.7, 36)
 
 
 class Rows(NamedTuple):
-    """Labelled rows: `x`, `[n, d]`, with the classes or values `y` and the `weights`, `[n]`."""
+    """Labelled rows: `x`, `[n, d]`, with the classes or values `y`, the `weights` and any `groups`, `[n]`."""
 
     x: NDArray[Any]
     y: NDArray[Any]
     weights: Array
+    groups: Groups | None = None
 
-    def select(self, rows: NDArray[np.bool_]) -> "Rows":
-        """Returns some rows, whose weights sum to 1."""
-        return Rows(self.x[rows], self.y[rows], self.weights[rows] / self.weights[rows].sum())
+    @property
+    def independent(self) -> int:
+        """The number of rows, counting those of a group as one."""
+        return independent_rows(len(self.y), self.groups)
+
+    def select(self, rows: NDArray[Any]) -> "Rows":
+        """Returns the rows of a mask or of indices. Their weights sum to 1."""
+        groups = None if self.groups is None else self.groups[rows]
+        return Rows(self.x[rows], self.y[rows], self.weights[rows] / self.weights[rows].sum(), groups)
 
 
 class _Classes(NamedTuple):

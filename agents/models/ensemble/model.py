@@ -11,9 +11,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, Space
-from ....games.space import Units
+from ....games.space import Units, groups_of
 from ....topology import require_name
-from ..classifiers import Inputs, not_trained
+from ..classifiers import Examples, Inputs, not_trained
 from ..protocol import Array, Source, State, has_numeric_target, limited_threads
 from ..trees.class_prior import Prior, prior_ratios
 from .committee import Committee
@@ -79,7 +79,9 @@ class Ensemble(ABC):
             self._lowest = _zero_below(rows.y[own], units)
             return
         self._axes = principal_axes(rows.x, int(own.sum()) or len(own), rng) if is_reduced else None
-        self._committee = Committee.fit(self._reduced(rows.x), rows.y, rows.weights, self.inputs.classes, rng)
+        self._committee = Committee.fit(
+            self._reduced(rows.x), rows.y, rows.weights, self.inputs.classes, rng, rows.groups
+        )
         self._factors = self._output_factors(rows.y, rows.weights, own)
         self._lowest = _zero_below(rows.y, units)
 
@@ -124,8 +126,7 @@ class Ensemble(ABC):
         """Bases the answer for the own population on other sources than `learn` had. Without own ones there is none."""
         self._own = self._fit_own = None
         if labelled := self.inputs.labelled(sources):
-            inputs, targets, weights = self.inputs.examples(labelled)
-            self._prepare_own(Rows(inputs.reshape(len(targets), -1), targets, weights), _own_mask(labelled), rng)
+            self._prepare_own(_rows(self.inputs.examples(labelled), labelled), _own_mask(labelled), rng)
 
     def _reuse_own(self, played: "Ensemble") -> None:
         """Spares a model that was trained alone the fits that `played` has made of the same private rows."""
@@ -170,17 +171,17 @@ class Ensemble(ABC):
 
     def _examples(self, sources: Sequence[Source]) -> tuple[Rows, NDArray[np.bool_]]:
         """Fits the encoding of the inputs. Returns the encoded rows, and the mask of the private ones."""
-        inputs, targets, weights = self.inputs.fit(sources)
+        examples = self.inputs.fit(sources)
         labelled = self.inputs.labelled(sources)
         own = _own_mask(labelled)
         if not (self.noisy and own.any()):
-            return Rows(inputs.reshape(len(own), -1), targets, weights), own
+            return _rows(examples, labelled), own
         # Noise must not decide the scales, nor what replaces a missing value.
         self.inputs.fit_scaling([source for source in labelled if source.own])
-        rows = Rows(self.inputs.examples(labelled).inputs.reshape(len(own), -1), targets, weights)
+        rows = _rows(examples._replace(inputs=self.inputs.examples(labelled).inputs), labelled)
         kept = own | _is_plausible(rows.x, rows.x[own])
         if self.inputs.is_numeric:
-            kept &= own | _is_plausible(targets[:, None], targets[own, None])
+            kept &= own | _is_plausible(rows.y[:, None], rows.y[own, None])
         return (rows, own) if kept.all() else (rows.select(kept), own[kept])
 
     def _reduced(self, inputs: Matrix) -> Matrix:
@@ -268,6 +269,11 @@ class EnsembleRegressor(Ensemble):
 def ensemble_for(space: Space, label: str | None) -> type[Ensemble]:
     """Returns the class of the ensemble that predicts this variable."""
     return EnsembleRegressor if has_numeric_target(space, label) else EnsembleClassifier
+
+
+def _rows(examples: Examples, sources: Sequence[Source]) -> Rows:
+    inputs, targets, weights = examples
+    return Rows(inputs.reshape(len(targets), -1), targets, weights, groups_of([source.batch for source in sources]))
 
 
 def _own_mask(sources: Sequence[Source]) -> NDArray[np.bool_]:

@@ -3,7 +3,7 @@
 The ensemble's overall answer has seen the private rows, so these cannot validate it. A quick model of the received
 rows stands in for it. That is a little optimistic, because neighbours pass back some of what they have learned from
 the player. The weights minimise the squared error on held-out private rows, which is the Brier score for classes.
-They are pulled towards their defaults, because few rows choose weights poorly.
+They are pulled towards their defaults, because few rows choose weights poorly. The rows of a group count as one.
 """
 
 from collections.abc import Mapping, Sequence
@@ -19,7 +19,7 @@ from .discriminant import Rows
 from .members import Matrix
 from .quick import QuickPair
 from .scaling import Scaling, principal_axes, within
-from .stacking import out_of_fold
+from .stacking import has_folds, out_of_fold
 
 _TREES, _VALIDATION_TREES = 40, 8
 
@@ -96,32 +96,33 @@ class OwnStack:
             return QuickPair.fit(rows, classes, scaling, _VALIDATION_TREES, rng)(x)
 
         local = QuickPair.fit(own, classes, scaling, _TREES, rng)
-        validated = out_of_fold(own, held_out, rng) if n >= _FEWEST_ROWS else local(own.x)
-        weights = _convex_weights(validated, targets, [0.5, 0.5])
+        validated = out_of_fold(own, held_out, rng) if has_folds(own, _FEWEST_ROWS) else local(own.x)
+        weights = _convex_weights(validated, targets, [0.5, 0.5], own)
         if received is None:  # The overall answer is then the committee of the private rows.
             return OwnStack(axes, counts, local, (1 - share) * weights, overall_weight=share)
         alone = OwnStack(axes, counts, local, weights)
         if n >= _COMMITTEE_ROWS:
-            committee = Committee.fit(own.x, own.y, own.weights, classes, rng)
+            committee = Committee.fit(own.x, own.y, own.weights, classes, rng, own.groups)
             alone = replace(alone, local_weights=(1 - share) * weights, committee=committee, committee_weight=share)
         effort = 1 if classes else 2  # The models of a numeric target also predict, and not only validate.
         received = _sample(received, effort * _RECEIVED_ROWS, axes, rng)
         theirs = QuickPair.fit(received, classes, Scaling.fit(received.x), effort * _VALIDATION_TREES, rng)
-        return alone._with_exchange(theirs, theirs(own.x).mean(axis=-1), validated @ weights, targets)
+        return alone._with_exchange(theirs, own, validated @ weights, targets)
 
-    def _with_exchange(self, theirs: QuickPair, predicted: Array, alone: Array, targets: Array) -> "OwnStack":
-        """Adds the exchange. `predicted` and `alone` are the predictions of `theirs` and of training alone."""
+    def _with_exchange(self, theirs: QuickPair, own: Rows, alone: Array, targets: Array) -> "OwnStack":
+        """Adds the exchange. `alone` holds the predictions of training alone for the private rows."""
+        predicted = theirs(own.x).mean(axis=-1)
         if len(self.counts):
             candidates = np.stack([alone, self._with_own_prior(predicted, theirs.constant)], axis=-1)
-            kept, overall = _convex_weights(candidates, targets, [0.5, 0.5])
+            kept, overall = _convex_weights(candidates, targets, [0.5, 0.5], own)
             stack = self
         else:
-            slope, offset = _calibration(predicted[:, 0], targets[:, 0])
-            errors = (slope * predicted + offset - targets) * (1 + 2 / len(targets))  # It has fitted two numbers.
+            slope, offset = _calibration(predicted[:, 0], targets[:, 0], own.independent)
+            errors = (slope * predicted + offset - targets) * (1 + 2 / own.independent)  # It has fitted two numbers.
             candidates = np.stack([alone, targets + errors, predicted], axis=-1)
             # The overall answer can be arbitrarily far off, so it needs validation.
-            default = [0.45, 0.35, 0.2] if len(targets) >= _FEWEST_ROWS else [0.5, 0.5, 0.0]
-            kept, calibrated, overall = _convex_weights(candidates, targets, default)
+            default = [0.45, 0.35, 0.2] if has_folds(own, _FEWEST_ROWS) else [0.5, 0.5, 0.0]
+            kept, calibrated, overall = _convex_weights(candidates, targets, default, own)
             stack = replace(self, received=theirs, slope=float(calibrated * slope), offset=float(calibrated * offset))
         return replace(
             stack,
@@ -161,30 +162,30 @@ def _sample(rows: Rows, most: int, axes: Matrix | None, rng: np.random.Generator
     """Draws rows by their weights, and reduces them to the axes. Few rows of equal weight are all kept."""
     count = min(most, len(rows.y))
     chosen = np.repeat(np.arange(len(rows.y)), allocate(rows.weights.tolist(), count, rng))
-    x = rows.x[chosen]
-    return Rows(x if axes is None else x @ axes, rows.y[chosen], np.full(count, 1 / count))
+    drawn = rows.select(chosen)
+    return drawn._replace(x=drawn.x if axes is None else drawn.x @ axes, weights=np.full(count, 1 / count))
 
 
-def _calibration(predicted: Array, targets: Array) -> tuple[float, float]:
+def _calibration(predicted: Array, targets: Array, independent: int) -> tuple[float, float]:
     """Returns the slope and the offset that map predictions from received rows to the private targets."""
     if not np.ptp(predicted):
         return 0.0, float(targets.mean())
     centred = predicted - predicted.mean()
     fitted = np.clip(centred @ targets / (centred @ centred), 0, _STEEPEST)
     usual = min(1.0, targets.std() / predicted.std())
-    slope = float((len(targets) * fitted + _SMOOTHING * usual) / (len(targets) + _SMOOTHING))
+    slope = float((independent * fitted + _SMOOTHING * usual) / (independent + _SMOOTHING))
     return slope, float(targets.mean() - slope * predicted.mean())
 
 
-def _convex_weights(candidates: Array, targets: Array, default: Sequence[float]) -> Array:
+def _convex_weights(candidates: Array, targets: Array, default: Sequence[float], own: Rows) -> Array:
     """Returns weights ≥ 0 with the sum 1 for k `candidates`, `[n, outputs, k]`, that predict `targets` best."""
     from scipy.optimize import nnls
 
     errors = (candidates - targets[..., None]).reshape(-1, len(default))
-    if len(targets) < _FEWEST_ROWS or not errors.any():
+    if not has_folds(own, _FEWEST_ROWS) or not errors.any():
         return np.array(default)
     errors /= np.linalg.norm(errors)
-    pull = np.sqrt(_PRIOR_ROWS * (errors**2).sum(axis=0).min() / len(targets))
+    pull = np.sqrt(_PRIOR_ROWS * (errors**2).sum(axis=0).min() / own.independent)
     # The cost is homogeneous in the weights, so the last row fixes only their scale.
     design = np.vstack([errors, pull * (np.eye(len(default)) - np.array(default)[:, None]), np.ones(len(default))])
     weights = nnls(design, np.r_[np.zeros(len(design) - 1), 1.0])[0]

@@ -15,6 +15,7 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
+from ....games.folds import deal
 from ..protocol import Array
 from .committee import Committee
 from .discriminant import Received, Rows
@@ -65,7 +66,7 @@ class Expert:
     def fit(rows: Rows, classes: int, axes: Matrix | None, rng: np.random.Generator) -> "Expert":
         """Fits a committee. `classes` is 0 for a numeric target."""
         x = rows.x if axes is None else rows.x @ axes
-        return Expert(Committee.fit(x, rows.y, rows.weights, classes, rng), axes)
+        return Expert(Committee.fit(x, rows.y, rows.weights, classes, rng, rows.groups), axes)
 
     def __call__(self, x: Matrix) -> Array:
         """Returns the class probabilities, `[n, classes]`, or the numeric target, `[n, 1]`."""
@@ -113,7 +114,7 @@ class ClassStack:
         counts = np.bincount(own.y, minlength=classes)
         is_representative = np.abs(counts / counts.sum() - prior).sum() / 2 < _REPRESENTATIVE
         default = _default_weights(own, shape)
-        can_validate = len(own.y) >= _FEWEST_ROWS and len(own.y) - counts.max() >= _FEWEST_ROWS / 2
+        can_validate = has_folds(own, _FEWEST_ROWS) and len(own.y) - counts.max() >= _FEWEST_ROWS / 2
         committee = None
         if can_validate or default[1]:
             committee = _reduced_expert(received, classes, len(own.y) if reduced else None, rng)
@@ -136,10 +137,12 @@ class ClassStack:
             return replace(stack, own=expert, discriminant=discriminant).evidence(x)
 
         evidence = out_of_fold(own, held_out_evidence, rng)
-        return replace(stack, weights=stack._validated(evidence, own.y, is_representative))
+        return replace(stack, weights=stack._validated(evidence, own, is_representative))
 
-    def _validated(self, evidence: Array, y: NDArray[np.int64], is_representative: bool) -> Array:
+    def _validated(self, evidence: Array, own: Rows, is_representative: bool) -> Array:
         """Returns the weights with the least log-loss on held-out private rows, near the present ones."""
+        y = own.y
+        repeats = len(y) / own.independent
         importance = self.prior[y] / (np.bincount(y)[y] + _TRUSTED_ROWS)
         importance *= importance.sum() / (importance @ importance)  # The sum is now the effective number of rows.
 
@@ -147,14 +150,14 @@ class ClassStack:
             return np.asarray(-importance * np.log(self.pooled(evidence, weights)[np.arange(len(y)), y] + 1e-3))
 
         def cost(weights: Array) -> float:
-            return float(losses(weights).sum() + _PRIOR_ROWS * np.sum((weights - self.weights) ** 2))
+            return float(losses(weights).sum() + _PRIOR_ROWS * repeats * np.sum((weights - self.weights) ** 2))
 
         grids = [np.zeros(1) if expert is None else _RECEIVED_WEIGHTS for expert in (self.received, self.discriminant)]
         best = _minimum(cost, self.weights, [_OWN_WEIGHTS, *grids])
         if not is_representative:
             return best
         alone = _minimum(cost, np.zeros(3), [_OWN_WEIGHTS])
-        return best if _is_clear(losses(alone) - losses(best)) else alone
+        return best if _is_clear(losses(alone) - losses(best), own.independent) else alone
 
     def __call__(self, x: Matrix) -> Array:
         """Returns the class probabilities, `[n, classes]`."""
@@ -205,13 +208,14 @@ class ValueStack:
         real = len(own.y) if reduced else None
         of_own = _reduced_expert(own, 0, real, rng)
         of_received = _reduced_expert(received, 0, real, rng)
-        if len(own.y) < _FEWEST_ROWS:
+        if not has_folds(own, _FEWEST_ROWS):
             return ValueStack(of_own, of_received, np.array([0.3, 0.7]), 0.0)
         held_out = out_of_fold(own, lambda rows, x: Expert.fit(rows, 0, of_own.axes, rng)(x), rng)
         predictions = np.c_[held_out, of_received(own.x)]
         means, target_mean = own.weights @ predictions, own.weights @ own.y
         root = np.sqrt(own.weights)
-        pull = np.sqrt(_PRIOR_ROWS * (own.weights @ own.weights) * (own.weights @ (own.y - target_mean) ** 2))
+        prior_rows = _PRIOR_ROWS * (len(own.y) / own.independent)
+        pull = np.sqrt(prior_rows * (own.weights @ own.weights) * (own.weights @ (own.y - target_mean) ** 2))
         design = np.vstack([(predictions - means) * root[:, None], pull * np.eye(2)])
         weights = nnls(design, np.r_[(own.y - target_mean) * root, pull * np.array([0.6, 0.4])])[0]
         return ValueStack(of_own, of_received, weights, float(target_mean - weights @ means))
@@ -271,9 +275,9 @@ def _minimum(cost: Callable[[Array], float], start: Array, grids: Sequence[Array
     return best
 
 
-def _is_clear(gains: Array) -> bool:
-    """Returns whether the sum of the rows' gains exceeds `_CLEAR` standard errors."""
-    return bool(gains.sum() > _CLEAR * gains.std() * np.sqrt(len(gains)))
+def _is_clear(gains: Array, independent: int) -> bool:
+    """Returns whether the mean of the rows' gains exceeds `_CLEAR` standard errors."""
+    return bool(gains.mean() > _CLEAR * gains.std() / np.sqrt(independent))
 
 
 def _updated(p: Array, log_likelihoods: Array, trust: Array) -> Array:
@@ -285,10 +289,14 @@ def _updated(p: Array, log_likelihoods: Array, trust: Array) -> Array:
     return np.asarray(p * (1 - trust + trust * ratios))
 
 
+def has_folds(rows: Rows, fewest: int) -> bool:
+    """Returns whether there are at least `fewest` rows, and a group for each fold."""
+    return len(rows.y) >= fewest and rows.independent >= _FOLDS
+
+
 def out_of_fold(rows: Rows, predict: Callable[[Rows, Matrix], Array], rng: np.random.Generator) -> Array:
     """Returns the prediction for each row by a model of the other folds. Each class is spread evenly over the folds."""
-    folds = np.empty(len(rows.y), np.int64)
-    folds[np.lexsort((rng.random(len(folds)), rows.y))] = np.arange(len(folds)) % _FOLDS
+    folds = deal(np.lexsort((rng.random(len(rows.y)), rows.y)).argsort(), rows.groups, _FOLDS)
     parts = [predict(rows.select(folds != fold), rows.x[folds == fold]) for fold in range(_FOLDS)]
     return np.asarray(np.concatenate(parts)[np.argsort(np.argsort(folds, kind="stable"))])
 

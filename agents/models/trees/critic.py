@@ -14,6 +14,8 @@ from numpy.typing import NDArray
 from scipy.special import expit, logit
 
 from ....games import Batch, Space, Variable
+from ....games.folds import deal
+from ....games.space import groups_of
 from ..ensemble.model import Ensemble, ensemble_for
 from ..protocol import Array, Source, State
 from .coding import Codes
@@ -50,7 +52,9 @@ class Critic:
     @staticmethod
     def fit(private: Batch, generated: Batch, target: str, rng: np.random.Generator) -> "Critic | None":
         """Returns the critic, or None if the generated rows do not need one."""
-        held_out = rng.permutation(len(private)) % _FOLDS == 0
+        held_out = deal(rng.permutation(len(private)), groups_of([private]), _FOLDS) == 0
+        if held_out.all():  # The rows are those of one group.
+            return None
         predictor = ensemble_for(private.space, target)(private.space, target)
         predictor.learn([Source(private.select(~held_out), 1.0, own=True)], rng)
         real = predictor.losses(private.select(held_out))

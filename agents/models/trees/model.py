@@ -13,6 +13,7 @@ from ....games.data.preprocessing.schemas.allowed import mended
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
 from ....games.metadata.grid import PRESENT, UNKNOWN, Cells, Grid
 from ....games.model_traits import ModelTags
+from ....games.space import Groups, groups_of
 from ..accounting import PrivacyPlan, ReleaseAccountant
 from ..protocol import Array, Source, State, has_numeric_target, limited_threads, not_learned, require_at_least
 from ..sampling import MessageNoise
@@ -174,7 +175,9 @@ class TreeModel:
             if self._is_adaptive:
                 self._resample_release(own, received, seed)
             else:
-                self._resample(own, received, unit, seed)
+                # Under a budget, `own` holds the rows of the release, which must not depend on the groups.
+                groups = None if self.accountant else groups_of([source.batch for source in sources if source.own])
+                self._resample(own, received, unit, seed, groups)
         else:
             previous = self._chain if self._resampler is None else self._resampler.private
             self._chain = self._fit(own, received, unit, previous, rng)
@@ -361,14 +364,16 @@ class TreeModel:
         unit = float(f"{sum(s.weight for s in own):.12g}") / len(self._released.values)
         return WeightedRows(self._released, np.full(len(self._released.values), unit)), unit
 
-    def _resample(self, own: WeightedRows, received: WeightedRows, unit: float, seed: int) -> None:
+    def _resample(
+        self, own: WeightedRows, received: WeightedRows, unit: float, seed: int, groups: Groups | None
+    ) -> None:
         """Fits the private rows unless they are unchanged, and postpones the fit of all rows until it is needed."""
         if self._seed is None:  # A restored model repeats the fit of its private rows with this seed.
             self._seed = seed
         alone = WeightedRows(own.cells, (own.weights / unit).astype(np.float32).astype(np.float64))
         if self._private_fit is None or not alone.equals(self._private_fit.rows):
             chain = self._fit(alone, WeightedRows.of(self._grid, []), 1.0, None, self._seed)
-            self._private_fit = PrivateFit(self._grid, alone, chain, self._target, self._seed)
+            self._private_fit = PrivateFit(self._grid, alone, chain, self._target, self._seed, groups)
         private = self._private_fit.chain
         self._resampler = Resampler(private, float(own.weights.sum()), PackedRows.of(received), None)
         self._chain = private

@@ -9,6 +9,7 @@ import numpy as np
 
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
 from ....games.metadata.grid import PRESENT, UNKNOWN, Cells, Grid
+from ....games.space import Groups, with_groups
 from ..protocol import limited_threads
 from ..sampling import MessageNoise, allocate
 from . import inference
@@ -95,6 +96,7 @@ class PrivateFit:
     chain: Chain
     target: str | None
     seed: int
+    groups: Groups | None = None
 
     @cached_property
     def critic(self) -> Critic | None:
@@ -107,9 +109,11 @@ class PrivateFit:
         usable = has_target & (cells.states != UNKNOWN).all(axis=1)
         if usable.sum() < FEWEST_ROWS:
             return None
+        groups = None if self.groups is None else self.groups[usable]
+        private = with_groups(self.grid.batch(cells.select(usable)), groups)
         with limited_threads(1):  # The result must not depend on which caller needs it first.
             generated = inference.sample(self.chain, DeclaredRules(self.grid.fields), _JUDGED_ROWS, rng)
-            return Critic.fit(self.grid.batch(cells.select(usable)), self.grid.batch(generated), self.target, rng)
+            return Critic.fit(private, self.grid.batch(generated), self.target, rng)
 
 
 class PostponedFit(NamedTuple):

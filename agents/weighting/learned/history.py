@@ -73,7 +73,7 @@ class History:
 
     Arguments:
         statistics: defines the statistics that are tracked, and holds their mean over the private rows.
-        rows: the number of private rows.
+        rows: the number of private rows, in which a group counts once.
     """
 
     def __init__(self, statistics: Statistics, rows: int) -> None:

@@ -8,9 +8,12 @@ from numpy.typing import NDArray
 
 from ....games import Batch, Space
 from ....games.families.base import Array
+from ....games.folds import folds_of
+from ....games.space import groups_of
 from ...models.protocol import GenerativeModel
 from ...models.seeding import seeded_call
 from .features import Features
+from .statistics import FOLDS
 
 _MOST_CLASSES = 32
 """The maximum number of classes for which means are computed per class.
@@ -65,6 +68,8 @@ class Moments:
         self._within = _within_classes(means)
         self._variances = np.maximum(squares - means * self._within, 0.0) / np.maximum(self._counts - 1, 1)
         self._variances[:, 0] = means[:, 0] * (1 - means[:, 0]) / np.maximum(self._counts[:, 0] - 1, 1)
+        if groups_of(parts) is not None:
+            self._variances = self._variances_of_groups(parts, means)
         self._importance = np.where(self._counts > 1, 1.0, 0.0)
         if self._counts[1:].any():
             self._importance[0] *= max(_MARGINAL, 1 - self._counts[1, 0] / self._counts[0, 0])
@@ -131,6 +136,20 @@ class Moments:
         gradient[:, 0] += slopes @ (self._spreads * ~frequency)  # the other features are scaled by the class share
         by_space = {space: np.sum(scaled * self._covered(space)) for space in set(spaces)}
         return np.array([by_space[space] for space in spaces]), gradient.ravel()
+
+    def _variances_of_groups(self, parts: Sequence[Batch], means: Array) -> Array:
+        """Estimates the variances of the means from folds, because the rows of a group are not independent."""
+        folds = folds_of(parts, FOLDS)
+        count = int(np.concatenate(folds).max()) + 1
+        residuals = np.zeros((count, *means.shape))
+        for part, fold_of_row in zip(parts, folds, strict=True):
+            for k in np.unique(fold_of_row):
+                rows = part.select(fold_of_row == k)
+                sums = self._sums(rows, 1)
+                expected = sums[:, :1] * self._within
+                expected[:, 0] = len(rows) * means[:, 0]
+                residuals[k] += (sums - expected) * self._covered(part.space)
+        return np.asarray((residuals**2).sum(axis=0) / np.maximum(self._counts, 1) ** 2 * count / (count - 1))
 
     def _scales(self, centre: Array) -> Array:
         frequencies = centre.reshape(self._counts.shape)

@@ -6,9 +6,11 @@ from typing import Any, final
 import numpy as np
 
 from ....games import ExponentialFamily, PlayerSpec
+from ....games.folds import independent_rows
 from ....games.learned_weights import LearnedWeights
 from ....games.peer_sampling import PeerContext
 from ....games.player_spec import label_of
+from ....games.space import groups_of
 from ...models.exponential_family import ExponentialFamilyModel
 from ...models.protocol import GenerativeModel
 from ..rules import WeightContext
@@ -51,7 +53,8 @@ class CrossValidation:
 
     def __init__(self, settings: LearnedWeights, spec: PlayerSpec, model: GenerativeModel) -> None:
         self._settings = settings
-        self._history = None if spec.commons or spec.rows < 2 else History(_statistics_of(spec, model), spec.rows)
+        rows = independent_rows(spec.rows, groups_of(spec.parts))
+        self._history = None if spec.commons or rows < 2 else History(_statistics_of(spec, model), rows)
         self._weights: dict[Hashable, float] = {}  # the positive ones, in the order of the neighbours
         self._asked: dict[Hashable, int] = {}  # the move at which each neighbour was last asked, or −1
         self._senders, self._due = 0, 0  # the number of senders at the last fit, and the move of the next one

@@ -10,6 +10,7 @@ import numpy as np
 
 from ....games import Batch, ExponentialFamily, Space
 from ....games.families.base import Array
+from ....games.folds import folds_of
 
 
 class Statistics(Protocol):
@@ -70,7 +71,7 @@ class Statistics(Protocol):
         ...
 
 
-_FOLDS = 16
+FOLDS = 16
 """The maximum number of folds for estimating the sampling variance. With fewer rows, leave-one-out is used."""
 
 _STEP, _FOLD_STEP = 1e-5, 1e-4
@@ -92,7 +93,7 @@ class SufficientStatistics:
 
     Arguments:
         family: the player's family.
-        rows: the player's training rows. There must be at least two.
+        rows: the player's training rows. There must be at least two, of different groups.
         smoothing: the pseudo-count of the model's prior.
     """
 
@@ -101,8 +102,9 @@ class SufficientStatistics:
         self._bounded = all(variable.kind in ("binary", "categorical") for variable in family.space)
         self.target = family.mean_statistics(rows)
         self.own = family.smooth(self.target, n, smoothing)
-        count = min(n, _FOLDS)
-        folds = [rows.select(slice(k, None, count)) for k in range(count)]
+        (fold_of_row,) = folds_of([rows], FOLDS)
+        count = fold_of_row.max() + 1
+        folds = [rows.select(fold_of_row == k) for k in range(count)]
         self._folds = np.stack([family.mean_statistics(fold) for fold in folds]) - self.target
         self._fold_weights = np.array([len(fold) for fold in folds]) / ((count - 1) * (n + smoothing))
 

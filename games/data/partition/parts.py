@@ -4,12 +4,14 @@ import logging
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
+from hashlib import blake2b
 from typing import Any, final
 
 import numpy as np
+from numpy.typing import NDArray
 
 from ...metadata.inferences import Inference
-from ...space import Variable
+from ...space import Batch, Variable, with_groups
 from ..dataset import Dataset
 from ..errors import DataSpecError
 from ..preprocessing.imputation import OWN_MEDIAN, ROW_MEAN, Masks, Medians, cells_to_impute, imputation_notes
@@ -235,14 +237,25 @@ def _with_public_classes(dataset: Dataset) -> Dataset:
 
 
 def _finished(part: Part, position: int, spec: DataSpec) -> Part:
-    """Limits a player's training rows, imputes their missing cells, and completes the record of inferences."""
+    """Limits a player's training rows, imputes their missing cells, and records their groups and the inferences."""
     if part.player.train_rows is not None:
         part = _limited(part, part.player.train_rows, spawned_rng(spec.seed, Purpose.TRAIN_ROWS, position), spec)
     imputes = bool(part.missing_cells) and spec.preprocessing.imputation == "median"
     if imputes:
         part = _with_medians(part)
+    if (keys := part.dataset.row_keys.get(str(spec.partitioning.group))) is not None:
+        train = _grouped(part.shard.train, part.training_rows, keys, position)
+        held_out = _grouped(part.shard.holdout, part.held_out_rows, keys, position)
+        part = replace(part, shard=replace(part.shard, train=train, holdout=held_out))
     of_split = split_inferences(part.dataset, part.shard, part.source, spec, medians=imputes)
     return replace(part, inferred=(*part.inferred, *of_split))
+
+
+def _grouped(batch: Batch, rows: Rows, keys: NDArray[Any], position: int) -> Batch:
+    """Gives each group the same number at all players. A row with an empty key is a group of its own."""
+    names = (str(keys[row]) or f"{position}/{row}" for row in rows)
+    numbers = b"".join(blake2b(name.encode(), digest_size=8).digest() for name in names)
+    return with_groups(batch, np.frombuffer(numbers, np.int64))
 
 
 def _limited(part: Part, rows: int, rng: np.random.Generator, spec: DataSpec) -> Part:

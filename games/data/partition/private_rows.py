@@ -1,7 +1,6 @@
 """The rows that each player trains on and holds out, restricted to the variables of its model."""
 
 from collections.abc import Iterable, Mapping, Sequence
-from hashlib import blake2b
 from itertools import chain, compress
 from typing import TypeAlias
 
@@ -10,7 +9,7 @@ from numpy.typing import NDArray
 
 from ....topology import require_name
 from ...metadata.row_groups import RowGroups
-from ...space import Batch, Space
+from ...space import Batch, Groups, Space, groups_of, over_space
 from ..errors import DataSpecError
 from ..spec import DataSpec
 from ..streams import Purpose, spawned_rng
@@ -64,7 +63,7 @@ def holdouts_with_gaps(
         over = complete.space
         missing = part.player.missing
         if shard.holdout and (shard.holdout_gaps is not None or (missing and shard.gaps is None)):
-            rows = over.batch({name: shard.holdout[name] for name in over.names})
+            rows = over_space(over, shard.holdout)
             rng = spawned_rng(spec.seed, Purpose.MISSING, k, 1)
             result[k] = by_variables(rows, _present(part, over, len(rows), shard.holdout_gaps, rng))
     return result
@@ -75,21 +74,20 @@ def row_groups(part: Part, position: int, space: Space, spec: DataSpec) -> RowGr
 
     `space` holds the variables of the player's model.
     """
-    keys = part.dataset.row_keys.get(str(spec.partitioning.group))
-    if keys is None:
-        return None
     shard = part.shard
+    training = groups_of([shard.train])
+    held_out = groups_of([shard.holdout])
+    if training is None or held_out is None:
+        return None
 
-    def groups_of(rows: Rows, gaps: NDArray[np.bool_] | None, *stream: int) -> NDArray[np.int64]:
+    def by_batch(groups: Groups, gaps: NDArray[np.bool_] | None, *stream: int) -> Groups:
         rng = spawned_rng(spec.seed, Purpose.MISSING, position, *stream)
-        present = _present(part, _observed_space(part, space), len(rows), gaps, rng)
-        # A row with an empty key is a group of its own.
-        names = (str(keys[rows[k]]) or f"{position}/{rows[k]}" for k in chain(*_by_pattern(present)))
-        return np.frombuffer(b"".join(blake2b(name.encode(), digest_size=8).digest() for name in names), np.int64)
+        present = _present(part, _observed_space(part, space), len(groups), gaps, rng)
+        return groups[list(chain(*_by_pattern(present)))]
 
     return RowGroups(
-        training=groups_of(part.training_rows, shard.gaps),
-        held_out=groups_of(part.held_out_rows, shard.holdout_gaps, 1),
+        training=by_batch(training, shard.gaps),
+        held_out=by_batch(held_out, shard.holdout_gaps, 1),
         kept_share=len(shard.train) / (len(np.asarray(shard.indices)) - len(shard.holdout)),
     )
 
@@ -130,7 +128,7 @@ def _over(space: Space, rows: Batch) -> Batch:
     """Returns the rows with a model's variables. They need no new validation if these are their own."""
     if list(map(id, space)) == list(map(id, rows.space)):
         return rows
-    return space.batch({name: rows[name] for name in space.names})
+    return over_space(space, rows)
 
 
 def _complete_holdout(part: Part, space: Space) -> Batch:

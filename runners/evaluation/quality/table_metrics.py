@@ -6,10 +6,12 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from ....games.folds import deal, independent_rows
 from ....games.metadata.grid import PRESENT, Cells, Field
+from ....games.space import Groups
 from .table_rows import Sample
 
-_FOLDS = 3
+FOLDS = 3
 
 _MOST_CATEGORIES = 250
 """The number of categories of a column that are kept as classifier features.
@@ -32,17 +34,20 @@ class Metric(NamedTuple):
     error: float | None = None
 
 
-def detector_auc(fields: Sequence[Field], real: Cells, generated: Cells) -> Metric:
+def detector_auc(fields: Sequence[Field], real: Cells, generated: Cells, groups: Groups | None = None) -> Metric:
     """Returns the cross-validated AUC of gradient boosting at separating generated from real rows.
+
+    `groups` are those of the real rows. There must be one for each fold.
 
     Source: Lopez-Paz & Oquab, *Revisiting classifier two-sample tests*, 2017.
     """
     (first, second), categorical = _features(fields, [real, generated])
     X, y = np.concatenate([first, second]), np.repeat([0, 1], [len(first), len(second)])
-    folds = [np.arange(len(y)) % _FOLDS == fold for fold in range(_FOLDS)]
+    fold_of_row = np.r_[deal(np.arange(len(first)), groups, FOLDS), np.arange(len(first), len(y)) % FOLDS]
+    folds = [fold_of_row == fold for fold in range(FOLDS)]
     aucs = [_auc(y[test] == 1, _predict(X[~test], y[~test], X[test], categorical, 2)[:, 1]) for test in folds]
     auc = float(np.mean(aucs))
-    return Metric(auc, 0.5, _auc_error(auc, len(second), len(first)))
+    return Metric(auc, 0.5, _auc_error(auc, len(second), independent_rows(len(first), groups)))
 
 
 def pooled_tstr_auc(

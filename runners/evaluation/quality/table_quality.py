@@ -8,13 +8,14 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from ....games import Batch, Game
+from ....games.folds import independent_rows
 from ....games.game import title_of
 from ....games.metadata.grid import PRESENT, UNKNOWN
 from ....games.player_spec import numeric_target
 from ....games.training_weights import weights_change
 from ....topology import UnanchoredError, influence
 from ....topology._support.phrases import abridged, counted
-from .table_metrics import Metric, detector_auc, nearest_is_training, pooled_tstr_auc, pooled_tstr_r2
+from .table_metrics import FOLDS, Metric, detector_auc, nearest_is_training, pooled_tstr_auc, pooled_tstr_r2
 from .table_rows import Sample, TableRows, table_columns, table_rows
 
 _TITLES = {
@@ -161,11 +162,14 @@ If the metric was not measured, the pair holds None and the reason.
 def _detector(rows: TableRows) -> _Result:
     if why := _shortage(rows, _FEWEST):
         return None, why
+    groups = rows.held_out.groups
+    if (count := independent_rows(rows.held_out.size, groups)) < FOLDS:
+        return None, f"it needs {FOLDS} held-out groups, and the run has {count} (data.holdout)"
     generated = rows.generated.select(slice(_MOST_CLASSIFIED))
     detail = f"{generated.size:,} generated against {rows.held_out.size:,} held-out rows"
     if min(generated.size, rows.held_out.size) < _FEW:
         detail += ", so few that only large differences are detected"
-    return detector_auc(rows.fields, rows.held_out.cells, generated.cells), detail
+    return detector_auc(rows.fields, rows.held_out.cells, generated.cells, groups), detail
 
 
 def _tstr(rows: TableRows, label: str | None) -> _Result:
@@ -264,7 +268,7 @@ def _comparable(game: Game, rows: TableRows) -> tuple[TableRows, list[str]]:
     if not known.all():
         names = abridged([column.name for column, kept in zip(rows.columns, known, strict=True) if not kept], 6)
         notes.append(f"Detector, TSTR and closeness leave out the columns that some players lack: {names}.")
-    samples = [Sample(sample.cells.select(np.s_[:, known]), sample.owners) for sample in samples]
+    samples = [sample._replace(cells=sample.cells.select(np.s_[:, known])) for sample in samples]
     complete = [(sample.cells.states == PRESENT).all(axis=1) for sample in samples]
     if complete[1].all() and not complete[0].all() and not any(spec.holdout_with_gaps for spec in specs):
         samples = [sample.select(kept) for sample, kept in zip(samples, complete, strict=True)]

@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 from ....games import Batch, FleetGame, Game, Space
 from ....games.metadata.columns import Column, with_units
 from ....games.metadata.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field, Grid
+from ....games.space import Groups, groups_of
 
 MOST_COLUMNS = 60
 """The maximum number of columns that are compared, since the number of pairs grows quadratically."""
@@ -23,10 +24,12 @@ class Sample(NamedTuple):
     Arguments:
         cells: the rows. A cell is `UNKNOWN` if it was not observed, for example because its player lacks the column.
         owners: `[n]`, the position of each row's player in `TableRows.players`.
+        groups: the groups of real rows, or None.
     """
 
     cells: Cells
     owners: NDArray[np.int64]
+    groups: Groups | None = None
 
     @property
     def size(self) -> int:
@@ -35,7 +38,7 @@ class Sample(NamedTuple):
 
     def select(self, rows: NDArray[np.bool_] | slice) -> "Sample":
         """Returns the rows that a mask or a slice selects."""
-        return Sample(self.cells.select(rows), self.owners[rows])
+        return Sample(self.cells.select(rows), self.owners[rows], None if self.groups is None else self.groups[rows])
 
 
 @dataclass(frozen=True, eq=False)
@@ -113,8 +116,12 @@ def table_rows(game: Game, generated: Mapping[Hashable, Batch | None], label: st
     for batches in drawn:
         owners = np.repeat([owner for owner, _ in batches], [len(batch) for _, batch in batches]).astype(np.int64)
         order = rng.permutation(len(owners))
-        cells = grid.cells([batch for _, batch in batches]).select(np.ix_(order, places))
-        samples.append(Sample(_as_written(cells, columns, fields), owners[order]))
+        rows_of_all = [batch for _, batch in batches]
+        cells = grid.cells(rows_of_all).select(np.ix_(order, places))
+        groups = groups_of(rows_of_all)
+        samples.append(
+            Sample(_as_written(cells, columns, fields), owners[order], None if groups is None else groups[order])
+        )
     gapped = {column.name for spec in specs for column in spec.columns if column.gaps or column.public}
     for k, column in enumerate(columns):
         if column.name in gapped:

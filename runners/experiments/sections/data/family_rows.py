@@ -11,6 +11,7 @@ from .....games.data.preprocessing.noise import unbounded
 from .....games.data.readers.options import naming_options
 from .....games.data.streams import Purpose, spawned_rng
 from .....games.families.registry import synthetic_data, synthetic_family
+from .....games.space import over_space
 from ...experiment import Experiment, ExperimentError
 from .loading import as_experiment_errors
 
@@ -52,7 +53,7 @@ def family_shards(experiment: Experiment, parts: Mapping[int, Part]) -> dict[int
                 "model.kind that completes rows: trees, naive-bayes, conditional-gaussian, table or "
                 "dependency-network"
             )
-        train, holdout = (family.space.batch(rows.arrays) for rows in (shard.train, shard.holdout))
+        train, holdout = (over_space(family.space, rows) for rows in (shard.train, shard.holdout))
         shards[k] = family, replace(shard, train=train, holdout=holdout)
     return shards
 

@@ -23,7 +23,7 @@ Array: TypeAlias = NDArray[np.float64]
 DiGraph: TypeAlias = "nx.DiGraph[Any]"
 AnyGraph: TypeAlias = "nx.Graph[Any]"
 
-_TOLERANCE = 1e-6
+TOLERANCE = 1e-6
 """The tolerance within which the incoming α of a player must sum to 1. It admits weights in single precision."""
 
 NEGLIGIBLE = 1e-9
@@ -301,7 +301,7 @@ def _validate(G: DiGraph, edges: EdgeArrays, *, anchored: bool) -> None:
 
 def require_row_sums(G: DiGraph, sums: Array) -> None:
     """Raises `RowSumError` unless all `sums` (the total incoming weight of each player) are 1 within 1e-6."""
-    wrong = ~(np.abs(sums - 1) <= _TOLERANCE)
+    wrong = ~(np.abs(sums - 1) <= TOLERANCE)
     if not wrong.any():
         return
     culprits = list(compress(G, wrong))

@@ -77,6 +77,8 @@ class DataRule(StrEnum):
     scaled before their encoder."""
     STANDARDISED_WITH_CLASSES = auto()
     """Tables with the same ordinary columns are standardised together, also if `data.classes` lists their classes."""
+    ORDERED_SITES = auto()
+    """The nodes 0, 1, … of a user's graph get the sites in their order, even if some sites have these numbers."""
 
     # From the data to the models
     BOUNDS_IN_FILE_UNITS = auto()

@@ -143,6 +143,7 @@ class Partitioning:
         stratified: whether test rows and held-out rows are drawn from each class in turn.
         common_tests: whether the players of all sources are tested on the test rows of all sources.
         group: the column or array whose equal values keep rows together, or `FOLDER` or `ALL_FEATURES`.
+        ordered_sites: whether the players 0, 1, … get their owners in order, and not by their numbers.
         given: the fields that the user has set, although a source with owners or published parts may not use them.
     """
 
@@ -154,6 +155,7 @@ class Partitioning:
     stratified: bool = True
     common_tests: bool = False
     group: str | None = None
+    ordered_sites: bool = False
     given: tuple[str, ...] = ()
 
 

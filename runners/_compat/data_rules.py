@@ -33,4 +33,6 @@ def under_rules(spec: DataSpec, rules: DataRules) -> DataSpec:
     partitioning = spec.partitioning
     if DataRule.COMMON_TEST_ROWS not in rules:
         partitioning = replace(partitioning, common_tests=False)
+    if DataRule.ORDERED_SITES not in rules:
+        partitioning = replace(partitioning, ordered_sites=False)
     return replace(spec, preprocessing=preprocessing, partitioning=partitioning)

@@ -95,11 +95,10 @@ def with_stored_roles(content: dict[str, Any], varied: Any = None) -> dict[str, 
         return content
     inputs = locate(content, Search())[1].entries
     named = any(one.role == "file" and one.key.startswith(("topology.", "changes.", "network.")) for one in inputs)
-    return (
-        {**content, "topology": {**topology, "rules_version": 1}}
-        if named or re.search("file|sites", str(varied))
-        else content
-    )
+    has_own_generator = ":" in str(topology.get("generator"))  # Its graph may have weights.
+    if named or has_own_generator or re.search("file|sites", str(varied)):
+        return {**content, "topology": {**topology, "rules_version": 1}}
+    return content
 
 
 def with_stored_variables(content: dict[str, Any]) -> dict[str, Any]:

@@ -4,6 +4,7 @@ import json
 import math
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -26,7 +27,8 @@ from ..experiments.files.loading import load_experiment
 from ..experiments.files.overwriting import check_outputs
 from ..experiments.prepare import Prepared, prepare, reading
 from ..experiments.sections.changes.recurring import shown_graph
-from ..experiments.sections.topology.graph import graph_notes, graph_with_alpha, topology_graph
+from ..experiments.sections.topology.file_roles import topology_roles
+from ..experiments.sections.topology.graph import bare_graph, graph_notes, graph_with_alpha, topology_graph
 from .message_advice import advice_parts, advise_message_size, require_players
 from .output.cells import MOST_LISTED, bare_table, one_line
 from .output.prediction import prediction_parts
@@ -61,7 +63,9 @@ def describe_topology(
             file = {"file": source} | ({} if directed is None else {"directed": directed})
             experiment = load_experiment("ring", [f"topology={json.dumps(file)}", *settings, _NO_TRACKERS])
             require_game(experiment)
-            graph = graph_with_alpha(_read_with_notes(term, experiment), experiment.alpha, {})
+            graph = bare_graph(experiment.topology, roles=replace(topology_roles(experiment), may_be_data=True))
+            _say_notes(term, graph, experiment)
+            graph = graph_with_alpha(graph, experiment.alpha, {}, experiment.topology.rules)
             validate(graph, anchored=False)
             figures = {**graph_figures(graph, influenced=full), "changes": []}
             membership: list[Change] = []
@@ -69,7 +73,7 @@ def describe_topology(
             experiment = load_experiment(source, [*settings, _NO_TRACKERS])
             if experiment.topology.file is not None:
                 with inputs_of(experiment).naming_places():
-                    _read_with_notes(term, experiment)
+                    _say_notes(term, topology_graph(experiment), experiment)
             with reading(experiment) as reader:
                 ready = prepare(experiment, reader, examined=False)
                 for note in ready.derived.notes():
@@ -102,12 +106,10 @@ def _require_experiment(source: str, option: str) -> None:
         )
 
 
-def _read_with_notes(term: Terminal, experiment: Experiment) -> Any:
-    """Reads and returns the graph file of an experiment, and prints notes on how the file was interpreted."""
-    graph = topology_graph(experiment)
-    for note in graph_notes(graph, experiment.alpha, own=True):
+def _say_notes(term: Terminal, graph: Any, experiment: Experiment) -> None:
+    """Prints notes on how the graph file of an experiment was interpreted."""
+    for note in graph_notes(graph, experiment, own=True):
         term.say(note)
-    return graph
 
 
 def _predicted(

@@ -106,7 +106,7 @@ def _weighted_graph(experiment: Experiment, graph: Any, specs: Mapping[Any, Play
     for player, spec in specs.items():
         if spec.owner is not None and spec.owner != str(player):
             graph.nodes[player][ROWS_OF] = spec.owner
-    return graph_with_alpha(graph, experiment.alpha, sizes)
+    return graph_with_alpha(graph, experiment.alpha, sizes, experiment.topology.rules)
 
 
 def _array_game(experiment: Experiment) -> FleetGame:

@@ -22,6 +22,7 @@ from .sections.network.coverage import review_times
 from .sections.network.keys import SitesSection
 from .sections.network.timeline import Timeline, read_timeline
 from .sections.section import Conflict, Key, NoEffect, NoEffectInGame, Section, given, keys_of
+from .sections.topology.self_loops import IGNORED_LOOPS
 
 Review: TypeAlias = dict[str, str | None]
 """The result of checking which settings of an experiment have an effect.
@@ -101,6 +102,7 @@ def review_for_game(experiment: Experiment, game: Game | FleetGame, timeline: Ti
         | review_capabilities(experiment, game)
         | sampling
         | ({"play.exchange": warning} if (warning := spreading_warning(game)) else {})
+        | ({"topology": warning} if (warning := game.graph.graph.get(IGNORED_LOOPS)) else {})
         | review_personal_settings(game)
         | review_times(experiment, timeline or read_timeline(experiment))
     )

@@ -237,7 +237,8 @@ def data_notes(prepared: PreparedData) -> tuple[str, ...]:
             continue
         tests_on_part = source.test is not None and source.test.options.get("part") != source.options.get("part")
         notes += [note for note in dataset.notes if not (tests_on_part and note.startswith(UNUSED_PARTS))]
-        notes += owner_notes(dataset, [parts[k].player.name for k in source.players])
+        own = [parts[k] for k in source.players]
+        notes += owner_notes(dataset, [part.player.name for part in own], [str(part.shard.owner) for part in own])
         if dataset.classed.any() and any(_has_unlabelled_rows(parts[k]) for k in source.players):
             count = int((~dataset.classed).sum())
             notes.append(

@@ -97,7 +97,7 @@ def _graph_notes(ready: Prepared) -> Iterator[str]:
     # A generated graph has notes only on isolated players, and generating a large one again takes seconds.
     if from_file or self_weights(ready.game.graph).max() == 1:
         graph = designed_graph(ready.experiment, ready.game.specs)
-        yield from graph_notes(graph, ready.experiment.alpha, own=from_file)
+        yield from graph_notes(graph, ready.experiment, own=from_file)
     yield from published_weights_notes(ready.experiment)
 
 

@@ -30,6 +30,8 @@ class GraphRule(StrEnum):
     """The periods in a dynamic GEXF file are the times of its edges."""
     LATENCY_HEADERS = auto()
     """A latency table with column names such as `from` and `to` is a list of pairs, whatever its shape."""
+    MIXING_WEIGHTS = auto()
+    """If a graph has self-loops, and the weights into each player sum to 1, these weights are α."""
 
 
 ALL_GRAPH_RULES = frozenset(GraphRule)

@@ -55,6 +55,7 @@ class Roles:
         key: the name of the setting, for messages.
         timed: whether the caller needs a time for each edge.
         rules: the reading rules that apply.
+        may_be_data: whether nothing states that the file is a graph, so that a table of data must be refused.
 
     >>> Roles({"from": ["house", "member"], "time": 1}).find("a.csv", ["t", "house", "member"], 3)
     {'from': (1, 2), 'time': (0,)}
@@ -64,6 +65,7 @@ class Roles:
     key: str = "columns"
     timed: bool = False
     rules: frozenset[GraphRule] = ALL_GRAPH_RULES
+    may_be_data: bool = False
 
     @staticmethod
     def of(columns: "Columns | Roles | None") -> "Roles":

@@ -78,15 +78,31 @@ def owners_of(dataset: Dataset, players: Sequence[str]) -> list[str]:
     return [str(owner) for owner in matches]
 
 
-def owner_notes(dataset: Dataset, players: Sequence[str]) -> list[str]:
+def in_order_of_owners(shards: list[Shard], players: Sequence[str]) -> list[Shard]:
+    """Gives the players 0, 1, … the rows of the first, the second, … owner, as the rows of a matrix are meant.
+
+    Other players keep their rows. The rows are divided before, so an owner holds out the same ones on any graph.
+    """
+    if not _are_numbered(players):
+        return shards
+    by_owner = {str(shard.owner): shard for shard in shards}
+    try:
+        owners = sorted(by_owner, key=float)  # Natural order knows neither signs nor decimals.
+    except ValueError:
+        owners = sorted(by_owner, key=natural_key)
+    return [by_owner[owners[int(player)]] for player in players]
+
+
+def owner_notes(dataset: Dataset, players: Sequence[str], owners: Sequence[str] | None = None) -> list[str]:
     """Returns notes that tell the user how a table's owners were matched to the players.
 
     One note reports owners that were assigned to players with other names. Another reports rows that belong to no
-    player.
+    player. `owners` are those that the players have got, by default `owners_of` them.
     """
     if dataset.owners is None:
         return []
-    counts, owners = Counter(dataset.owners.tolist()), owners_of(dataset, players)
+    counts = Counter(dataset.owners.tolist())
+    owners = owners or owners_of(dataset, players)
     notes = []
     if not all(key_of(player) == key_of(owner) for player, owner in zip(players, owners, strict=True)):
         notes.append(_assignment_note(dataset.name, dict(zip(players, owners, strict=True))))
@@ -102,7 +118,7 @@ def _assignment_note(source: str, owners: Mapping[str, str]) -> str:
     if _are_numbered(owners):
         pairs = abridged([f"site {owner} is player {player}" for player, owner in owners.items()], 6)
         note = f"the sites in {source} get the graph's player numbers: {pairs}"
-        return Detail(note) if list(owners.values()) == sorted(owners.values(), key=natural_key) else note
+        return Detail(note) if owners.keys().isdisjoint(owners.values()) else note  # A number may be ambiguous.
     pairs = name_some([f"{owner} plays as {player}" for player, owner in owners.items()])
     return f"the players' names do not occur in {source}, so owners are assigned in order: {pairs}"
 

@@ -22,7 +22,7 @@ from ..streams import Purpose, spawned_rng
 from .dividing import split_dataset, unowned_notes
 from .groups import Groups
 from .inferences import BLIND_SPLITS, split_inferences
-from .owners import split_by_owner
+from .owners import in_order_of_owners, split_by_owner
 from .shards import Shard, holdout, limit_training_rows, shard_of
 from .splits import Rows, SplitError
 
@@ -96,6 +96,8 @@ def partition(
         if spec.classes and source.kind != "table":  # A table also infers the spelling and the gaps.
             pool = _with_public_classes(pool)
         shards = splitter.shards(pool, number)
+        if spec.partitioning.ordered_sites and pool.owners is not None:
+            shards = in_order_of_owners(shards, [spec.players[k].name for k in source.players])
         if spec.partitioning.holdout == "test":
             tests = _held_out(shards)
         test_shares.append(tests)

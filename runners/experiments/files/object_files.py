@@ -88,8 +88,12 @@ def _csv_file(table: Any) -> str:
     import pandas as pd
 
     frame = pd.DataFrame(table.toarray() if hasattr(table, "toarray") else table)
-    if isinstance(frame.columns, pd.RangeIndex) and len(frame) == len(frame.columns):
-        frame = frame.set_axis(frame.index, axis="columns")  # The index of a matrix may name the players.
+    if len(frame) == len(frame.columns):  # Either axis of a matrix may name the players.
+        if isinstance(frame.columns, pd.RangeIndex):
+            frame = frame.set_axis(frame.index, axis="columns")
+        elif isinstance(frame.index, pd.RangeIndex) and set(frame.index) != set(frame.columns):
+            are_numbers = all(str(name).isdecimal() for name in frame.columns)  # In a file, they would be a row.
+            frame = frame.set_axis(frame.columns) if are_numbers else frame
     has_names = not isinstance(frame.columns, pd.RangeIndex)
     is_matrix = has_names and set(frame.index) == set(frame.columns)
     text = frame.to_csv(index=is_matrix, header=has_names, quoting=csv.QUOTE_NONNUMERIC)

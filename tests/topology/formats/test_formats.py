@@ -6,6 +6,7 @@ import networkx as nx
 import numpy as np
 import pytest
 
+from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.sections.player_names import players_named
 from nashgossip.runners.experiments.sections.topology.graph import graph_notes, graph_with_alpha
@@ -233,7 +234,7 @@ def test_players_listen_by_weights_that_all_edges_have(tmp_path):
     assert graph_with_alpha(G, AlphaSection(scheme="uniform"), {}).edges["b", "c"]["alpha"] == pytest.approx(0.35)
     G.edges["b", "c"]["weight"] = 1
     assert graph_with_alpha(G, AlphaSection(), {}).edges["b", "a"]["alpha"] == pytest.approx(0.7 * 3 / 4)
-    assert "in proportion to the edge weights" in graph_notes(G, AlphaSection(), own=True)[-1]
+    assert "in proportion to the edge weights" in graph_notes(G, load_experiment("ring", ["alpha={}"]), own=True)[-1]
 
 
 def test_players_are_found_however_blanks_and_accents_are_stored():

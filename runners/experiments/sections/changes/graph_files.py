@@ -49,7 +49,7 @@ def file_graphs(experiment: Experiment, game: Game) -> GraphSequence:
             whole = graph.__class__()
             whole.add_nodes_from(game.players)
             whole.update(nx.relabel_nodes(graph, dict(zip(graph, nodes, strict=True))))
-            graph = graph_with_alpha(whole, experiment.alpha, _sizes(game))
+            graph = graph_with_alpha(whole, experiment.alpha, _sizes(game), experiment.topology.rules)
         pieces.append((time, graph))
     return sequence([(0.0, game.graph), *pieces] if pieces and pieces[0][0] > 0 else pieces)
 

@@ -34,7 +34,7 @@ def build_recurring(experiment: Experiment, game: Game, until: float, unit: floa
         graphs = (
             _on_players(experiment, one, game.specs, f"changes.graphs.{k}") for k, one in enumerate(section.graphs)
         )
-        weighted = [graph_with_alpha(graph, experiment.alpha, rows) for graph in graphs]
+        weighted = [graph_with_alpha(graph, experiment.alpha, rows, experiment.topology.rules) for graph in graphs]
         return repeating(weighted, until=until, every=every, scheme="explicit")
     if section.kind == "base":
         return base_graphs(players, until=until, degree=section.degree, every=every)

@@ -60,7 +60,7 @@ def private_learning(
     if not learners:
         return {}
     sizes: dict[Hashable, int] = dict.fromkeys(players, 1)  # sizes affect the neighbours' weights, but not α_ii
-    graph = graph_with_alpha(topology_graph(experiment), experiment.alpha, sizes)
+    graph = graph_with_alpha(topology_graph(experiment), experiment.alpha, sizes, experiment.topology.rules)
     weights = dict(zip(graph, self_weights(graph), strict=True))
     first = [(1.0, 1)] if experiment.model.start != "reference" else []
     public_gaps = (

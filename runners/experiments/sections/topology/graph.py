@@ -8,6 +8,8 @@ from typing import Any
 import networkx as nx
 
 from .....topology import attach_alpha, generate_graph, read_graph
+from .....topology._support.ignored import warn_ignored
+from .....topology._support.reading_rules import ALL_GRAPH_RULES, GraphRule
 from .....topology._support.roles import Roles
 from .....topology._support.scalars import plain_number
 from .....topology.data_graphs import MOST_PLAYERS
@@ -16,10 +18,11 @@ from .....topology.graph import isolated_players, name_some, names_of
 from ...experiment import Experiment, ExperimentError
 from ..data.site_names import with_site_names
 from ..player_names import by_player, players_named
-from ..section import require_unused
+from ..section import given, require_unused
 from .file_roles import topology_roles
 from .graph_inputs import GRAPH_INPUTS, Specs
 from .keys import AlphaSection, TopologySection
+from .self_loops import IGNORED_LOOPS, loop_warning, mixing_weights
 
 NETWORK_INPUTS = ("delays", "time_to_error")
 """The graph generator arguments that are computed from the experiment's network; see `overlays.designed_graph`."""
@@ -99,10 +102,13 @@ def _graph_from_data(section: TopologySection, specs: Specs, of_network: Mapping
     return graph
 
 
-def graph_with_alpha(graph: Any, section: AlphaSection, sizes: Mapping[Hashable, int]) -> "nx.DiGraph[Any]":
+def graph_with_alpha(
+    graph: Any, section: AlphaSection, sizes: Mapping[Hashable, int], rules: frozenset[GraphRule] = ALL_GRAPH_RULES
+) -> "nx.DiGraph[Any]":
     """Returns the graph with the aggregation weights α that the experiment's section `alpha` defines.
 
-    `sizes` holds the number of rows of each player, which the scheme `size` needs.
+    `sizes` holds the number of rows of each player, which the scheme `size` needs. If self-loops are replaced, an
+    `IgnoredSettingWarning` is issued, and kept in the graph's attribute `IGNORED_LOOPS`.
     """
     self_weight: Any = section.self_weight
     if isinstance(self_weight, dict):
@@ -111,11 +117,13 @@ def graph_with_alpha(graph: Any, section: AlphaSection, sizes: Mapping[Hashable,
         lacking = [player for player, weight in self_weight.items() if weight is None]
         if lacking:
             raise ExperimentError(f"alpha.self_weight lacks player {name_some(lacking)}; add them, or a `default`")
-    explicit = None
+    explicit: Mapping[Any, float] | None
     if section.edges is not None:
         ends = players_named([name for edge in section.edges for name in edge[:2]], graph, "alpha.edges")
         weights = [alpha for _, _, alpha in section.edges]
         explicit = dict(zip(zip(ends[::2], ends[1::2], strict=True), weights, strict=True))
+    else:
+        explicit = _alpha_from_weights(graph, section, rules)
     scheme = section.scheme or _default_scheme(graph, explicit)
     if scheme == "weight" and section.scheme is None:
         for j, i, weight in graph.edges(data="weight"):
@@ -127,16 +135,23 @@ def graph_with_alpha(graph: Any, section: AlphaSection, sizes: Mapping[Hashable,
                 )
     if scheme == "explicit":
         require_unused("alpha.scheme explicit", section, ("self_weight",))
-    return attach_alpha(
+    weighted = attach_alpha(
         graph, self_weight, scheme, sizes=dict(sizes) if scheme == "size" else None, alpha=explicit, isolated="alone"
     )
+    weighted.graph.pop(IGNORED_LOOPS, None)  # The graph may be that of a stored run.
+    warning = loop_warning(graph, section) if GraphRule.MIXING_WEIGHTS in rules else None
+    if warning and _default_scheme(graph, explicit) != "explicit":
+        weighted.graph[IGNORED_LOOPS] = warning
+        warn_ignored(warning)
+    return weighted
 
 
-def graph_notes(graph: Any, section: AlphaSection, *, own: bool) -> list[str]:
+def graph_notes(graph: Any, experiment: Experiment, *, own: bool) -> list[str]:
     """Returns notes on how a graph was interpreted.
 
     If `own` is true, the graph comes from a user's file, and the notes also name the default scheme of α.
     """
+    section = experiment.alpha
     notes = [graph.graph["read"]] if "read" in graph.graph else []
     alone = isolated_players(graph) if len(graph) > 1 else []
     if alone:
@@ -149,6 +164,8 @@ def graph_notes(graph: Any, section: AlphaSection, *, own: bool) -> list[str]:
         notes.append(f"warning: {key} replaces the alpha of the graph file; to play with those, add --set 'alpha={{}}'")
     if not own or section.scheme is not None:
         return notes
+    if _alpha_from_weights(graph, section, experiment.topology.rules):
+        return [*notes, "the weights into each player sum to 1, so they are alpha, and self-loops are self-weights"]
     scheme = _default_scheme(graph, section.edges)
     if scheme == "uniform":
         notes.append("the graph has no alpha: each player gives equal weight to all its neighbours")
@@ -157,6 +174,14 @@ def graph_notes(graph: Any, section: AlphaSection, *, own: bool) -> list[str]:
             "players weight their neighbours in proportion to the edge weights; alpha.scheme=uniform makes them equal"
         )
     return notes
+
+
+def _alpha_from_weights(graph: Any, section: AlphaSection, rules: frozenset[GraphRule]) -> Mapping[Any, float] | None:
+    """Returns the weights of a mixing matrix, unless the graph has α or the section `alpha` chooses the weights."""
+    if GraphRule.MIXING_WEIGHTS not in rules or given(section).keys() & {"scheme", "self_weight", "edges"}:
+        return None
+    weights = mixing_weights(graph)
+    return weights if weights and _default_scheme(graph, None) != "explicit" else None
 
 
 def _default_scheme(graph: Any, explicit: Any) -> str:

@@ -91,6 +91,11 @@ class TopologySection(Section):
         """The rules that `reading_rules` names."""
         return frozenset(map(GraphRule, self.reading_rules))
 
+    @property
+    def _is_own(self) -> bool:
+        """Whether the user has chosen the edges, in a file, a list or a function."""
+        return self.generator in (None, "edges") or ":" in str(self.generator)
+
     @model_validator(mode="after")
     def _one_of_two(self) -> "TopologySection":
         if (self.generator is None) == (self.file is None):

@@ -1,0 +1,47 @@
+"""What becomes of the self-loops of a graph that has no α."""
+
+from collections.abc import Hashable
+from typing import Any
+
+import networkx as nx
+
+from .....topology._support.scalars import plain_number
+from .....topology.graph import TOLERANCE, is_nonnegative, names_of
+from .keys import AlphaSection
+
+IGNORED_LOOPS = "ignored_loops"
+"""The attribute of a weighted graph that holds its `loop_warning`."""
+
+
+def mixing_weights(graph: Any) -> dict[tuple[Hashable, Hashable], float] | None:
+    """Returns the weight of each directed edge, if there are self-loops and the weights into each player sum to 1.
+
+    >>> mixing_weights(nx.Graph([(0, 0, {"weight": 0.75}), (0, 1, {"weight": 0.25}), (1, 1, {"weight": 0.75})]))
+    {(0, 0): 0.75, (0, 1): 0.25, (1, 0): 0.25, (1, 1): 0.75}
+    """
+    if not _with_loops(graph):
+        return None
+    directed = graph.to_directed(as_view=True)
+    weights = {(j, i): plain_number(weight) for j, i, weight in directed.edges(data="weight")}
+    if not all(map(is_nonnegative, weights.values())):
+        return None
+    sums = (sum(weights[j, i] for j in directed.pred[i]) for i in directed)
+    return weights if all(abs(total - 1) <= TOLERANCE for total in sums) else None
+
+
+def loop_warning(graph: Any, section: AlphaSection) -> str | None:
+    """Returns the warning that `alpha.self_weight` replaces the self-loops of a graph, or None if it has none."""
+    players = _with_loops(graph)
+    if not players:
+        return None
+    if mixing_weights(graph):
+        remedy = "to play with the graph's weights, leave alpha.scheme and alpha.self_weight out"
+    elif graph.is_directed() and mixing_weights(graph.reverse(copy=False)):
+        remedy = "the outgoing weights sum to 1, so reverse the edges to play with this mixing matrix"
+    else:
+        remedy = "remove them, or make the weights into each player sum to 1 to play with this mixing matrix"
+    return f"the self-loops of {names_of(players)} are replaced by alpha.self_weight={section.self_weight}; {remedy}"
+
+
+def _with_loops(graph: Any) -> list[Hashable]:
+    return [player for player in nx.nodes_with_selfloops(graph) if graph.edges[player, player].get("weight") != 0]

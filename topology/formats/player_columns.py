@@ -51,6 +51,11 @@ def named_ends(header: Sequence[str], places: Sequence[int]) -> tuple[int, int] 
     return next(((j, i) for j, i in pairwise(places) if (header[j].casefold(), header[i].casefold()) in _PAIRS), None)
 
 
+def names_direction(sender: str, receiver: str) -> bool:
+    """Returns whether two column names state a direction, as `from` and `to` do, and `x1` and `x2` do not."""
+    return any(map(_FROM.fullmatch, name_words(sender))) and any(map(_TO.fullmatch, name_words(receiver)))
+
+
 def checked_ends(
     where: str, header: Sequence[str], rows: Sequence[Sequence[str]], free: Sequence[int], first: _Pair, roles: Roles
 ) -> _Pair:

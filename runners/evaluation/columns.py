@@ -570,6 +570,7 @@ RUN_COLUMNS: tuple[Column[RunResults], ...] = (
     _key("mmd.predicted", "predicted distance", unit="MMD", limits=NON_NEGATIVE),
     _key("mmd.model_error", "model error", unit="MMD", limits=NON_NEGATIVE),
     _key("mmd.moves_needed", "further moves needed", kind=Count, limits=NON_NEGATIVE),
+    _key("mmd.rate_until", "fraction of the distance down to which the slope is measured", limits=NON_NEGATIVE),
     _key("mmd.note", "what the distance does not cover", kind=str | None),
 )
 """The metrics of a run, in the order of `summary.json`."""

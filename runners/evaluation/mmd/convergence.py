@@ -34,7 +34,7 @@ _LIMIT = 3.0
 """The number of standard errors by which they may differ besides."""
 
 _FITTED = 0.25
-"""The rate is fitted until the distance has fallen to this fraction of its first value."""
+"""The rate is measured until the distance has fallen to this fraction of its first value."""
 
 _FEWEST = 3
 """The fewest records that can show that a distance has stopped changing."""
@@ -103,18 +103,13 @@ class Approach:
         return Convergence(self._settled(level), stationary=True, model_error=_root(level - expected))
 
     def rates(self) -> tuple[float | None, Comparison | None]:
-        """Returns the measured slope of the log-distance, and its comparison with the same fit to the prediction."""
+        """Returns the mean slope of the log-distance in the `_window`, and its comparison with the predicted one."""
+        if self._window is None:
+            return None, None
         curve = self.curve
-        path = curve.squares if curve.unpredicted else self._expected
-        records = np.flatnonzero(curve.times >= self.curve.since)
-        if len(records) < 2 or path[records[0]] < _LIMIT**2 * self._resolution[records[0]]:
-            return None, None
-        is_far = path[records] >= np.maximum(_FITTED**2 * path[records[0]], _LIMIT**2 * self._resolution[records])
-        records = records[: max(int(np.cumprod(is_far).sum()), 2)]
-        if not (np.minimum(curve.squares, path)[records] > 0).all():
-            return None, None
-        centred = curve.times[records] - curve.times[records].mean()
-        slope = centred / (2 * centred @ centred)  # The logarithm of a distance is half that of its square.
+        path = self._path
+        records, change = self._window
+        slope = change / (2 * change @ curve.times[records])  # The logarithm of a distance is half that of its square.
         measured = float(slope @ np.log(curve.squares[records]))
         if curve.replay is None or curve.unpredicted:
             return measured, None
@@ -125,6 +120,40 @@ class Approach:
     def predicted_distance(self) -> float | None:
         """Returns the predicted final distance, or None."""
         return None if self.curve.unpredicted else _root(self._expected[self.curve.is_final].mean())
+
+    def rate_until(self) -> float | None:
+        """Returns the fraction of the distance that is left at the end of the `_window`, or None without a rate."""
+        if self._window is None:
+            return None
+        records, change = self._window
+        return float(np.exp(change @ np.log(self._path[records]) / 2))
+
+    @property
+    def _path(self) -> Array:
+        """The squared distances that determine the `_window`, `[T]`. They are the predicted ones if there are any."""
+        return self.curve.squares if self.curve.unpredicted else self._expected
+
+    @cached_property
+    def _window(self) -> tuple[NDArray[np.intp], Array] | None:
+        """The records over which the rate is measured, and the weights that give the change of a value over them.
+
+        The window ends when the distance has fallen to the fraction `_FITTED`, nears the noise, or the run ends. Its
+        end is interpolated between two records. The decay slows down, so a window of whole records would make the rate
+        jump whenever a slightly slower run needs another record.
+        """
+        records = np.flatnonzero(self.curve.times >= self.curve.since)
+        records = records[np.logical_and.accumulate(np.minimum(self.curve.squares, self._path)[records] > 0)]
+        path = self._path[records]
+        margins = np.log(path / np.maximum(_FITTED**2 * path[:1], _LIMIT**2 * self._resolution[records]))
+        far = int(np.cumprod(margins > 0).sum())
+        if len(records) < 2 or not far:
+            return None
+        share = 1.0 if far == len(records) else margins[far - 1] / (margins[far - 1] - margins[far])
+        records = records[: far + 1]
+        change = np.zeros(len(records))
+        change[-2:] = 1 - share, share
+        change[0] -= 1
+        return records, change
 
     # --- the verdicts ---------------------------------------------------------------------------------------------
 

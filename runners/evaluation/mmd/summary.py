@@ -23,6 +23,7 @@ def mmd_figures(monitor: Monitor, approach: Approach | None) -> dict[str, Any] |
         "predicted": approach.predicted_distance(),
         "model_error": None if approach.curve.disturbed else verdict.model_error,
         "moves_needed": verdict.moves_needed,
+        "rate_until": approach.rate_until(),
         "note": "; ".join(_limits(meter, approach.curve.unpredicted)) or None,
     }
 

@@ -25,7 +25,7 @@ _OPTIONAL = (
     "auc_min",
     "gain_r2",
     "gain_rmse",
-    *(f"mmd_{key}" for key in ("first", "predicted", "model_error", "moves_needed", "note")),
+    *(f"mmd_{key}" for key in ("first", "predicted", "model_error", "moves_needed", "rate_until", "note")),
 )
 """The columns that every trial has, although a summary omits them where they do not apply."""
 

@@ -43,6 +43,7 @@ from .experiment import Experiment, ExperimentError, inputs_of
 from .measurements import build_measurements as build_measurements
 from .measurements import measurements_with
 from .remote_rows import SpecReader, forget_specs, lean_plan_and_game, spec_sources, summaries, summary_here
+from .rows_in_use import rows_in_use
 from .schema_draft import SchemaDraft, draft_for_review
 from .sections.changes.building import build_changes as build_changes
 from .sections.changes.graph_files import contact_notes
@@ -89,6 +90,8 @@ class Prepared:
     preprocessors: tuple[Preprocessor, ...] = field(default=(), repr=False)
     findings: tuple[str, ...] = ()
     schema_draft: SchemaDraft | None = field(default=None, repr=False)
+    _rows: dict[str, Any] = field(default_factory=dict, kw_only=True, repr=False)
+    """The result of `rows_in_use`. It is empty without an `examiner`."""
 
     @property
     def options(self) -> dict[str, Any]:
@@ -193,6 +196,7 @@ def _prepare(
         measurements=measurements_with(experiment, game.players, tests),
         examiner=examiner,
         findings=(*ready.findings, *(finding.message for finding in findings)),
+        _rows=rows_in_use(game, data, tests),
     )
 
 

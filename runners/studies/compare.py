@@ -39,6 +39,7 @@ from .log import warn
 from .planning.trials import Trial
 from .ranking.defaults import DEFAULTS, defaults_record
 from .ranking.fairness import COMPARISON, fairness_notes
+from .ranking.unlike import ROWS
 from .results import Result, Study
 
 _APART = ("name", *DESCRIPTIVE_KEYS, "seed", "variants", "observe", "cluster", "audit")
@@ -223,6 +224,7 @@ def _result_of(run: Run, trial: Trial) -> Result:
         times = {}
     known = {time: {TRAINING_TIME: duration} for time, duration in times.items()}
     result: Result = finite({"row": row, "curve": curve_of(records, run._honest_measurements(), known)})
+    result[ROWS] = {"sites": [one.get("owner") or one["player"] for one in run.players or ()]}
     return result | {DEFAULTS: defaults_record(run.experiment, run.about.get(LEFT_OUT, ()))}
 
 

@@ -4,7 +4,7 @@ import json
 import math
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass, field, replace
 from functools import cached_property
 from html import escape
 from typing import Any
@@ -17,7 +17,7 @@ from ..reports.numbers import MISSING, size_text, with_error
 from ..storage.paths import RunPath
 from .columns.alone import with_alone_columns
 from .columns.arrow import array_of, table_of_rows
-from .columns.clock_columns import clocks_of, incomparable_columns
+from .columns.clock_columns import RATES, clocks_of, incomparable_columns
 from .columns.column_checks import measure_columns, require_columns
 from .columns.measures.section import built_in_measures
 from .columns.metric_references import column_name
@@ -32,6 +32,7 @@ from .ranking.claims import ClaimFinding, check_claim
 from .ranking.differences import Comparisons, Difference
 from .ranking.mean_tests import SeedValues
 from .ranking.objective import Objective, headline, setting_text
+from .ranking.unlike import window_notes
 from .ranking.wording import ColumnWording
 from .tuning.record import Tuning
 
@@ -134,6 +135,7 @@ class Study:
     curves: pa.Table | None
     notes: tuple[str, ...] = ()
     tuning: Tuning | None = None
+    _row_notes: Sequence[str] = field(default=(), kw_only=True)
 
     def __post_init__(self) -> None:
         # Only the table shows whether a name such as `accuracy` is a column of the user's metrics, or means a mean.
@@ -161,23 +163,28 @@ class Study:
         If the study has no objective, the settings are ranked by accuracy or R². If neither was measured, they
         are not ranked. The value is None if there are fewer than two settings, or if the study only checks a claim.
 
-        A setting with a failed trial is not ranked. The text begins by stating any failed or unplayed trials.
+        A setting with a failed trial is not ranked. The text begins by stating any failed or unplayed trials, and
+        how the rows of the settings differ. If convergence rates are ranked, it also states unequal windows.
         """
         points, objective = self.points.to_pylist(), objective_of(self)
         if len(rows_by(self.table.to_pylist(), "point")) < 2 or not self.varied:
             return None
+        caveats = list(self._row_notes)
         if objective is not None:
             trials = successful_trials(self)
+            if objective.column in RATES:
+                caveats += window_notes(self.varied, trials)
             notes = map(as_sentence, column_notes([objective.column], trials))
             words = ColumnWording(objective.column, trials)
             ranking = headline(objective, points, self._comparisons(objective.column), self.varied, words)
-            return _with_gaps(self, " ".join([ranking, *notes]))
+            return _with_gaps(self, " ".join([ranking, *notes]), caveats)
         if self.file.claim is not None:
             return None
         return _with_gaps(
             self,
             "The settings are not ranked, because the study has no objective. Name one with --objective max:COLUMN or "
             "min:COLUMN; for example, max:gain_mean ranks them by the mean gain over training alone.",
+            caveats,
         )
 
     @cached_property
@@ -375,10 +382,10 @@ class Study:
     def _averaged(self) -> list[str]:
         """The columns that are averaged over seeds: all numeric columns except trial identifiers and varied keys."""
         return [
-            field.name
-            for field in self.table.schema
-            if (pa.types.is_floating(field.type) or pa.types.is_integer(field.type))
-            and field.name not in (*_PLAIN, *self.varied)
+            column.name
+            for column in self.table.schema
+            if (pa.types.is_floating(column.type) or pa.types.is_integer(column.type))
+            and column.name not in (*_PLAIN, *self.varied)
         ]
 
     def summary(self) -> dict[str, Any]:
@@ -450,11 +457,11 @@ def failure_note(study: Study) -> str:
     return f"{study.failed:,} of {study.planned:,} trials failed{': ' * bool(settings)}{'; '.join(settings)}."
 
 
-def _with_gaps(study: Study, conclusion: str) -> str:
-    """Puts sentences about failed and unplayed trials before a conclusion that was drawn without them."""
+def _with_gaps(study: Study, conclusion: str, caveats: Sequence[str] = ()) -> str:
+    """Puts sentences about failed and unplayed trials, and any further caveats, before a conclusion."""
     played = len(study.table)
     partial = f"Only {played:,} of {study.planned:,} trials have been played." if played < study.planned else ""
-    return " ".join(filter(None, [failure_note(study), partial, conclusion]))
+    return " ".join(filter(None, [failure_note(study), partial, *map(as_sentence, caveats), conclusion]))
 
 
 def successful_trials(study: Study) -> Rows:

@@ -42,6 +42,7 @@ from ..planning.trials import Trial
 from ..planning.within_budgets import prepare_trial
 from ..ranking.budgets import LEAST_USE
 from ..ranking.defaults import DEFAULTS, defaults_record
+from ..ranking.unlike import ROWS
 from ..results import FAILED, UNSCORED, Result
 
 _LARGE = 1.0
@@ -110,6 +111,7 @@ def play_trial(
         with here, quiet, threadpool_limits(1):  # one thread keeps the results bitwise reproducible
             applied = measures_at(measures, trial.values)
             ready, least_use = prepare_trial(base, trial)
+            optional[ROWS] = ready._rows
             played = _play(ready, dict(built_in_measures(applied)))
             del ready
             metrics = measured(played, applied)

@@ -11,6 +11,7 @@ from ..results import FAILED, Result
 from .budgets import budget_notes, budgets_of
 from .defaults import default_notes
 from .objective import Objective, trials_text
+from .unlike import row_notes, window_notes
 
 COMPARISON = "compare"
 """The name of a study that consists of finished runs."""
@@ -22,10 +23,12 @@ _REMEDY = (
 
 
 def fairness_notes(study: StudyFile, results: Sequence[Result]) -> list[str]:
-    """Returns the warnings about unequal simulated times, about budgets, and about unequal defaults."""
+    """Returns the warnings about unequal rows, windows, simulated times and defaults, and about budgets."""
     results = sorted(results, key=lambda result: result["row"]["trial"])
     simulated = [result for result in results if _has_simulated_time(result)]
     return [
+        *row_notes(list(study.vary), results),
+        *window_notes(list(study.vary), [result["row"] for result in results]),
         *_free_training_notes(study, simulated),
         *_late_training_notes(study, simulated),
         *budget_notes(budgets_of(study.budget), results, list(study.vary)),

@@ -1,4 +1,4 @@
-"""The trials that wait to be played, including those that are retried after the loss of a process."""
+"""The trials that wait to be played, including those that are retried after a failure."""
 
 from collections import Counter, deque
 from collections.abc import Callable, Sequence
@@ -9,8 +9,9 @@ from ...engines.cluster.session import nodes
 from ..log import warn
 from ..planning.trials import Trial
 from ..results import Result
+from .relocation import Relocation
 from .resources import Allocation, Needs
-from .single_trial import LOST
+from .single_trial import FAULTY_NODE, LOST
 
 RETRIES = 3
 """How often a trial is repeated after it has lost a process."""
@@ -23,6 +24,7 @@ class Backlog:
     def __init__(self, trials: Sequence[Trial], allocate: Callable[[Sequence[Trial]], Allocation]) -> None:
         self.waiting = deque(trials)
         self.allocation = allocate(trials)
+        self.relocation = Relocation()
         self._allocate = allocate
         self._retries = Counter[int]()
 
@@ -38,10 +40,14 @@ class Backlog:
             self.allocation = self._allocate(self.waiting)
 
     def retry(self, trial: Trial, result: Result) -> bool:
-        """Queues a trial again if it was lost and has a retry left, and returns whether it did.
+        """Queues a trial again if it was lost and has a retry left, or can try another node. Returns whether it did.
 
-        The entry `LOST` is removed from the result.
+        The entries `LOST` and `FAULTY_NODE` are removed from the result.
         """
+        node_id = result.pop(FAULTY_NODE, None)
+        if node_id and self.relocation.move(trial, result, node_id, self.allocation.needs_at(trial.point)):
+            self.waiting.appendleft(trial)
+            return True
         if not result.pop(LOST, False) or self.is_last_attempt(trial):
             return False
         self._retries[trial.number] += 1

@@ -2,10 +2,11 @@
 
 import contextlib
 import os
+import pickle
 import time
 from collections import Counter
 from collections.abc import Callable, Generator, Mapping, Sequence
-from functools import partial
+from functools import cache, partial
 from typing import Any, TypeAlias
 
 from ....agents.models.protocol import limit_process_threads
@@ -24,10 +25,10 @@ from ..planning.trials import Trial
 from ..results import Result
 from .backlog import Backlog
 from .resources import Needs, allocate
-from .single_trial import LOST, play_trial
+from .single_trial import FAULTY_NODE, LOST, play_trial
 
-_Launch: TypeAlias = Callable[[Trial, Needs], Any]
-"""A function that starts a trial as a Ray task, and returns the reference to its result."""
+_Launch: TypeAlias = Callable[[Trial, Needs, str | None], Any]
+"""A function that starts a trial as a Ray task, on a given node or on any, and returns the reference to its result."""
 
 _SURVEY_S = 2.0
 """The interval, in seconds, at which a study looks for nodes that have joined or left."""
@@ -40,8 +41,8 @@ def play_all(
 
     Trials run as Ray tasks: in the open Ray session, on the named cluster, or on a local cluster that ends with the
     study. They start in order, each as soon as its resources are free. With a single job, trials are played in this
-    process instead. A trial that raises an exception fails, and the others continue. A trial that loses a process is
-    retried first; see `Backlog`.
+    process instead. A trial that raises an exception fails, and the others continue. A trial that loses a process, or
+    whose node may lack a file, is retried first; see `Backlog`.
 
     Arguments:
         plans: the stage of the study to which the trials belong.
@@ -109,22 +110,34 @@ def _play_here(
 def _launcher(plans: Plans, measures: Mapping[str, Any], definitions: Mapping[str, Any]) -> _Launch:
     """Sends what all trials share to the cluster once, and returns a function that starts a trial."""
     import ray
+    from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
-    def play_remote_trial(received: Mapping[str, Any], *arguments: Any, **options: Any) -> Result:
-        limit_process_threads(1)  # The limit of `play_trial` misses the libraries that a trial loads itself.
-        with using_definitions(received):
-            return play_trial(*arguments, **options)
-
-    # Ray's own retries would be silent, and would miss a trial that has lost only an actor.
-    task: Any = ray.remote(max_retries=0)(trusting(play_remote_trial))
-    sent_definitions = ray.put(definitions)
-    sent_base = ray.put(dict(plans.base))
-    sent_measures = ray.put(dict(measures))
+    curves = plans.file.curves
     folder = os.getcwd()
 
-    def launch(trial: Trial, needs: Needs) -> Any:
-        sized = task.options(name="play_trial", num_cpus=needs.cpus, num_gpus=needs.gpus)
-        return sized.remote(sent_definitions, sent_base, trial, sent_measures, curves=plans.file.curves, folder=folder)
+    def play_remote_trial(shared: bytes, trial: Trial) -> Result:
+        limit_process_threads(1)  # The limit of `play_trial` misses the libraries that a trial loads itself.
+        node_id = ray.get_runtime_context().get_node_id()
+        try:
+            own_definitions, base, own_measures = pickle.loads(shared)
+        except ImportError as error:  # If Ray unpickled the objects, its error would not identify the node.
+            return trial.failure(f"{type(error).__name__}: {error}") | {FAULTY_NODE: node_id}
+        with using_definitions(own_definitions):
+            return play_trial(base, trial, own_measures, curves=curves, folder=folder, node_id=node_id)
+
+    @cache
+    def task(gpus: float) -> Any:
+        # Ray's own retries would be silent, and would miss a trial that has lost only an actor. CUDA binds a process to
+        # its first GPU and keeps the memory, so a process with a GPU plays only one trial.
+        return ray.remote(max_retries=0, num_gpus=gpus, max_calls=1 if gpus else 0)(trusting(play_remote_trial))
+
+    sent = ray.put(ray.cloudpickle.dumps((definitions, dict(plans.base), dict(measures))))
+
+    def launch(trial: Trial, needs: Needs, node_id: str | None) -> Any:
+        # A soft affinity waits for the node, unless that is lost.
+        place = None if node_id is None else NodeAffinitySchedulingStrategy(node_id, soft=True)
+        sized = task(needs.gpus).options(name="play_trial", num_cpus=needs.cpus, scheduling_strategy=place)
+        return sized.remote(sent, trial)
 
     return launch
 
@@ -179,7 +192,8 @@ class _TaskQueue:
             needs = backlog.next_needs
             trial = backlog.waiting.popleft()
             self._taken.update(needs.demand)
-            self._running[self._launch(backlog.allocation.applied_to(trial), needs)] = trial
+            node_id = backlog.relocation.targets.get(trial.number)
+            self._running[self._launch(backlog.allocation.applied_to(trial), needs, node_id)] = trial
 
     def _update_nodes(self) -> None:
         state = survey()

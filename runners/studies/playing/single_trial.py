@@ -61,6 +61,12 @@ The exception is returned instead of raised, because Ray would log a raised exce
 LOST = "lost"
 """The key that marks the result of a trial whose processes died or did not start. A retry may succeed."""
 
+FAULTY_NODE = "faulty_node"
+"""The key under which a failed trial returns the ID of its Ray node, if another node may succeed.
+
+This holds for any error before play, when files are read and modules are imported, and for later errors of that kind.
+"""
+
 _REPLACEABLE = {
     "spectral_gap",
     *CONTEXT_COLUMNS,
@@ -89,6 +95,7 @@ def play_trial(
     *,
     curves: bool = True,
     folder: str = ".",
+    node_id: str | None = None,
 ) -> Result:
     """Plays a trial and computes its metrics.
 
@@ -101,6 +108,7 @@ def play_trial(
         curves: whether to return a curve.
         folder: the folder against which relative paths are resolved, if it exists on this machine. It is needed because
             a worker process may have another working directory.
+        node_id: the ID of this node, if the trial is a Ray task.
     """
     begun, row, curve = time.perf_counter(), trial.row(), None
     review: Review = {}
@@ -136,16 +144,23 @@ def play_trial(
             optional[TRAINING_TIME] = list(_training_times(played).values())
         del played
     except StudyMetricError as error:
-        return {STOP: error}
+        return trial.failure(str(error)) | {STOP: error, FAULTY_NODE: node_id if _lacks_file(error) else None}
     except Exception as error:
         row |= {"outcome": FAILED, "error": f"{type(error).__name__}: {error}"}
         if isinstance(error, PlayerLostError | StartError) or type(error).__module__ == "ray.exceptions":
             optional[LOST] = True
+        elif ROWS not in optional or _lacks_file(error):  # Only a prepared trial has its rows.
+            optional[FAULTY_NODE] = node_id
     row["seconds"] = round(time.perf_counter() - begun, 4)
     if row["seconds"] > _LARGE:
         gc.collect()
     result: Result = without_credentials(finite({"row": row, "curve": curve, **optional}))
     return result | ({REVIEW: review} if review else {})
+
+
+def _lacks_file(error: BaseException | None) -> bool:
+    """Returns whether an exception goes back to a file or a module that could not be loaded."""
+    return error is not None and (isinstance(error, OSError | ImportError) or _lacks_file(error.__context__))
 
 
 def _play(ready: Prepared, measures: Collection[str] = ()) -> Played:

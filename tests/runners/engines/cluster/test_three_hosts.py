@@ -4,9 +4,10 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+import numpy as np
 import pytest
 
-from nashgossip.runners import read_records
+from nashgossip.runners import read_records, read_study
 from nashgossip.runners.storage import read_journal
 
 from ....ray_runs import wait_until
@@ -32,6 +33,28 @@ def test_a_run_whose_folder_is_not_shared_does_not_begin(hosts: ThreeHosts) -> N
     assert f"{hosts.disk}/run holds no file of this run on node {ADDRESSES[2]} for player" in said
     assert f"on node {ADDRESSES[3]} for player" in said
     assert said.endswith("--out must be storage that all nodes share")
+
+
+def test_a_study_moves_trials_to_the_host_with_its_files(hosts: ThreeHosts, tmp_path: Path) -> None:
+    np.savez(hosts.folder / "2" / "rows.npz", x=np.random.default_rng(0).normal(size=(200, 2)))
+    (tmp_path / "study.yaml").write_text(
+        f"""
+experiment:
+  topology: {{generator: ring, arguments: {{n: 3}}}}
+  data: {{source: npz, file: {hosts.disk}/rows.npz, split: {{kind: iid}}}}
+  model: {{kind: empirical}}
+  play: {{runner: rounds, moves: 2}}
+seeds: 6
+"""
+    )
+    status, said = hosts.told(2, *PLAY, "study", f"{tmp_path}/study.yaml", THERE[0], f"--out={tmp_path}/out")
+    assert status == 0, said
+    found = read_study(tmp_path / "out")
+    assert (len(found.table), found.failed) == (6, 0)
+    said = " ".join(said.split())
+    named = {host for host, address in ADDRESSES.items() if f"(on node host{host}, {address})" in said}
+    assert named
+    assert 2 not in named
 
 
 def test_who_has_another_token_is_told_so(hosts: ThreeHosts, tmp_path: Path) -> None:

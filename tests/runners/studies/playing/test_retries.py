@@ -1,4 +1,4 @@
-"""A study retries the trials of lost processes and nodes, and uses nodes that join."""
+"""A study retries the trials of lost processes and of lost or faulty nodes, and uses nodes that join."""
 
 import os
 import signal
@@ -6,10 +6,12 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import numpy as np
 import pytest
 import ray
 
 from nashgossip.runners import study
+from nashgossip.runners.studies.definition.study_file import StudyError
 from nashgossip.runners.studies.playing.backlog import RETRIES
 from nashgossip.topology import trust
 
@@ -29,6 +31,30 @@ def gate(context, folder, doomed):
     if node == doomed:
         time.sleep(300)
     return 0.0
+
+
+def read_weights(context, without):
+    """A player metric whose file is missing on some nodes."""
+    if ray.get_runtime_context().get_node_id() in without:
+        raise FileNotFoundError("no weights.npz")
+    return 0.0
+
+
+class Model:
+    """A model that accepts any device, and needs none."""
+
+    def __init__(self, space, device):
+        self.space = space
+
+    def learn(self, sources, rng): ...
+
+    def generate(self, n, rng):
+        return self.space.batch({"x": rng.normal(size=(n, 2))})
+
+    def state(self):
+        return {}
+
+    def load(self, state): ...
 
 
 def results_of(found):
@@ -84,3 +110,49 @@ def test_a_trial_that_always_kills_its_process_fails_alone_and_is_resumed(tmp_pa
     assert len(attempts.read_text()) == 1 + RETRIES
     assert sum(message.startswith("retry") for message in caplog.messages) == RETRIES  # None is for the invalid graph.
     assert study(content, out=tmp_path / "s", jobs=1, measure=fatal).failed == 1
+
+
+def test_trials_move_past_more_faulty_nodes_than_there_are_retries(raylets, tmp_path, caplog):
+    undisturbed = study({**STUDY, "seeds": 2}, out=tmp_path / "undisturbed", jobs=1)
+    cluster = raylets(workers=RETRIES + 2, cpus=1)
+    trust(__name__)
+    metric = {"kind": f"{__name__}:read_weights", "options": {"without": cluster.workers[1:]}}
+    content = {**STUDY, "seeds": 2, "set": {**SETTINGS, "play.metrics": {"weights": metric}}}
+    assert results_of(study(content, out=tmp_path / "disturbed")) == results_of(undisturbed)
+    assert "retry on another node for trial" in caplog.text
+
+
+def test_a_trial_that_fails_everywhere_tries_each_node_once(raylets, tmp_path, caplog):
+    cluster = raylets(workers=2, cpus=1)
+    content = {**STUDY, "seeds": 1, "vary": {"topology.arguments.n": [3, -1]}}
+    found = study(content, out=tmp_path / "invalid")
+    assert found.failed == 1
+    assert "(on node " in found.table["error"][1].as_py()
+    assert sum(message.startswith("retry") for message in caplog.messages) == 1
+
+    def lacks_file(outcome):
+        with (tmp_path / str(outcome.seed)).open("a") as file:
+            print(ray.get_runtime_context().get_node_id(), file=file)
+        raise FileNotFoundError("no reference.npz")
+
+    with pytest.raises(StudyError, match="no reference.npz"):
+        study({**STUDY, "seeds": 1}, out=tmp_path / "metric", measure=lacks_file)
+    tried = [sorted(file.read_text().split()) for file in tmp_path.iterdir() if file.is_file()]
+    assert sorted(cluster.workers) in tried
+    assert all(len(set(nodes)) == len(nodes) for nodes in tried)
+
+
+def test_a_process_gets_a_gpu_only_for_its_first_task(raylets, tmp_path):
+    """CUDA reads the visible devices once in a process, and keeps its memory."""
+    raylets(workers=0).add(cpus=2, gpus=2)
+    experiment = {
+        "topology": {"generator": "complete", "arguments": {"n": 2}},
+        "data": {"source": {"x": np.random.default_rng(0).normal(size=(100, 2))}},
+        "model": {"kind": Model},
+        "play": {"runner": "rounds", "moves": 1, "measure": 0},
+    }
+    content = {"experiment": experiment, "vary": {"model.options.device": ["cpu", "cuda"]}, "seeds": 3}
+    found = study(content, out=tmp_path, jobs=2, measure={"pid": lambda _: os.getpid()})
+    processes = found.table["pid"].to_pylist()
+    assert [processes.count(process) for process in processes[3:]] == [1, 1, 1]
+    assert len(set(processes[:3])) <= 2

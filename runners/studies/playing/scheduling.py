@@ -131,7 +131,8 @@ def _launcher(plans: Plans, measures: Mapping[str, Any], definitions: Mapping[st
         # its first GPU and keeps the memory, so a process with a GPU plays only one trial.
         return ray.remote(max_retries=0, num_gpus=gpus, max_calls=1 if gpus else 0)(trusting(play_remote_trial))
 
-    sent = ray.put(ray.cloudpickle.dumps((definitions, dict(plans.base), dict(measures))))
+    pickled = ray.cloudpickle.dumps((definitions, dict(plans.base), dict(measures)))  # type: ignore[no-untyped-call]
+    sent = ray.put(pickled)
 
     def launch(trial: Trial, needs: Needs, node_id: str | None) -> Any:
         # A soft affinity waits for the node, unless that is lost.

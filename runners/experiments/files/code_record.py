@@ -21,15 +21,15 @@ _FILE = "code.json"
 @contextmanager
 def recording_code(directory: RunPath, experiment: Experiment) -> Iterator[None]:
     """Stores a hash of each `module:Name` in a new run. What the code changes within the block counts as no edit."""
-    plug_ins = _plug_ins(experiment, lambda key: True)
-    identities = {name: identify(code) for name, code in plug_ins.items()}
+    loaded = plug_ins(_without_encoders(experiment), lambda key: True)
+    identities = {name: identify(code) for name, code in loaded.items()}
     if identities:
         digests = {name: identity.digest for name, identity in identities.items()}
         write_whole(directory / _FILE, (json.dumps(digests, indent=2) + "\n").encode())
     try:
         yield
     finally:
-        for name, code in plug_ins.items():
+        for name, code in loaded.items():
             accept_side_effects(code, identities[name])
 
 
@@ -48,7 +48,7 @@ def warn_of_changed_code(experiment: Experiment, directory: RunPath, is_needed: 
         digests = load_json(file, dict)
     except ValueError as error:
         raise ExperimentError(f"{file} is damaged ({error}); delete it to continue without checking the code") from None
-    for name, code in _plug_ins(experiment, is_needed).items():
+    for name, code in plug_ins(_without_encoders(experiment), is_needed).items():
         identity = identify(code)
         if name not in digests or identity.digest == digests[name]:
             continue
@@ -63,15 +63,19 @@ def warn_of_changed_code(experiment: Experiment, directory: RunPath, is_needed: 
         )
 
 
-def _plug_ins(experiment: Experiment, is_needed: Callable[[str], bool]) -> dict[str, Any]:
+def plug_ins(experiment: Experiment, is_needed: Callable[[str], bool]) -> dict[str, Any]:
     """Returns the objects of trusted modules by name. What cannot be loaded is left out, and fails where it is used."""
-    experiment = with_encoder_references(experiment, lambda key, given: "")  # `encoder_record` checks these.
     found: dict[str, Any] = {}
     for key, name in _texts(experiment.model_dump(mode="json", exclude={"variants"})):
         if ":" in name and name.partition(":")[0] in trusted() and is_needed(key):
             with suppress(Exception):  # Importing the user's module can raise anything.
                 found[name] = named("plug-in", name, {})
     return found
+
+
+def _without_encoders(experiment: Experiment) -> Experiment:
+    """Returns the experiment without its encoders, which `encoder_record` checks."""
+    return with_encoder_references(experiment, lambda key, given: "")
 
 
 def _texts(value: Any, key: str = "") -> Iterator[tuple[str, str]]:

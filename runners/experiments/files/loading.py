@@ -24,6 +24,7 @@ from ..experiment import Experiment, ExperimentError, bound_to_run, derives_per_
 from ..left_out import with_default, without_keys
 from ..sections.cluster import ClusterSection
 from ..sections.observe import ObserveSection
+from ..sections.topology.graph import with_chosen_self_weight
 from .built_in import built_in_list, built_in_names, built_in_text
 from .code_record import warn_of_changed_code
 from .encoder_record import with_recorded_encoders
@@ -171,6 +172,20 @@ def experiment_of(
     Raises:
         ExperimentError: a key or value is invalid. The nearest key is suggested.
     """
+    experiment = _with_settings(content, source, settings)
+    # A file with reading rules was written out with all defaults, so only its settings are the user's choice.
+    is_written_out = _has(content, "topology", "reading_rules")
+    is_in_file = _has(content, "alpha", "self_weight") and not is_written_out
+    if is_in_file or any(setting.startswith("alpha") and "self_weight" in setting for setting in settings or ()):
+        return with_chosen_self_weight(experiment)
+    return experiment
+
+
+def _has(content: Mapping[str, Any], section: str, key: str) -> bool:
+    return f"{section}.{key}" in content or (isinstance(content.get(section), dict) and key in content[section])
+
+
+def _with_settings(content: dict[str, Any], source: str, settings: Sequence[str] | None) -> Experiment:
     search = _search_in(content, source)
     content = {key: value for key, value in content.items() if key != SEARCH}
     format_1 = is_whole_of_format_1(content)

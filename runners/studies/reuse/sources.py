@@ -3,17 +3,16 @@
 import hashlib
 import logging
 import os
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from typing import Any, final
 
-from ....topology._support.names import named, trusted
 from ....topology._support.user_code.identity import CodeIdentity, accept_side_effects, identify
 from ...experiments.experiment import Experiment, inputs_of
+from ...experiments.files.code_record import plug_ins
 from ...experiments.files.input_record import verified_search
 from ...experiments.files.inputs import Input, Search, normalised
 from ...experiments.sections.data.encoders import encoder_references, pretrained_encoder
-from ...storage.model_cache import CachedModelError, imported_names, is_cached_name
 from ...storage.paths import RunPath
 from ..directory import METRIC_CODE
 from ..results import Result
@@ -40,7 +39,7 @@ class Sources:
         Metrics have their own digests. What cannot be loaded is left out, and fails in the trial.
         """
         digests = _network_commits(experiment)
-        for name, code in _plug_ins(experiment).items():
+        for name, code in plug_ins(experiment, lambda key: not key.startswith("play.metrics")).items():
             digests[name] = self._digest(SOURCES, name, code)
         for one in inputs_of(experiment).entries:
             if one.role == "unchecked" and os.path.isfile(path := os.path.expanduser(one.path)):
@@ -88,15 +87,6 @@ def edited_sources(result: Result, digests: Mapping[str, str]) -> set[str]:
     return {name for name, old in result.get(SOURCES, {}).items() if old and digests.get(name) not in (None, "", old)}
 
 
-def _plug_ins(experiment: Experiment) -> dict[str, Any]:
-    found: dict[str, Any] = {}
-    for name in _texts(experiment.model_dump(mode="json", exclude={"variants": True, "play": {"metrics"}})):
-        if ":" in name and name.partition(":")[0] in trusted():
-            with suppress(Exception):  # Importing the user's module can raise anything.
-                found[name] = named("plug-in", name, {})
-    return found
-
-
 def _network_commits(experiment: Experiment) -> dict[str, str]:
     """Returns the commit of each pretrained encoder. It is empty for a folder, or if this machine cannot know it."""
     commits = {}
@@ -105,14 +95,3 @@ def _network_commits(experiment: Experiment) -> dict[str, str]:
             options = {} if experiment.data.where == "players" else network.resolved_options
             commits[f"the network of {key}"] = " ".join(options.values())
     return commits
-
-
-def _texts(value: Any) -> Iterator[str]:
-    if isinstance(value, str):
-        yield value
-        if is_cached_name(value):  # The object is saved, but the user's classes in it are imported anew.
-            with suppress(CachedModelError):
-                yield from imported_names(value)
-    elif isinstance(value, dict | list):
-        for inner in value.values() if isinstance(value, dict) else value:
-            yield from _texts(inner)

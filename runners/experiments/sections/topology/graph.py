@@ -24,6 +24,9 @@ from .graph_inputs import GRAPH_INPUTS, Specs
 from .keys import AlphaSection, TopologySection
 from .self_loops import IGNORED_LOOPS, loop_warning, mixing_weights
 
+_WEIGHT_KEYS = {"scheme", "self_weight", "edges"}
+"""The keys of the section `alpha` that choose the weights."""
+
 NETWORK_INPUTS = ("delays", "time_to_error")
 """The graph generator arguments that are computed from the experiment's network; see `overlays.designed_graph`."""
 
@@ -146,6 +149,24 @@ def graph_with_alpha(
     return weighted
 
 
+def with_chosen_self_weight(experiment: Experiment) -> Experiment:
+    """Returns an experiment in which `alpha.self_weight` replaces the diagonal of a mixing matrix, even as the default.
+
+    A key counts as left out if it has its default value, so that value is rewritten as a mapping.
+    """
+    topology, alpha = experiment.topology, experiment.alpha
+    if given(alpha).keys() & _WEIGHT_KEYS or not (topology.file or topology.generator == "edges"):
+        return experiment
+    try:
+        graph = bare_graph(topology, roles=topology_roles(experiment))
+    except (OSError, ValueError):  # Building the game reports it.
+        return experiment
+    if _alpha_from_weights(graph, alpha, topology.rules) is None:
+        return experiment
+    alpha = alpha.model_copy(update={"self_weight": {"default": alpha.self_weight}})
+    return experiment.model_copy(update={"alpha": alpha})
+
+
 def graph_notes(graph: Any, experiment: Experiment, *, own: bool) -> list[str]:
     """Returns notes on how a graph was interpreted.
 
@@ -178,7 +199,7 @@ def graph_notes(graph: Any, experiment: Experiment, *, own: bool) -> list[str]:
 
 def _alpha_from_weights(graph: Any, section: AlphaSection, rules: frozenset[GraphRule]) -> Mapping[Any, float] | None:
     """Returns the weights of a mixing matrix, unless the graph has α or the section `alpha` chooses the weights."""
-    if GraphRule.MIXING_WEIGHTS not in rules or given(section).keys() & {"scheme", "self_weight", "edges"}:
+    if GraphRule.MIXING_WEIGHTS not in rules or given(section).keys() & _WEIGHT_KEYS:
         return None
     weights = mixing_weights(graph)
     return weights if weights and _default_scheme(graph, None) != "explicit" else None

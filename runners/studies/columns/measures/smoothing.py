@@ -3,6 +3,7 @@
 import numpy as np
 
 from .....games import PlayerSpec
+from .....games.folds import folds_of
 
 _FOLDS = 10
 _PSEUDO_COUNTS = np.geomspace(0.125, 512, 25)
@@ -12,13 +13,16 @@ def smoothed_log_likelihood(spec: PlayerSpec) -> float | None:
     """Returns the mean held-out log-likelihood of a player's family, fitted to its exact private rows alone.
 
     The pseudo-count maximises the likelihood of the training rows in ten-fold cross-validation. The result is None
-    unless the player has a family, at least two training rows and held-out rows.
+    unless the player has a family, at least two training rows or groups, and held-out rows.
     """
     family, n = spec.family, spec.rows
-    if family is None or not spec.parts or n < 2 or not spec.holdout:
+    if family is None or not spec.parts or not spec.holdout:
         return None
-    rows, count = spec.parts[0], min(n, _FOLDS)
-    folds = [rows.select(slice(k, None, count)) for k in range(count)]
+    rows = spec.parts[0]
+    (fold_of_row,) = folds_of([rows], _FOLDS)
+    if not fold_of_row.any():
+        return None
+    folds = [rows.select(fold_of_row == k) for k in np.unique(fold_of_row)]
     sizes = np.array([[len(fold)] for fold in folds])
     held, mean = np.stack([family.mean_statistics(fold) for fold in folds]), family.mean_statistics(rows)
 

@@ -7,6 +7,7 @@ import pytest
 
 from nashgossip.runners import build_game, load_experiment
 from nashgossip.runners.experiments.conditions import review_for_game
+from nashgossip.runners.experiments.files.loading import written_content
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.topology import mixing_matrix
 from nashgossip.topology._support.ignored import IgnoredSettingWarning
@@ -103,3 +104,18 @@ def test_a_later_graph_keeps_its_self_loops(changes):
     settings = {"changes": changes(nx.from_numpy_array(SYMMETRIC)), "play.runner": "virtual"}
     graphs = prepare(experiment_on(nx.path_graph(3), settings=settings)).engine.traits.graphs
     np.testing.assert_allclose(mixing_matrix(graphs.graphs[-1]), SYMMETRIC)
+
+
+@pytest.mark.parametrize("in_file", [False, True])
+def test_a_given_self_weight_replaces_the_diagonal_even_if_it_is_the_default(in_file):
+    unset = experiment_on(nx.from_numpy_array(SYMMETRIC))
+    if in_file:
+        content = {**written_content(unset), "topology": {"file": unset.topology.file}, "alpha": {"self_weight": 0.3}}
+        experiment = load_experiment(content)
+    else:
+        experiment = experiment_on(nx.from_numpy_array(SYMMETRIC), settings={"alpha.self_weight": 0.3})
+    for one in (experiment, load_experiment(written_content(experiment))):
+        with pytest.warns(IgnoredSettingWarning):
+            np.testing.assert_allclose(np.diag(mixing_matrix(build_game(one).graph)), 0.3)
+    stored = load_experiment(written_content(unset))
+    np.testing.assert_allclose(mixing_matrix(build_game(stored).graph), SYMMETRIC)

@@ -61,7 +61,8 @@ def model_of(spec: PlayerSpec, key: tuple[int, ...] = (0,)) -> GenerativeModel:
         return Commons(spec.variables, spec.family)
     if spec.model is not None:
         is_ours = is_built_in(getattr(spec.model, "source", spec.model))
-        model = spec.model() if is_ours else seeded_result(seed_of(*key), spec.model)
+        # With a budget, a constructor may take the seed of its noise from the global generators.
+        model = spec.model() if is_ours or spec.private else seeded_result(seed_of(*key), spec.model)
         return with_own_release(model, spec)
     assert spec.family is not None  # PlayerSpec has one of the two
     return ExponentialFamilyModel(

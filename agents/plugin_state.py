@@ -5,6 +5,7 @@ keys are players, are stored as a list of their items together with the name of 
 """
 
 from collections import Counter, OrderedDict, deque
+from collections.abc import Callable
 from typing import Any
 
 import numpy as np
@@ -18,10 +19,11 @@ _MAPPINGS: dict[str, Any] = {kind.__name__: kind for kind in (dict, Counter, Ord
 _BIT_GENERATORS = ("PCG64", "PCG64DXSM", "MT19937", "Philox", "SFC64")
 
 
-def encode(value: Any) -> Any:
+def encode(value: Any, convert: Callable[[Any], Any] | None = None) -> Any:
     """Converts a plug-in's state into a tree of plain values and arrays, so that a checkpoint can store it.
 
-    The result shares no mutable object with `value`.
+    The result shares no mutable object with `value`. `convert` turns an object of another type into plain values, which
+    `decode` passes to its argument `restore`.
 
     Raises:
         TypeError: the value contains an object whose type a checkpoint cannot hold.
@@ -37,27 +39,35 @@ def encode(value: Any) -> Any:
     if isinstance(value, np.str_):
         return str(value)
     if kind is list:
-        return [encode(item) for item in value]
+        return [encode(item, convert) for item in value]
     if kind is dict and all(type(key) is str and not key.startswith("$") for key in value):
-        return {key: encode(item) for key, item in value.items()}
+        return {key: encode(item, convert) for key, item in value.items()}
     if kind in _MAPPINGS.values():
-        return {_TAG: kind.__name__, "items": [[encode(key), encode(item)] for key, item in value.items()]}
+        return {_TAG: kind.__name__, "items": [[encode(key), encode(item, convert)] for key, item in value.items()]}
     if kind in _SEQUENCES.values() or kind is deque:
-        return {_TAG: kind.__name__, "items": [encode(item) for item in value], "limit": getattr(value, "maxlen", None)}
+        return {
+            _TAG: kind.__name__,
+            "items": [encode(item, convert) for item in value],
+            "limit": getattr(value, "maxlen", None),
+        }
     if kind is np.random.Generator and type(value.bit_generator).__name__ in _BIT_GENERATORS:
         return {_TAG: "generator", "items": encode(value.bit_generator.state)}
+    if convert is not None:
+        return {_TAG: "converted", "items": encode(convert(value))}
     raise TypeError(f"a checkpoint cannot hold a {kind.__name__}")
 
 
-def decode(tree: Any) -> Any:
+def decode(tree: Any, restore: Callable[[Any], Any] | None = None) -> Any:
     """Restores a plug-in's state from the nested plain values that `encode` returned."""
     if isinstance(tree, list):
-        return [decode(item) for item in tree]
+        return [decode(item, restore) for item in tree]
     if not isinstance(tree, dict):
         return np.array(tree) if isinstance(tree, np.ndarray) else tree
     if _TAG not in tree:
-        return {key: decode(item) for key, item in tree.items()}
-    tag, items = tree[_TAG], decode(tree["items"])
+        return {key: decode(item, restore) for key, item in tree.items()}
+    tag, items = tree[_TAG], decode(tree["items"], restore)
+    if tag == "converted" and restore is not None:
+        return restore(items)
     if tag == "scalar":
         return items[0]
     if tag == "deque":

@@ -1,9 +1,10 @@
 """The protocol of a black-box generative model, which trains on weighted batches, and the code that calls it."""
 
 import os
+import secrets
 import sys
 from collections.abc import Callable, Container, Hashable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextlib import AbstractContextManager, contextmanager
 from functools import lru_cache
 from threading import get_ident
 from time import perf_counter
@@ -17,7 +18,7 @@ from ...games import Batch, BatchError, Privacy, Space, SpaceError
 from ...games.privacy import PrivacySpent
 from ...games.space import is_numeric_scalar
 from ...topology._compat.adapters import released
-from .seeding import is_built_in, seeded_call
+from .seeding import is_built_in, seeded_call, seeded_for
 
 Array: TypeAlias = NDArray[np.float64]
 
@@ -349,11 +350,13 @@ class Request(NamedTuple):
 
 
 def seeded_learning(model: Any, rng: np.random.Generator) -> AbstractContextManager[None]:
-    """Returns the `seeded_call` of `learn`, unless the model has a privacy budget.
+    """Returns the `seeded_call` of `learn`. With a privacy budget, the seed comes from the operating system instead.
 
-    Such a model may draw its noise from the global generators, and seeding would make that noise guessable.
+    Such a model may draw its noise from the global generators, and the seed of the run would make it guessable.
     """
-    return nullcontext() if is_built_in(model) or accountant_of(model) is not None else seeded_call(model, rng)
+    if is_built_in(model) or accountant_of(model) is None:
+        return seeded_call(model, rng)
+    return seeded_for(model, secrets.randbits(128))
 
 
 @contextmanager

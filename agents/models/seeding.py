@@ -2,9 +2,9 @@
 
 import random
 import sys
+import threading
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
-from threading import RLock
+from contextlib import ExitStack, contextmanager, nullcontext
 from typing import Any, TypeVar
 
 import numpy as np
@@ -13,7 +13,17 @@ Result = TypeVar("Result")
 
 _PACKAGE = __name__.partition(".")[0]
 
-_GLOBAL_GENERATORS = RLock()
+_LOCK_OF_GAMES, _LOCK_OF_OTHERS = threading.RLock(), threading.RLock()
+"""Threads that a user's model starts have a lock of their own, because that model's call holds the first one."""
+
+
+class _Thread(threading.local):
+    """Records whether a game is calling a model in this thread."""
+
+    is_in_game = False
+
+
+_THREAD = _Thread()
 
 
 @contextmanager
@@ -28,7 +38,7 @@ def seeded_globals(seed: int) -> Iterator[None]:
     ...     random.random() == first
     True
     """
-    with _GLOBAL_GENERATORS, ExitStack() as at_end:
+    with _LOCK_OF_GAMES if _THREAD.is_in_game else _LOCK_OF_OTHERS, ExitStack() as at_end:
         at_end.callback(random.setstate, random.getstate())
         random.seed(seed)
         at_end.callback(np.random.set_state, np.random.get_state())  # noqa: NPY002
@@ -36,10 +46,12 @@ def seeded_globals(seed: int) -> Iterator[None]:
         if (torch := sys.modules.get("torch")) is not None:
             at_end.callback(torch.random.set_rng_state, torch.random.get_rng_state())
             torch.default_generator.manual_seed(seed)
-            if torch.accelerator.is_available():
-                devices = torch.get_device_module()
-                for index in range(devices.device_count()):
-                    at_end.callback(devices.set_rng_state, devices.get_rng_state(index), index)
+            if (accelerator := torch.accelerator.current_accelerator()) is not None:
+                devices = torch.get_device_module(accelerator)
+                # Reading a state would initialise CUDA, whereas seeding is postponed until something else does.
+                if getattr(devices, "is_initialized", devices.is_available)():
+                    for index in range(devices.device_count()):
+                        at_end.callback(devices.set_rng_state, devices.get_rng_state(index), index)
                 torch.manual_seed(seed)
         yield
 
@@ -57,31 +69,34 @@ def seeded_result(seed: int, function: Callable[[], Result]) -> Result:
 
 def seed_of(*key: int) -> int:
     """Returns a seed that depends on a key of non-negative integers."""
-    return int(np.random.SeedSequence(key).generate_state(1)[0])
+    return int(np.random.SeedSequence(key).generate_state(1, np.uint64)[0])
 
 
-def seeded_for(model: object, *key: int) -> AbstractContextManager[None]:
+@contextmanager
+def seeded_for(model: object, *key: int) -> Iterator[None]:
     """Seeds the global generators from a key of non-negative integers, unless the model is built in.
 
     Built-in models seed them only where it is necessary, so that threads can run these models in parallel.
     """
-    return nullcontext() if is_built_in(model) else seeded_globals(seed_of(*key))
+    outer, _THREAD.is_in_game = _THREAD.is_in_game, True
+    try:
+        with nullcontext() if is_built_in(model) else seeded_globals(seed_of(*key)):
+            yield
+    finally:
+        _THREAD.is_in_game = outer
 
 
 @contextmanager
 def seeded_call(model: object, rng: np.random.Generator) -> Iterator[None]:
-    """Seeds the global generators for one call of a model that gets `rng`, unless the model is built in.
+    """Is `seeded_for` for one call of a model that gets `rng`.
 
-    The model draws the same numbers from `rng` as without the block. If it draws none, the block advances `rng`, so
-    that the next call gets another seed.
+    The model draws the same numbers from `rng` as without the block. If a user's model draws none, the block advances
+    `rng`, so that the next call gets another seed.
     """
-    if is_built_in(model):
+    key = () if is_built_in(model) else (_next_number(rng),)
+    with seeded_for(model, *key):
         yield
-        return
-    before = _next_number(rng)
-    with seeded_for(model, before):
-        yield
-    if _next_number(rng) == before:
+    if key and key == (_next_number(rng),):
         rng.bit_generator.random_raw()
 
 

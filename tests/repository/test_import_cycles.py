@@ -58,10 +58,10 @@ ORDER = {
     "agents": [
         "streams",
         "garbage",
+        "plugin_state",
         "models",
         "deferred_calls",
         "balancing",
-        "plugin_state",
         "plugins",
         "saved_rows",
         "messages",

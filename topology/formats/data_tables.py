@@ -35,6 +35,8 @@ def _objection(one: Sequence[str], other: Sequence[str], others: int, *, timed: 
     if len(set(zip(one, other, strict=True))) < len(one):
         is_log = (shared >= 1 / 2 and (rarely_equal(one, other) or not others)) or (timed and others < 2)
         return None if is_log else "the same pairs recur"
+    if numbers and others and fewest > 1 and not timed and shared < 1 / 4:
+        return "the numbers have different ranges"
     # Stars, rings and trees can have such a column too, but their ends share names, or there is only one hub.
     is_identifier = most == len(one) and fewest > 1 and shared < (2 / 3 if numbers else 1 / len(one))
     return "one column identifies the rows" if is_identifier and others else None

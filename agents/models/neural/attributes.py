@@ -1,7 +1,10 @@
 """Finds, stores and restores what training changes beside the trainable parameters, such as averaged weights."""
 
 import copy
-from collections.abc import Container, Hashable, Iterator, Mapping, Sequence
+from collections import deque
+from collections.abc import Callable, Container, Hashable, Iterator, Mapping, Sequence
+from functools import partial
+from types import FunctionType
 from typing import Any, NamedTuple, TypeAlias, final
 
 import numpy as np
@@ -10,6 +13,7 @@ from torch import Tensor, nn
 
 from ....topology._support.ignored import warn_caller
 from ....topology._support.user_code.ownership import is_users
+from ...plugin_state import decode, encode
 from ..protocol import State
 from .steps import ArchitectureError, as_array
 
@@ -23,21 +27,28 @@ _OF_EVERY_MODULE = frozenset(vars(nn.Module()))
 
 _SCALARS = (bool, int, float, str, type(None), np.bool_, np.integer, np.floating)
 
+_CONTAINERS = (dict, list, tuple, deque, set)
+
+_HOLDING_VALUES = ("types", "torch.distributions", "sklearn")
+"""The libraries whose objects are followed. Those of others, such as loggers, lead to the state of the process."""
+
 
 class _Slot(NamedTuple):
-    """A value, which is `holder[key]`."""
+    """A value, which is `holder[key]`. The holder is number `place` among the `_holders` of the value's owner."""
 
     holder: Any
     key: Any
     value: Any
+    place: int = 0
 
 
 @final
 class Snapshot:
     """Copies of the tensors, arrays and numbers that a model holds, with which later changes are found or undone.
 
-    The snapshot follows attributes into modules, lists, dictionaries, objects of the user's classes, and objects with a
-    `state_dict`. It keeps its copies on the CPU.
+    The snapshot follows attributes into modules, containers, distributions, estimators and objects of the user's
+    classes. It also covers random generators, and objects with a `state_dict`, such as optimisers. It keeps copies of
+    single tensors on the CPU.
 
     Arguments:
         model: an object with the attribute `network`.
@@ -47,89 +58,114 @@ class Snapshot:
     def __init__(self, model: Any, ignored: Container[str]) -> None:
         self._ignored = ignored
         self._objects = {path: slot.value for path, slot in self._slots(model).items()}
-        self._copies = {path: _copied(value) for path, value in self._objects.items() if _is_value(value)}
+        self._copies = {
+            path: _copied(value)
+            for path, value in self._objects.items()
+            if _is_value(value) or isinstance(value, _CONTAINERS)
+        }
 
     def changes(self, model: Any) -> list[Path]:
         """Returns the paths of the values and objects that are new or have changed since the snapshot."""
-        return [path for path, slot in self._slots(model).items() if self._has_changed(path, slot.value)]
+        return list(self._changed_slots(model))
 
-    def undo(self, model: Any) -> None:
-        """Gives the model the values of the snapshot again."""
-        for path, (holder, key, _) in self._slots(model).items():
-            if isinstance(holder, dict | list) and path in self._objects:
-                holder[key] = self._objects[path]
-            elif isinstance(holder, dict) and self._is_within_known(model, path, holder):
+    def undo(self, model: Any, *, kept: Container[Path] = ()) -> None:
+        """Gives the model the values of the snapshot again, apart from those at the paths `kept`."""
+        for path, (holder, key, _, _) in self._changed_slots(model).items():
+            if path in kept:
+                continue
+            if path not in self._objects:
                 del holder[key]
-        for path, values in self._copies.items():
-            if not _equal(self._objects[path], values):
-                _fill(self._objects[path], values)
+                continue
+            if not isinstance(holder, tuple):
+                holder[key] = self._objects[path]
+            # A replaced container may have had its members changed in place before.
+            for inner in (one for one in self._copies if one[: len(path)] == path):
+                if self._has_changed(inner, self._objects[inner]):
+                    _fill(self._objects[inner], self._copies[inner])
 
-    def saved_changes(self, model: Any, *, withheld: Container[Path] = ()) -> list[State]:
-        """Returns the changes since the snapshot as plain values, and warns of those that cannot be restored."""
-        saved: list[State] = []
-        lost: list[Path] = []
-        for path, (holder, key, value) in self._slots(model).items():
-            if path in withheld or not self._has_changed(path, value):
-                continue
-            has_place = path in self._objects or (isinstance(key, str) and self._is_within_known(model, path, holder))
-            if not (has_place and _is_value(value)):
-                lost.append(path)
-                continue
-            in_place = value is self._objects.get(path)
-            saved.append(
-                {"path": list(path), "value": _plain(value), "in_place": in_place, "tensor": isinstance(value, Tensor)}
-            )
+    def saved_changes(self, model: Any, may_store: Callable[[Path], bool]) -> list[State]:
+        """Returns the changes since the snapshot as plain values, and warns of those that are left out."""
+        saved, lost = self._encoded_changes(model, may_store)
         if lost:
             warn_caller(
-                f"{type(model).__name__} created its attribute {'.'.join(lost[0])} during training, so stored runs and "
-                "checkpoints lack it; if the model needs it, create it in the constructor and update it in place",
+                f"stored runs and checkpoints lack the attribute {'.'.join(lost[0])} of {type(model).__name__}, which "
+                "training has changed. They can hold neither a new object nor, under a privacy budget, values that may "
+                "depend on private rows; if the model needs it, make it a part of the network",
                 UserWarning,
             )
         return saved
 
-    def load_changes(self, model: Any, saved: Sequence[State], device: torch.device) -> None:
-        """Gives the model the values of the snapshot, and then applies a result of `saved_changes`.
+    def load_changes(self, model: Any, saved: Sequence[State], may_store: Callable[[Path], bool]) -> None:
+        """Applies a result of `saved_changes`, and undoes the other changes. What cannot be stored is left alone.
 
         Raises:
             ArchitectureError: the model has no place for a saved value.
         """
-        self.undo(model)
+        replaced = {tuple(change["path"]) for change in saved if not change["in_place"]}
+        self.undo(model, kept={*replaced, *self._encoded_changes(model, may_store)[1]})
         slots = self._slots(model)
         for change in saved:
-            path, value = tuple(change["path"]), copy.copy(change["value"])
-            holder, key, old = slots.get(path) or _new_slot(model, slots, path)
-            if change["tensor"]:
-                value = torch.as_tensor(np.array(value)).to(old.device if isinstance(old, Tensor) else device)
-            if change["in_place"] and old is not None:
+            path = tuple(change["path"])
+            holder, key, old, _ = slots.get(path) or _new_slot(model, slots, path, change["place"])
+            value = decode(change["value"], partial(_tensor, old.device if isinstance(old, Tensor) else model.device))
+            if old is not None and (change["in_place"] or isinstance(old, nn.Parameter)):
                 _fill(old, value)
-            elif isinstance(old, nn.Parameter):
-                old.data = value
             else:
-                holder[key] = tuple(value) if isinstance(old, tuple) else value
+                holder[key] = old._make(value) if _is_named_tuple(old) else value
+
+    def _encoded_changes(self, model: Any, may_store: Callable[[Path], bool]) -> tuple[list[State], list[Path]]:
+        """Returns the changes that can be stored, and the paths of the others."""
+        saved: list[State] = []
+        lost: list[Path] = []
+        for path, (_, _, value, place) in self._changed_slots(model).items():
+            original = self._objects.get(path)
+            # A container is replaced, because other models may share it, as they may share a log.
+            in_place = value is original and not isinstance(value, _CONTAINERS)
+            if _has_state(value) and type(value) is type(original):
+                value, in_place = _state(value), True
+            elif _is_named_tuple(value) and type(value) is type(original):
+                value = tuple(value)
+            try:
+                change = {"path": list(path), "value": encode(value, _arrays), "in_place": in_place, "place": place}
+            except TypeError:
+                change = None
+            if change is None or not may_store(path):
+                lost.append(path)
+            else:
+                saved.append(change)
+        return saved, lost
+
+    def _changed_slots(self, model: Any) -> dict[Path, _Slot]:
+        """Returns the outermost slots that have changed."""
+        changed: dict[Path, _Slot] = {}
+        for path, slot in self._slots(model).items():
+            is_within_change = any(path[:length] in changed for length in range(1, len(path)))
+            if not is_within_change and self._has_changed(path, slot.value):
+                changed[path] = slot
+        return changed
 
     def _slots(self, model: Any) -> dict[Path, _Slot]:
         # The network comes first, so that a tensor with several names is found under its name in the network.
         names = sorted(vars(model), key=lambda name: name != "network")
         slots = {name: _Slot(vars(model), name, vars(model)[name]) for name in names}
-        return dict(_walk(slots, (), self._ignored, {id(model)}))
+        return dict(_walk(slots, (), self._ignored, set(), {id(model)}))
 
     def _has_changed(self, path: Path, value: Any) -> bool:
         if _is_temporary(value):
             return False
-        if _is_value(value):
-            return path not in self._copies or not _equal(value, self._copies[path])
-        return path in self._copies or path not in self._objects
-
-    def _is_within_known(self, model: Any, path: Path, holder: Any) -> bool:
-        """Returns whether the object that holds a value existed at the snapshot."""
-        owner = self._objects.get(path[:-1]) if path[:-1] else model
-        return any(holder is one for one in _holders(owner))
+        if path not in self._copies:
+            original = self._objects.get(path)
+            return value is not original and not (type(value) is type(original) and _holders(value))
+        before = self._copies[path]
+        if _is_value(value) or not isinstance(value, _CONTAINERS):
+            return not _equal(_state(value) if _has_state(value) else value, before)
+        return value is not self._objects[path] or len(value) != len(before)  # Its members have slots of their own.
 
 
 def layer_settings(network: nn.Module) -> Hashable:
     """Returns a key of the layers' classes and plain attributes, which is equal only if they compute alike.
 
-    Objects that define no equality, such as closures, are compared by identity. The key may be unhashable.
+    Objects that define no equality are compared by identity. The key may be unhashable.
     """
     return tuple(
         (name, type(layer), _key({key: value for key, value in vars(layer).items() if key not in _REGISTERS}))
@@ -137,79 +173,76 @@ def layer_settings(network: nn.Module) -> Hashable:
     )
 
 
-def _key(value: Any) -> Any:
-    if isinstance(value, Tensor):
-        return _key(as_array(value.to_dense()))
-    if isinstance(value, np.ndarray):
-        return value.dtype.str, value.shape, value.tobytes()
-    if isinstance(value, Mapping):
-        return tuple((key, _key(inner)) for key, inner in value.items())
-    if isinstance(value, list | tuple | set):
-        return tuple(map(_key, value))
-    return value
+# --- the attributes of a model ----------------------------------------------------------------------------------------
 
 
 def _walk(
-    slots: Mapping[str, _Slot], above: Path, ignored: Container[str], seen: set[int]
+    slots: Mapping[str, _Slot], above: Path, ignored: Container[str], skipped: set[int], entered: set[int]
 ) -> Iterator[tuple[Path, _Slot]]:
-    """Yields the slots and all that they hold. A tensor or a container that was seen before is left out."""
+    """Yields the slots and all that they hold.
+
+    `skipped` collects the ids of ignored tensors, which are left out under other names too. `entered` collects those of
+    the objects whose slots were yielded.
+    """
     for name, slot in slots.items():
-        path = (*above, name)
-        is_scalar = isinstance(slot.value, _SCALARS) or (isinstance(slot.value, tuple) and _is_value(slot.value))
-        if not is_scalar and id(slot.value) in seen:
+        path, value = (*above, name), slot.value
+        if ".".join(path) in ignored or id(value) in skipped:
+            if isinstance(value, Tensor):
+                skipped.add(id(value))
             continue
-        seen.add(id(slot.value))
-        if ".".join(path) not in ignored:
-            yield path, slot
-            if not _is_value(slot.value):
-                yield from _walk(_slots_of(slot.value), path, ignored, seen)
+        yield path, slot
+        if not _is_value(value) and id(value) not in entered:
+            entered.add(id(value))
+            yield from _walk(_slots_of(value), path, ignored, skipped, entered)
 
 
 def _slots_of(owner: Any) -> dict[str, _Slot]:
     slots = {}
     skipped = _OF_EVERY_MODULE if isinstance(owner, nn.Module) else ()
-    for holder in _holders(owner):
+    for place, holder in enumerate(_holders(owner)):
         for position, (key, value) in enumerate(holder.items() if isinstance(holder, dict) else enumerate(holder)):
             name = str(key if isinstance(key, str | int) else position)
             if name not in skipped:
-                slots[name] = _Slot(holder, key, value)
+                slots[name] = _Slot(holder, key, value, place)
     return slots
 
 
 def _holders(owner: Any) -> list[Any]:
-    """Returns the dictionaries or the sequence in which an object keeps its values, with its `__dict__` last."""
-    if isinstance(owner, dict | list | tuple):
+    """Returns the dictionaries or the sequence in which an object keeps its values."""
+    if isinstance(owner, dict | list | tuple | deque):
         return [owner]
     if isinstance(owner, nn.Module):
-        return [*(getattr(owner, name) for name in _REGISTERS), vars(owner)]
-    attributes = getattr(owner, "__dict__", None)
-    if not isinstance(attributes, dict):
-        return []
-    kind = type(owner)
-    return [attributes] if hasattr(kind, "state_dict") or is_users(kind.__module__) else []
+        return [vars(owner), *(getattr(owner, name) for name in _REGISTERS)]
+    attributes, module = getattr(owner, "__dict__", None), type(owner).__module__
+    is_followed = module.startswith(_HOLDING_VALUES) or is_users(module)
+    return [attributes] if isinstance(attributes, dict) and is_followed else []
 
 
-def _new_slot(model: Any, slots: Mapping[Path, _Slot], path: Path) -> _Slot:
+def _new_slot(model: Any, slots: Mapping[Path, _Slot], path: Path, place: int) -> _Slot:
     if len(path) == 1:
         return _Slot(vars(model), path[0], None)
     holders = _holders(slots[path[:-1]].value) if path[:-1] in slots else []
-    if not holders:
+    if place >= len(holders):
         raise ArchitectureError(
             f"the state has {'.'.join(path)}, which this model lacks; create the model with the settings with which it "
             "was saved"
         )
-    return _Slot(holders[-1], path[-1], None)
+    return _Slot(holders[place], path[-1], None)
+
+
+# --- single values ----------------------------------------------------------------------------------------------------
 
 
 def _is_value(value: Any) -> bool:
-    """Returns whether an object is stored as a whole."""
+    """Returns whether an object is compared as a whole."""
     if isinstance(value, Tensor):
         return not _is_temporary(value) and value.layout == torch.strided and not value.is_quantized
     if isinstance(value, np.ndarray):
         return value.dtype.kind in "biuf"
-    if isinstance(value, list | tuple):
-        return all(isinstance(inner, _SCALARS) for inner in value)
-    return isinstance(value, _SCALARS)
+    if isinstance(value, _CONTAINERS):
+        kinds = set(map(type, value.values() if isinstance(value, dict) else value))
+        return all(issubclass(kind, _SCALARS) for kind in kinds)
+    return isinstance(value, _SCALARS) or _has_state(value)
 
 
 def _is_temporary(value: Any) -> bool:
@@ -217,32 +250,78 @@ def _is_temporary(value: Any) -> bool:
     return isinstance(value, Tensor) and torch.func.debug_unwrap(value) is not value
 
 
+def _is_named_tuple(value: Any) -> bool:
+    return isinstance(value, tuple) and hasattr(value, "_make")
+
+
+def _has_state(value: Any) -> bool:
+    """Returns whether an object exports its state itself. A module does not count, because it has slots."""
+    is_exporting = hasattr(type(value), "load_state_dict") and not isinstance(value, nn.Module)
+    return is_exporting or isinstance(value, torch.Generator | np.random.Generator)
+
+
+def _state(value: Any) -> Any:
+    if isinstance(value, np.random.Generator):
+        return value.bit_generator.state
+    return value.get_state() if isinstance(value, torch.Generator) else value.state_dict()
+
+
 def _copied(value: Any) -> Any:
-    return value.detach().to("cpu", copy=True) if isinstance(value, Tensor) else copy.copy(value)
-
-
-def _plain(value: Any) -> Any:
     if isinstance(value, Tensor):
-        return as_array(value)
-    if isinstance(value, list | tuple):
-        return list(map(_plain, value))
-    return value.item() if isinstance(value, np.generic) else copy.copy(value)
-
-
-def _equal(value: Any, other: Any) -> bool:
-    """Returns whether two values are equal. NaN equals NaN."""
-    if not isinstance(value, Tensor) or not isinstance(other, Tensor):
-        return value is other or bool(_key(value) == _key(other))
-    if value.shape != other.shape or value.dtype != other.dtype:
-        return False
-    return torch.equal(value.cpu(), other) or torch.allclose(value.cpu(), other, rtol=0, atol=0, equal_nan=True)
+        return value.detach().to("cpu", copy=True)
+    return copy.deepcopy(_state(value)) if _has_state(value) else copy.copy(value)
 
 
 def _fill(target: Any, values: Any) -> None:
-    """Changes a tensor, an array or a list in place, so that other references to it see the values too."""
-    if not isinstance(target, Tensor):
-        target[... if isinstance(target, np.ndarray) else slice(None)] = values
-    elif target.shape == values.shape:
+    """Changes an object in place, so that other references to it see the values too."""
+    if isinstance(target, Tensor) and target.shape == values.shape:
         target.detach().copy_(values)
-    else:
+    elif isinstance(target, Tensor):
         target.data = values.to(target.device, copy=True)
+    elif isinstance(target, np.ndarray):
+        target[...] = values
+    elif isinstance(target, dict | set):
+        target.clear()
+        target.update(values)
+    elif isinstance(target, list | deque):
+        target.clear()
+        target.extend(values)
+    elif isinstance(target, np.random.Generator):
+        target.bit_generator.state = values
+    elif isinstance(target, torch.Generator):
+        target.set_state(values.cpu())
+    else:
+        target.load_state_dict(copy.deepcopy(values))
+
+
+def _equal(value: Any, other: Any) -> bool:
+    """Returns whether two values are equal. A NaN that has not changed equals itself."""
+    if isinstance(value, Tensor) and isinstance(other, Tensor):
+        is_alike = value.shape == other.shape and value.dtype == other.dtype
+        return is_alike and bool(((value.cpu() == other) | (value.cpu().isnan() & other.isnan())).all())
+    if isinstance(value, _CONTAINERS) and _is_value(value) and _is_value(other):
+        return type(value) is type(other) and bool(value == other)
+    return value is other or bool(_key(value) == _key(other))
+
+
+def _key(value: Any) -> Any:
+    if isinstance(value, Tensor):
+        return _key(as_array(value.to_dense()))
+    if isinstance(value, np.ndarray):
+        return value.dtype.str, value.shape, value.tobytes()
+    if isinstance(value, FunctionType):
+        return value.__code__, _key([value.__defaults__, *(cell.cell_contents for cell in value.__closure__ or ())])
+    if isinstance(value, Mapping):
+        return tuple((key, _key(inner)) for key, inner in value.items())
+    return tuple(map(_key, value)) if isinstance(value, _CONTAINERS) else value
+
+
+def _arrays(value: Any) -> list[Any]:
+    """Returns a tensor as its values and the name of its type, or raises `TypeError` for any other object."""
+    if not isinstance(value, Tensor) or not _is_value(value):
+        raise TypeError(f"a checkpoint cannot hold this {type(value).__name__}")
+    return [as_array(value), str(value.dtype).removeprefix("torch.")]
+
+
+def _tensor(device: torch.device, arrays: list[Any]) -> Tensor:
+    return torch.as_tensor(arrays[0]).to(device, getattr(torch, arrays[1]))

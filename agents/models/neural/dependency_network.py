@@ -23,6 +23,7 @@ from .conditionals import (
 )
 from .inverting import InvertingConditionals
 from .modes import inference
+from .scales import Scales
 from .steps import RowLosses, has_secret_gaps, use_threads
 from .tensors import (
     Rows,
@@ -105,7 +106,6 @@ class DependencyNetwork(TorchModel["Gibbs"]):
 
     model_tags = ModelTags(label=True, privacy="steps")
     stratifies = True
-    _needs_unit_scale = True
 
     def __init__(
         self,
@@ -144,6 +144,7 @@ class DependencyNetwork(TorchModel["Gibbs"]):
             parts={name: (f"networks.{space.names.index(name)}.",) for name in taught},  # as `Gibbs` names them
             **training,
         )
+        self._unit_scales = Scales(space)
 
     @classmethod
     def from_options(

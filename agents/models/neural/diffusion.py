@@ -11,6 +11,7 @@ from torch import Tensor, nn
 from ....games import Space, SpaceError
 from ....games.model_traits import ModelTags
 from .pretrained import PretrainedError, loading
+from .scales import Scales, by_range
 from .steps import RowLosses
 from .tensors import Rows, chunk_sizes, draw_classes, is_image, joined, normal, stratify_by
 from .training import SourceRows, TorchModel, refuse_privacy, whole_rows
@@ -25,9 +26,6 @@ _SMALL: Mapping[str, Any] = {
     "norm_num_groups": 8,
 }
 """The settings of the default U-Net, which has half a million parameters and suits small images."""
-
-_MARGIN, _NARROWEST = 0.1, 0.5
-"""Pixels fit the range from 0 to 1 if they leave it by at most `_MARGIN`, as noise does, and span `_NARROWEST`."""
 
 _MEMORY = 0.05
 """The weight of a minibatch in the moving average of class frequencies. The average spans about 20 minibatches."""
@@ -49,7 +47,7 @@ class DiffusionModel(TorchModel["_Denoiser"]):
         inference_steps: the number of denoising steps per generated image.
         pixels: the pixel values that stand for black and for white in the data. These values are rescaled to −1 and 1
             for the network. Most schedulers clip samples to this range (`clip_sample`, `clip_sample_range`). With
-            None, they are 0 and 1 if the training pixels fit that range, and otherwise the extreme training pixels.
+            None, they are 0 and 1 if the first training images fit that range, and otherwise their extreme pixels.
         training: the training options of `TorchModel`. The defaults are 100 steps with a batch size of 64.
 
     Raises:
@@ -87,14 +85,13 @@ class DiffusionModel(TorchModel["_Denoiser"]):
                 f"a diffusion model is over one image and a class or none, the space has {', '.join(space.names)}; "
                 "select its variables with the option `variables`"
             )
-        if inference_steps < 1 or (pixels is not None and not pixels[0] < pixels[1]):
+        black, white = (0.0, 1.0) if pixels is None else pixels
+        if inference_steps < 1 or not black < white:
             raise ValueError(
                 f"inference_steps is {inference_steps} and pixels {pixels}, expected at least 1, and a < b"
             )
         self._image, self._class = images[0], classes[0] if classes else None
-        self._inference_steps = inference_steps
-        self._given_pixels = None if pixels is None else (float(pixels[0]), float(pixels[1]))
-        self._extremes: tuple[float, float] | None = None
+        self._inference_steps, self._pixels = inference_steps, (float(black), float(white))
         refuse_privacy("a diffusion model", training.get("privacy"))
         self._scheduler, self._noise_scheduler = _schedulers(model, scheduler)
         shape = images[0].shape if len(images[0].shape) == 3 else (1, *images[0].shape)
@@ -102,6 +99,8 @@ class DiffusionModel(TorchModel["_Denoiser"]):
         super().__init__(
             space, lambda: _Denoiser(model, shape, count), **{"batch": 64, "steps": 100, "chunk": 100, **training}
         )
+        if pixels is None:
+            self._unit_scales = Scales(images, by_range)
 
     @classmethod
     def from_options(cls, space: Space, *, label: bool = False, **options: Any) -> Self:
@@ -115,11 +114,8 @@ class DiffusionModel(TorchModel["_Denoiser"]):
             SpaceError: the rows lack the image or the class.
         """
         rows = whole_rows(self.space, minibatch)
-        images = rows[self._image.name].reshape(-1, *self.network.shape)
-        seen = [float(images.min()), float(images.max()), *(self._extremes or ())]
-        self._extremes = min(seen), max(seen)
         low, high = self._pixels
-        clean = (images - low) / (high - low) * 2 - 1
+        clean = (rows[self._image.name].reshape(-1, *self.network.shape) - low) / (high - low) * 2 - 1
         noise = normal(clean.shape, stream)
         last = self._scheduler.config.num_train_timesteps
         times = torch.randint(last, (len(clean),), generator=stream, device=self.device)
@@ -137,17 +133,6 @@ class DiffusionModel(TorchModel["_Denoiser"]):
     def draw(self, n: int, stream: Any) -> Rows:
         """Samples n images, each with its class if the model has one."""
         return joined([self._denoise(size, stream) for size in chunk_sizes(n, self.chunk)])
-
-    @property
-    def _pixels(self) -> tuple[float, float]:
-        """The values that stand for black and for white."""
-        if self._given_pixels is not None:
-            return self._given_pixels
-        low, high = self._extremes or (0.0, 1.0)
-        if low == high:
-            return (0.0, 1.0) if 0 <= low <= 1 else (low - 0.5, high + 0.5)
-        fits_unit_range = low >= -_MARGIN and high <= 1 + _MARGIN and high - low >= _NARROWEST
-        return (0.0, 1.0) if fits_unit_range else (low, high)
 
     def _squared_error(self, rows: Rows) -> Tensor:
         prediction = self.network(rows["noisy"], rows["times"], rows.get("class"))
@@ -168,7 +153,7 @@ class DiffusionModel(TorchModel["_Denoiser"]):
         image = ((x + 1) / 2 * (high - low) + low).reshape(n, *self._image.shape)
         if self._image.kind == "binary":
             image = (image > (low + high) / 2).float()
-        rows = {self._image.name: image.clamp(*self._image.bounds)}
+        rows = {self._image.name: image}
         return rows if self._class is None or classes is None else {**rows, self._class.name: classes}
 
 

@@ -23,6 +23,7 @@ from .hvae_networks import (
     _Autoregressive,
 )
 from .modes import inference
+from .scales import Scales
 from .steps import RowLosses, has_secret_gaps, use_threads
 from .tensors import (
     HALF_LOG_TAU,
@@ -113,7 +114,6 @@ class HVAE(TorchModel["Hierarchy"]):
 
     model_tags = ModelTags(privacy="steps")
     stratifies = True
-    _needs_unit_scale = True
 
     def __init__(
         self,
@@ -164,6 +164,7 @@ class HVAE(TorchModel["Hierarchy"]):
             parts=parts,
             **{"chunk": 125, **training},
         )
+        self._unit_scales = Scales([image])
 
     @classmethod
     def from_options(

@@ -5,6 +5,7 @@ A trial can detect an effect, but cannot prove that there is none.
 
 from collections.abc import Callable, Container, Iterator
 from contextlib import contextmanager, suppress
+from itertools import product
 from typing import Any, NamedTuple, TypeAlias
 
 import numpy as np
@@ -33,8 +34,8 @@ _NEAR = 0.02
 Weights of 0 could hide a dependence, and an average that still equals the weights could hide its update.
 """
 
-_FAR = 1000.0
-"""The size of an extreme value."""
+_VALUES = (1000.0, -1000.0, 3.0, -3.0, 0.5)
+"""The values that replace rows. Extreme ones show a maximum, and moderate ones pass a model's checks of its input."""
 
 
 def is_pure(model: Any, call: Callable[[torch.Generator], object], ignored: Container[str]) -> bool:
@@ -74,7 +75,7 @@ def require_no_side_channel(model: Any, losses_of: LossesOf, ignored: Container[
     """Calls `losses` on different rows with equal random numbers, and compares what else has changed.
 
     Returns:
-        The attributes that depend on the rows, but showed no effect on generated rows, such as a log.
+        The paths of the attributes that `losses` changes in the same way for all rows, such as averaged weights.
 
     Raises:
         PrivacyError: one row changes the losses of others, or the rows change a tensor of the network or the generated
@@ -85,14 +86,14 @@ def require_no_side_channel(model: Any, losses_of: LossesOf, ignored: Container[
     again = _trial(model, losses_of, usual, ignored, first)
     if first is None or again is None:
         return set()
-    is_repeatable = not again.changed and again.generated == first.generated and not _spreads(first, again)
+    is_repeatable = not again.differing and again.generated == first.generated and not _spreads(first, again)
 
     dependent: set[Path] = set()
-    for value, replaced in ((_FAR, 1), (-_FAR, 1), (_FAR, _ROWS), (-_FAR, _ROWS)):
+    for value, replaced in product(_VALUES, (1, _ROWS)):
         other = _trial(model, losses_of, _invented(model.space, value, replaced), ignored, first)
         if other is None:
             continue
-        dependent |= other.changed - again.changed
+        dependent |= other.differing - again.differing
         names = {".".join(path) for path in dependent}
         if tensors := names & model.network.state_dict(prefix="network.").keys():
             raise _refusal(model, f"writes values of the private rows into {min(tensors)}")
@@ -100,17 +101,22 @@ def require_no_side_channel(model: Any, losses_of: LossesOf, ignored: Container[
             raise _refusal(model, f"keeps values of the private rows in {min(names, default='a variable')}")
         if is_repeatable and replaced == 1 and _spreads(first, other):
             raise _refusal(model, "lets a private row affect the losses of other rows, or a loss without a `part`")
-    return dependent
+
+    # The size of a minibatch is secret too.
+    if (fewer := _trial(model, losses_of, usual.select(slice(1, None)), ignored, first)) is not None:
+        dependent |= fewer.differing
+    return {path for path in first.changed if not any(path == one[: len(path)] for one in dependent)}
 
 
 class _Trial(NamedTuple):
-    """What a model did on one invented minibatch.
+    """What a model did in two steps on one invented minibatch.
 
     Arguments:
         losses: the loss of each row, by the part of the network that it trains.
         random: the states of the random generators after the losses.
         snapshot: the model's values afterwards.
-        changed: the paths whose values differ from those of the first trial.
+        changed: the paths whose values have changed.
+        differing: the paths whose values differ from those of the first trial.
         generated: the rows that the model generated afterwards, or None if it could not.
     """
 
@@ -118,6 +124,7 @@ class _Trial(NamedTuple):
     random: tuple[Any, ...]
     snapshot: Snapshot
     changed: set[Path]
+    differing: set[Path]
     generated: Batch | None
 
 
@@ -126,17 +133,20 @@ def _trial(
 ) -> _Trial | None:
     """Returns what the model does on the rows, or None if its code rejects them. The model is left unchanged."""
     with _perturbed(model, ignored) as stream:
+        before, losses = Snapshot(model, ignored), []
         try:
-            losses = [(each.part, _row_losses(each)) for each in losses_of(rows, stream) if length(each.rows)]
+            for _ in range(2):  # The second step shows what the first one has left behind.
+                losses += [(each.part, _row_losses(each)) for each in losses_of(rows, stream) if length(each.rows)]
         except Exception:  # If real rows fail too, their training reports it.
             return None
         random = global_states(), stream.get_state().numpy().tobytes()
         snapshot = Snapshot(model, ignored)
-        changed = set() if first is None else set(first.snapshot.changes(model))
+        changed = set(before.changes(model))
+        differing = set() if first is None else set(first.snapshot.changes(model))
         generated = None
         with suppress(Exception):  # A model may refuse to generate before its first gradient step.
             generated = model.generate(_GENERATED, np.random.default_rng(0))
-        return _Trial(losses, random, snapshot, changed, generated)
+        return _Trial(losses, random, snapshot, changed, differing, generated)
 
 
 def _row_losses(losses: RowLosses) -> Tensor:
@@ -170,11 +180,13 @@ def _perturbed(model: Any, ignored: Container[str]) -> Iterator[torch.Generator]
 
 
 def _invented(space: Space, value: float = 0.0, replaced: int = 0) -> Batch:
-    """Returns rows of zeros and ones, of which the last `replaced` have `value`. All are clipped to the bounds."""
+    """Returns rows between 0 and 1, of which the last `replaced` have `value`. All are clipped to the bounds."""
     rng = np.random.default_rng(0)
     arrays = {}
     for v in space:
-        values = rng.integers(2, size=(_ROWS, *v.shape)).astype(np.float64)
+        values = rng.random((_ROWS, *v.shape))
+        if v.kind != "real":
+            values = values.round()
         values[_ROWS - replaced :] = value
         arrays[v.name] = values.clip(*v.bounds).astype(v.dtype)
     return space.batch(arrays)

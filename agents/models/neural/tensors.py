@@ -41,8 +41,8 @@ def to_tensors(space: Space, batch: Batch, device: torch.device, pick: NDArray[n
 def to_batch(space: Space, rows: Rows, rng: np.random.Generator | None = None) -> Batch:
     """Converts tensors to a batch over `space`.
 
-    Floats of a discrete variable are clipped to its range and rounded. With `rng`, bits and counts are rounded at
-    random, which keeps their mean: 0.3 becomes 1 with the probability 0.3.
+    Floats are clipped to the range of their variable, and are rounded if it is discrete. With `rng`, bits and counts
+    are rounded at random, which keeps their mean: 0.3 becomes 1 with the probability 0.3.
 
     Raises:
         BatchError: a value is not valid for its variable, such as NaN.
@@ -53,7 +53,7 @@ def to_batch(space: Space, rows: Rows, rng: np.random.Generator | None = None) -
         if not values.is_floating_point():
             arrays[v.name] = values.numpy().astype(v.dtype)
         elif v.kind == "real":
-            arrays[v.name] = values.double().numpy().astype(v.dtype)
+            arrays[v.name] = values.double().numpy().clip(*v.bounds).astype(v.dtype)
         else:
             arrays[v.name] = _rounded(v, values.double().numpy(), rng).astype(v.dtype)
     return space.batch(arrays)

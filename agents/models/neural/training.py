@@ -67,7 +67,7 @@ _INTERNAL = {
     "_requested_device",
     "_unit_scales",
     "_untrained_values",
-    "_withheld_paths",
+    "_harmless_paths",
 }
 """The attributes of `TorchModel` that are neither settings of a model nor changed by its subclass."""
 
@@ -112,7 +112,7 @@ class TorchModel(ABC, Generic[Net]):
     mode. The global generators of torch, NumPy and Python are seeded from `rng`, so `losses` and `draw` may use them.
 
     `state` also holds the frozen parameters and the attributes that training has changed, such as averaged weights. To
-    find them, the model keeps a copy of their initial values. Modules and containers must exist before training.
+    find them, the model keeps a copy of their initial values. Modules must exist before training.
 
     Eight or more models with the same architecture and attributes in one process train as one batched computation, if
     they implement `draw` and have no privacy budget, dropout, batch normalisation or side effects.
@@ -181,9 +181,6 @@ class TorchModel(ABC, Generic[Net]):
     Set it to True if the model draws every array of random numbers with the rows along the first axis.
     """
 
-    _needs_unit_scale: ClassVar[bool] = False
-    """Whether real values are brought to the size of about 1 for the network; see `Scales`."""
-
     _changes_only_by_gradients: ClassVar[bool] = False
     """Whether frozen parameters and attributes are known to stay constant, so that no copy of them is needed."""
 
@@ -236,8 +233,8 @@ class TorchModel(ABC, Generic[Net]):
         self._first, self._epochs = self._trainer.state() if anew else None, epochs
         self.accountant: StepAccountant | None = None
         self._private: PrivateSteps | None = None
-        self._unit_scales = Scales(space if self._needs_unit_scale else ())
-        self._withheld_paths: set[Path] | None = None
+        self._unit_scales = Scales()
+        self._harmless_paths: set[Path] | None = None
         self._mode = TrainingMode(self.network, type(self))
         if privacy is not None:
             self.accountant = dp_sgd_accountant(privacy, None if plan is None else plan.schedule(batch, steps))
@@ -259,7 +256,7 @@ class TorchModel(ABC, Generic[Net]):
     def draw(self, n: int, stream: TorchStream) -> Rows:
         """Samples n new rows as tensors, which `generate` converts to a batch.
 
-        Floats are valid for discrete variables too. They are clipped to the variable's range. A bit is then sampled
+        Floats are clipped to the range of their variable, and are valid for discrete variables too. A bit is sampled
         with the given probability, a count is rounded up or down at random, and a category is rounded.
 
         A model that implements this method can be stacked with other models of its kind, so that they all run as one
@@ -324,7 +321,9 @@ class TorchModel(ABC, Generic[Net]):
         use_threads(self.threads)
         before = self._other_state()
         try:
-            self._unit_scales.fit(sources, private=self.accountant is not None)
+            if self.accountant is not None:
+                self._unit_scales.disable("under a privacy budget")
+            self._unit_scales.fit(sources)
             if self._private is not None and self.accountant is not None and any(source.own for source in sources):
                 self._learn_privately(self._private, sources, rng)
             else:
@@ -371,6 +370,7 @@ class TorchModel(ABC, Generic[Net]):
 
     def set_parameters(self, parameters: Mapping[str, NDArray[Any]]) -> None:
         """Sets the parameters, given in the form that `get_parameters` returns."""
+        self._unit_scales.disable("if players exchange parameters")  # Each player would have other units.
         own = self.network.state_dict()  # its tensors share memory with the network
         with torch.no_grad():
             for name, values in parameters.items():
@@ -428,7 +428,7 @@ class TorchModel(ABC, Generic[Net]):
         try:
             settings = tuple(sorted(own.items())), layer_settings(self.network), shapes, self._trainer.pace
             hash(settings)
-        except (TypeError, RuntimeError):  # an object that cannot be hashed, or a tensor that cannot be read
+        except (TypeError, ValueError, RuntimeError):  # an object that cannot be hashed or read
             return None
         return settings
 
@@ -473,19 +473,26 @@ class TorchModel(ABC, Generic[Net]):
 
     def _other_state(self) -> State:
         """Returns the parts of the state that the trainer and the accountant lack. Empty parts are left out."""
-        attributes = self._untrained_values.saved_changes(self, withheld=self._withheld_paths or ())
+        attributes = self._untrained_values.saved_changes(self, self._may_store)
         parts = {"attributes": attributes, "scales": self._unit_scales.state()}
         return {name: part for name, part in parts.items() if part}
 
+    def _may_store(self, path: Path) -> bool:
+        """Returns whether a change is stored. After DP-SGD, only weights and what trials found harmless are."""
+        if self._harmless_paths is None or path in self._harmless_paths:
+            return True
+        owner = getattr(self, path[0], None)
+        return isinstance(owner, nn.Module) and ".".join(path[1:]) in owner.state_dict()
+
     def _load_other_state(self, state: State) -> None:
-        self._untrained_values.load_changes(self, state.get("attributes", ()), self.device)
+        self._untrained_values.load_changes(self, state.get("attributes", ()), self._may_store)
         # Earlier versions stored no scales, and trained on the unchanged values.
         self._unit_scales.load(state.get("scales", None if state.get("steps") else {}))
 
     def _learn_privately(self, private: PrivateSteps, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Takes DP-SGD steps. They are charged to the budget in advance, and a failed step is not refunded."""
-        if self._withheld_paths is None and self._mode.runs_users_code:
-            self._withheld_paths = require_no_side_channel(self, self._trial_losses, _INTERNAL)
+        if self._harmless_paths is None and self._mode.runs_users_code:
+            self._harmless_paths = require_no_side_channel(self, self._trial_losses, _INTERNAL)
         filled = PrivateMinibatches(sources, self.batch, private.accountant.max_rate)
         coins, stream = private.streams(filled, self._steps, rng, self.device, (self._query, self._trainer.state()))
         steps = private.accountant.affordable(filled.rate, self._steps)

@@ -36,7 +36,7 @@ def row_notes(varied: Sequence[str], results: Sequence[_Values]) -> list[str]:
         return []
     first = setting_text(varied, played[0]["row"])
     named = first_names([f"{setting} ({text})" for setting, text in texts.items()], _MOST_NAMED)
-    return [f"the rows of {first} differ from those of {named}, which may explain differences in the results"]
+    return [f"the rows of {named} differ from those of {first}, which may explain differences in the results"]
 
 
 def _differences(result: _Values, first: _Values) -> list[str]:

@@ -37,17 +37,19 @@ def test_threads_get_the_numbers_of_their_own_seeds():
     assert global_states() == before
 
 
-def test_the_generators_of_all_devices_are_seeded_and_restored(monkeypatch):
+@pytest.mark.parametrize(("initialised", "afterwards"), [(True, ["first", "second"]), (False, [7, 7])])
+def test_the_generators_of_all_devices_are_seeded_and_restored_if_in_use(monkeypatch, initialised, afterwards):
     states = ["first", "second"]  # Two GPUs are imitated, each with its generator's state.
     devices = SimpleNamespace(
         device_count=lambda: 2, get_rng_state=states.__getitem__, set_rng_state=lambda s, k: states.__setitem__(k, s)
     )
-    monkeypatch.setattr(torch.accelerator, "is_available", lambda: True)
-    monkeypatch.setattr(torch, "get_device_module", lambda: devices)
+    devices.is_available, devices.is_initialized = lambda: True, lambda: initialised
+    monkeypatch.setattr(torch.accelerator, "current_accelerator", lambda: "cuda")
+    monkeypatch.setattr(torch, "get_device_module", lambda accelerator: devices)
     monkeypatch.setattr(torch.cuda, "manual_seed_all", lambda seed: states.__setitem__(slice(None), [seed, seed]))
     with seeded_globals(7):
         assert states == [7, 7]
-    assert states == ["first", "second"]
+    assert states == afterwards
 
 
 class Drawing:
@@ -77,7 +79,8 @@ def test_the_noise_of_a_model_with_a_budget_is_not_made_guessable():
     model, noises = Drawing(), []
     model.accountant = object()
     for _ in range(2):
-        Request(0, 0, model, "learn", [], np.random.default_rng(0)).answer()
+        with seeded_globals(0):  # Another player's call may have seeded them.
+            Request(0, 0, model, "learn", [], np.random.default_rng(0)).answer()
         noises.append(model.drawn)
     assert noises[0] != noises[1]
 
@@ -93,3 +96,15 @@ print(seeded_result(3, draw))
 """
     printed = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout
     assert float(printed) == float(torch.rand((), generator=torch.Generator().manual_seed(3)))
+
+
+def test_a_model_may_start_threads_that_seed_too():
+    class Threaded:
+        def learn(self, sources, rng):
+            pool = ThreadPoolExecutor(2)
+            self.drawn = list(pool.map(seeded_draws, [1, 2], timeout=60))
+            pool.shutdown()
+
+    model = Threaded()
+    Request(0, 0, model, "learn", [], np.random.default_rng(0)).answer()
+    assert model.drawn == [seeded_draws(1), seeded_draws(2)]

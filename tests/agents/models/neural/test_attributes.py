@@ -2,11 +2,16 @@
 
 import copy
 import math
+from collections import deque
+from types import SimpleNamespace
+from typing import NamedTuple
 
 import numpy as np
 import pytest
 import torch
+from sklearn.preprocessing import StandardScaler
 from torch import nn
+from torch.distributions import Normal
 
 from nashgossip.agents import Source
 from nashgossip.agents.models.neural import ArchitectureError, LossError
@@ -93,7 +98,7 @@ def test_a_copy_of_a_model_has_attributes_of_its_own():
     assert sample(model) == trained != sample(other) == sample(AverageBeside(PAIR))
 
 
-def test_a_module_that_training_creates_gets_a_warning():
+def test_a_module_that_training_creates_gets_a_warning_and_survives_loading():
     class Late(Shift):
         average = None
 
@@ -101,8 +106,80 @@ def test_a_module_that_training_creates_gets_a_warning():
             self.average = copy.deepcopy(self.network)
 
     model = learn(Late(PAIR, steps=1))
-    with pytest.warns(UserWarning, match="Late created its attribute average"):
-        model.state()
+    with pytest.warns(UserWarning, match="attribute average of Late"):
+        state = model.state()
+    model.load(state)
+    assert isinstance(model.average, nn.Module)
+
+
+class Statistics(NamedTuple):
+    mean: torch.Tensor
+    count: int
+
+
+class Varied(Shift):
+    """Keeps state in many ways. All of it affects the generated rows."""
+
+    def __init__(self, space):
+        super().__init__(space, steps=3)
+        self.pair, self.unset, self.named = (torch.zeros(2), torch.ones(2)), None, Statistics(torch.zeros(2), 0)
+        self.short, self.recent, self.replay = torch.zeros(2, dtype=torch.bfloat16), deque(maxlen=2), []
+        self.generator, self.rng = torch.Generator().manual_seed(0), np.random.default_rng(0)
+        self.space_of_names, self.prior = SimpleNamespace(mean=0.0), Normal(torch.zeros(2), 1.0)
+        self.scaler = StandardScaler()
+        self.critic = nn.Linear(2, 1)
+        nn.init.ones_(self.critic.weight), nn.init.ones_(self.critic.bias)
+        self.optimizer = torch.optim.Adam(self.critic.parameters(), 0.1)
+        self.schedule = torch.optim.lr_scheduler.StepLR(self.optimizer, 2, 0.5)
+
+    def before_step(self, x):
+        noise = torch.rand(2, generator=self.generator) + self.rng.random()
+        self.pair, self.unset, self.named = (x.mean(0), noise), (noise, 1), Statistics(noise, self.named.count + 1)
+        self.short = self.short + noise.bfloat16()
+        self.recent.append(noise), self.replay.append(noise)
+        self.space_of_names.mean, self.prior = noise, Normal(noise, 1.0)
+        self.scaler.partial_fit(noise[None].numpy())
+        if not hasattr(self.network, "registered"):
+            self.network.register_buffer("registered", noise.clone())
+        with torch.enable_grad():
+            self.optimizer.zero_grad()
+            self.critic(x + noise).square().mean().backward()
+        self.optimizer.step(), self.schedule.step()
+
+    def draw(self, n, stream):
+        short = (self.short * torch.ones(2, dtype=torch.bfloat16)).dot(torch.ones(2, dtype=torch.bfloat16))
+        parts = [*self.pair, self.unset[0], self.named.mean, *self.recent, *self.replay, self.network.registered]
+        parts += [self.space_of_names.mean, self.prior.mean, torch.tensor(self.scaler.mean_)]
+        return {"x": self.critic(torch.ones(n, 2)) + sum(parts) + short + self.named.count}
+
+
+@pytest.mark.filterwarnings("error")
+def test_containers_generators_and_optimisers_resume_exactly(tmp_path):
+    store, playing, reloaded = CheckpointStore(tmp_path, "model"), learn(Varied(PAIR)), Varied(PAIR)
+    store.save(playing.state(), 0)
+    reloaded.load(store.load(0))
+    expected = sample(playing), sample(learn(playing))
+    assert (sample(reloaded), sample(learn(reloaded))) == expected
+    playing.load(store.load(0))
+    assert (sample(playing), sample(learn(playing))) == expected
+
+
+def test_loading_leaves_a_log_alone_that_other_models_share():
+    log = []
+
+    class Logging(Shift):
+        def __init__(self):
+            super().__init__(PAIR, steps=1)
+            self.log = log
+
+        def before_step(self, x):
+            self.log.append(len(x))
+
+    model = learn(Logging())
+    state = model.state()
+    learn(model)
+    Logging().load(state)
+    assert log == [20, 20]
 
 
 def test_a_state_with_attributes_of_another_model_is_refused():

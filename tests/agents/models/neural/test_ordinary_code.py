@@ -110,7 +110,9 @@ def test_a_stored_run_generates_the_private_mean_and_follows_the_seed(model, tmp
 
 
 @pytest.mark.slow_after(1)
-@pytest.mark.parametrize(("scale", "shift"), [(255.0, 0.0), (16.0, 0.0), (2.0, -1.0), (1.0, 100.0), (0.001, 0.0)])
+@pytest.mark.parametrize(
+    ("scale", "shift"), [(255.0, 0.0), (16.0, 0.0), (2.0, -1.0), (1.0, 100.0), (0.05, 2.5), (0.001, 0.0)]
+)
 @pytest.mark.parametrize("name", BUILT_IN)
 def test_generated_values_have_the_scale_of_the_data(name, scale, shift):
     space, make = MODELS[name]

@@ -81,3 +81,30 @@ def test_no_scale_is_estimated_under_a_privacy_budget():
     with pytest.warns(UserWarning, match="values of x"):
         model = trained(hvae, 16.0, privacy=Privacy(50.0, noise=1.0))
     assert model.state()["scales"] == {"x": [0.0, 1.0]}
+
+
+def test_networks_that_exchange_parameters_share_one_scale():
+    first, second = trained(hvae, 16.0), hvae()
+    with pytest.warns(UserWarning, match="values of x"):
+        first.set_parameters(first.get_parameters())
+    second.set_parameters(first.get_parameters())
+    assert first.generate(5, np.random.default_rng(0)) == second.generate(5, np.random.default_rng(0))
+    with pytest.warns(UserWarning, match="values of x"):
+        second.learn([Source(rows_on(16.0), 1.0, own=True)], np.random.default_rng(0))
+
+
+def test_later_rows_do_not_change_the_scale():
+    model = trained(hvae, 16.0)
+    before = model.state()["scales"]
+    model.learn([Source(rows_on(256.0), 1.0)], np.random.default_rng(0))
+    assert model.state()["scales"] == before
+
+
+def test_the_columns_of_a_vector_keep_their_own_units():
+    space = Space((Variable("x", "real", (3,)),))
+    x = np.random.default_rng(0).normal([250_000, 1, 37], [50_000, 0.3, 0.5], (200, 3))
+    model = DependencyNetwork(space, sweeps=1, steps=60, batch=32, rate=0.01)
+    model.learn([Source(space.batch({"x": x}), 1.0, own=True)], np.random.default_rng(0))
+    generated = model.generate(300, np.random.default_rng(0))["x"]
+    assert (abs(generated.mean(axis=0) - x.mean(axis=0)) < x.std(axis=0)).all()
+    assert (abs(np.log(generated.std(axis=0) / x.std(axis=0))) < np.log(3)).all()

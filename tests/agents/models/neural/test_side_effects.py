@@ -13,8 +13,8 @@ from nashgossip.agents.models.neural import HVAE, DependencyNetwork, Fast, FlowM
 from nashgossip.games import Game, PlayerSpec, Privacy, Space, Variable
 from nashgossip.games.checks.privacy_caveats import privacy_caveats
 from nashgossip.games.privacy import PrivacyError
-from nashgossip.runners.experiments import prepare
 from nashgossip.runners.experiments.files.loading import load_experiment
+from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.topology import attach_alpha
 
 from .ordinary_code import AVERAGING, Shift, WithDropout, field
@@ -57,6 +57,13 @@ class InAttribute(Shift):
         return {"x": super().draw(n, stream)["x"] + self.lowest}
 
 
+class Checking(InBuffer):
+    def before_step(self, x):
+        if x.abs().max() > 100:
+            raise ValueError("the rows are out of range")
+        super().before_step(3 * x)
+
+
 class Transforming(Shift):
     part = "all"
 
@@ -71,6 +78,19 @@ class Transforming(Shift):
 class Centred(Transforming):
     def transform(self, x):
         return x - x.mean(0)
+
+
+class CentredLater(Transforming):
+    mean = 0.0
+
+    def transform(self, x):
+        centred, self.mean = x - self.mean, x.mean(0)
+        return centred
+
+
+class Standardised(Transforming):
+    def transform(self, x):
+        return x / x.std(0)
 
 
 class Doubled(Transforming):
@@ -96,11 +116,14 @@ class Filtered(Transforming):
 class Logging(Shift):
     def __init__(self, space, **training):
         super().__init__(space, **training)
-        self.means, self.calls = [], 0
+        self.means, self.sizes, self.calls = [], [], 0
 
     def before_step(self, x):
         self.means.append(float(x.mean()))
+        self.sizes.append(len(x))
         self.calls += 1
+        if self.calls > 2:  # No trial gets here.
+            self.last = x
 
 
 @pytest.mark.parametrize(
@@ -110,6 +133,9 @@ class Logging(Shift):
         (InWeights, "network.field.3.bias"),
         (InAttribute, "lowest"),
         (Centred, "other rows"),
+        (Checking, "network.highest"),
+        (CentredLater, "other rows"),
+        (Standardised, "other rows"),
         (Doubled, "other rows"),
         (CalledPublic, "`part`"),
     ],
@@ -134,9 +160,11 @@ def test_harmless_code_trains_and_resumes_exactly(make):
 
 
 def test_a_log_of_private_values_is_allowed_but_not_stored():
-    model = trained(Logging)
-    assert (len(model.means), model.calls) == (2, 2)  # The trials have left no trace.
-    assert [change["path"] for change in model.state()["attributes"]] == [["calls"]]
+    model = Logging(PAIR, steps=3, privacy=BUDGET)
+    model.learn([Source(ROWS, 1.0, own=True)], np.random.default_rng(0))
+    assert (len(model.means), model.calls) == (3, 3)  # The trials have left no trace.
+    with pytest.warns(UserWarning, match="attribute means"):
+        assert [change["path"] for change in model.state()["attributes"]] == [["calls"]]
 
 
 @pytest.mark.slow

@@ -243,6 +243,7 @@ class Penalised(nn.Module):
         ([1, {"a": 2}], [1, {"a": 2}], [1, {"a": 3}]),
         (torch.zeros(2), torch.zeros(2), torch.ones(2)),
         (torch.tanh, torch.tanh, torch.relu),
+        tuple((lambda factor: lambda x: factor * x)(k) for k in (1, 1, 2)),
     ],
 )
 def test_networks_with_other_plain_attributes_have_other_kinds(first: Any, same: Any, other: Any) -> None:

@@ -157,9 +157,9 @@ def members_below(model: Any, attribute: str) -> set[str]:
     return members
 
 
-def uses_dp_sgd(model_class: type) -> bool:
-    """Returns whether a class spends a privacy budget on training steps, by its nearest declaration of a mechanism."""
-    declared = (declared_tags(base) for base in model_class.__mro__)
+def uses_dp_sgd(model: Any) -> bool:
+    """Returns whether a model class or a factory function spends a privacy budget on training steps."""
+    declared = map(declared_tags, getattr(model, "__mro__", (model,)))
     return next((tags.privacy for tags in declared if tags is not None and tags.privacy), None) == "steps"
 
 

@@ -162,8 +162,8 @@ def _with_behaviour(
     gossip = _with_loaded_order(experiment.gossip)
     exchange = Exchange.of(experiment.play.exchange)
     entries = by_player(experiment.model.players, players, "model.players")
-    traits = (spec.traits for player, spec in specs.items() if player in budgets)
-    has_dp_sgd = any(uses_dp_sgd(one.model_class) for one in traits if one is not None)
+    private_models = (spec.model for player, spec in specs.items() if player in budgets)
+    has_dp_sgd = any(uses_dp_sgd(model.source) for model in private_models if isinstance(model, ModelFactory))
     completed = {}
     for player, spec in specs.items():
         budget = None

@@ -196,7 +196,7 @@ def _prepare(
         measurements=measurements_with(experiment, game.players, tests),
         examiner=examiner,
         findings=(*ready.findings, *(finding.message for finding in findings)),
-        _rows=rows_in_use(game, data, tests),
+        _rows=rows_in_use(data, tests),
     )
 
 

@@ -6,23 +6,23 @@ from typing import Any
 
 import numpy as np
 
-from ...games import Game
 from ...games.data.dataset import Dataset
 from ...games.data.partition.splits import Rows
 from ...games.data.pipeline import PreparedData
 
 
-def rows_in_use(game: Game, data: PreparedData | None, tests: Sequence[Dataset | None] | None) -> dict[str, Any]:
+def rows_in_use(data: PreparedData | None, tests: Sequence[Dataset | None] | None) -> dict[str, Any]:
     """Returns the names of the `sites`, and a pair of a count and a digest for the `training` and the `test` rows.
 
     A digest covers the positions of the rows in their data sets. It depends neither on their preprocessing, which may
-    differ between models, nor on the player that has them. Synthetic rows are only counted.
+    differ between models, nor on the player that has them. The result is empty for synthetic rows, which each player
+    draws for itself.
 
     Arguments:
         tests: the test rows of each player. The largest of these sets is counted.
     """
     if data is None:
-        return {"training": [sum(spec.rows for spec in game.specs.values()), None]}
+        return {}
     parts = data.parts.values()
     has_own_files = len(data.datasets) > 1
     training = [(part.dataset.name, part.training_rows) for part in parts]

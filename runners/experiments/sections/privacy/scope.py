@@ -12,7 +12,9 @@ _GUESSABLE = 2**32
 """The value below which the seed of the privacy noise counts as guessable by exhaustive search."""
 
 
-def exclusions(experiment: Experiment, spec: PlayerSpec, part: Part | None, *, allows_secret: bool) -> tuple[str, ...]:
+def exclusions(
+    experiment: Experiment, spec: PlayerSpec, part: Part | None, *, allows_secret: bool = True
+) -> tuple[str, ...]:
     """Returns sentences on what a player's privacy guarantee ε does not cover.
 
     Most of them restate what the data pipeline has recorded as inferred. The result is empty for synthetic data,

@@ -99,7 +99,7 @@ def test_a_schema_does_not_hide_other_caveats(settings, words):
 def test_rows_that_may_be_empty_throughout_are_a_caveat():
     schema = "schema={columns: {diagnosis: {kind: categorical, categories: [flu], gaps: true}}}"
     model = "model={kind: dependency-network}"
-    [caveat] = privacy_caveats(game_of(schema, model, "data.columns=[diagnosis]", "privacy.noise=5"))
+    caveat, _of_noise = privacy_caveats(game_of(schema, model, "data.columns=[diagnosis]", "privacy.noise=5"))
     assert "does not cover the number of rows that are empty throughout" in caveat
 
 

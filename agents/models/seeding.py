@@ -56,6 +56,11 @@ def seeded_globals(seed: int) -> Iterator[None]:
         yield
 
 
+def mark_game_thread() -> None:
+    """Declares that all work of this thread is that of a game, so that it takes turns with the game's other threads."""
+    _THREAD.is_in_game = True
+
+
 def seeded_result(seed: int, function: Callable[[], Result]) -> Result:
     """Returns the result of a function without side effects, for which the global generators are seeded.
 

@@ -26,6 +26,6 @@ from .steps import ArchitectureError as ArchitectureError
 from .steps import LossError as LossError
 from .steps import MemoryLimitError as MemoryLimitError
 from .steps import RowLosses as RowLosses
+from .steps import SourceRows as SourceRows
 from .steps import Trainer as Trainer
-from .training import SourceRows as SourceRows
 from .training import TorchModel as TorchModel

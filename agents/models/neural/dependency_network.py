@@ -24,7 +24,7 @@ from .conditionals import (
 from .inverting import InvertingConditionals
 from .modes import inference
 from .scales import Scales
-from .steps import RowLosses, has_secret_gaps, use_threads
+from .steps import RowLosses, SourceRows, has_secret_gaps, use_threads
 from .tensors import (
     Rows,
     grouped,
@@ -36,7 +36,7 @@ from .tensors import (
     to_float64,
     torch_stream,
 )
-from .training import SourceRows, TorchModel, named_architecture, require_label
+from .training import TorchModel, named_architecture, require_label
 
 CONDITIONAL_ARCHITECTURES: dict[str, Callable[..., ConditionalArchitecture]] = {
     "fast": FastConditionals,

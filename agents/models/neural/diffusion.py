@@ -12,9 +12,9 @@ from ....games import Space, SpaceError
 from ....games.model_traits import ModelTags
 from .pretrained import PretrainedError, loading
 from .scales import Scales, by_range
-from .steps import RowLosses
+from .steps import RowLosses, SourceRows
 from .tensors import Rows, chunk_sizes, draw_classes, is_image, joined, normal, stratify_by
-from .training import SourceRows, TorchModel, refuse_privacy, whole_rows
+from .training import TorchModel, refuse_privacy, whole_rows
 
 _EXTRA = "diffusion"
 

@@ -13,9 +13,9 @@ from ....games.model_traits import ModelTags
 from ....games.privacy import PrivacyError
 from ....games.space import from_matrix, require_real, to_matrix
 from ..protocol import Source, not_learned, require_at_least
-from .steps import RowLosses, use_threads
+from .steps import RowLosses, SourceRows, use_threads
 from .tensors import chunk_sizes, normal, to_float64, torch_stream
-from .training import SourceRows, TorchModel, whole_rows
+from .training import TorchModel, whole_rows
 
 _CHUNK = 2000
 """The number of rows per forward pass when generating or evaluating."""

@@ -24,7 +24,7 @@ from .hvae_networks import (
 )
 from .modes import inference
 from .scales import Scales
-from .steps import RowLosses, has_secret_gaps, use_threads
+from .steps import RowLosses, SourceRows, has_secret_gaps, use_threads
 from .tensors import (
     HALF_LOG_TAU,
     Result,
@@ -48,7 +48,7 @@ from .tensors import (
     torch_stream,
     uniform,
 )
-from .training import SourceRows, TorchModel, named_architecture, require_label
+from .training import TorchModel, named_architecture, require_label
 
 LogFactor: TypeAlias = Callable[[], Tensor]
 """A function that returns the logarithm, `[n]`, of one factor in a density.

@@ -12,9 +12,9 @@ from ....games import Batch, Space, SpaceError
 from ....games.model_traits import ModelTags
 from ....games.space import describe_variables, require_count
 from ..protocol import Array, Source, not_learned
-from .steps import RowLosses, use_threads
+from .steps import RowLosses, SourceRows, use_threads
 from .tensors import draw_classes, normal, one_hot, perceptron, to_batch, to_float64, torch_stream, uniform
-from .training import SourceRows, TorchModel, refuse_privacy, whole_rows
+from .training import TorchModel, refuse_privacy, whole_rows
 
 _TRAINING = {"batch": 128, "warmup": 8000, "steps": 500, "rate": 3e-3, "decay": 1000.0}
 

@@ -43,6 +43,24 @@ class ArchitectureError(ValueError):
 
 
 @dataclass(frozen=True)
+class SourceRows:
+    """The rows that a minibatch takes from one source.
+
+    Arguments:
+        source: the source of the rows.
+        rows: the rows as tensors, which may be empty.
+        count: the number of rows. A loss is divided by this number to give a mean. If the rows are used with DP-SGD, it
+            is the expected number of rows, because the actual number must stay secret.
+        private: whether the model may train on the rows only with DP-SGD.
+    """
+
+    source: Source
+    rows: Rows
+    count: float
+    private: bool
+
+
+@dataclass(frozen=True)
 class RowLosses:
     """A loss that is a mean over rows: Σ_k loss(row k) / count.
 

@@ -1,14 +1,12 @@
-"""The base class of PyTorch models. This class trains and samples the models individually or in stacks."""
+"""The base class of PyTorch models. It trains them on weighted sources, and samples from them."""
 
 import inspect
-import logging
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from dataclasses import dataclass
 from functools import cached_property, partial
-from typing import Any, ClassVar, Generic, NamedTuple, TypeAlias, TypeVar, final
+from typing import Any, ClassVar, Generic, TypeVar, final
 
 import numpy as np
 import torch
@@ -22,39 +20,35 @@ from ....topology import named, require_name
 from ....topology._support.machine_limits import usable_cpus
 from ....topology._support.plugins import Reference, split_reference
 from ..accounting import PrivacyPlan
-from ..protocol import ModelError, Source, State, require_at_least, require_whole
+from ..protocol import Source, State, require_at_least, require_whole
 from ..sampling import PrivateMinibatches, minibatches
 from ..schedule_accounting import ScheduleAccountant, StepAccountant, dp_sgd_accountant
-from .attributes import Path, Snapshot, layer_settings
+from .adapting.attributes import Path, Snapshot, layer_settings
+from .adapting.side_effects import is_pure, require_no_side_channel, require_rows_apart
 from .devices import choose_device
 from .modes import TrainingMode
 from .scales import Scales
-from .side_effects import is_pure, require_no_side_channel, require_rows_apart
+from .stacking import ALONE, run_stacked
 from .steps import (
-    LossError,
     MemoryLimitError,
     PrivateSteps,
     RowLosses,
+    SourceRows,
     Trainer,
     as_array,
     is_out_of_memory,
     learned_tensors,
     use_threads,
 )
-from .tensors import Rows, Stack, TorchStream, initial_weights, joined, length, to_batch, to_tensors, torch_stream
+from .tensors import Rows, TorchStream, initial_weights, joined, to_batch, to_tensors, torch_stream
 
 Net = TypeVar("Net", bound=nn.Module)
-
-_LOG = logging.getLogger(__name__)
 
 _LEAST = 8
 """The smallest number of networks for which stacking is faster than separate calls."""
 
 _STACKED = 64
 """The maximum number of networks in one stack. A larger stack would not fit into the caches of a CPU."""
-
-_ALONE: set[type] = set()
-"""The model classes for which stacking has failed, and which are therefore called separately."""
 
 _INTERNAL = {
     "accountant",
@@ -79,24 +73,6 @@ _EXECUTION = {"chunk", "device", "threads"}
 
 _COMPARED = (str, int, float, tuple, type(None), Space, torch.device)
 """The types of attribute values that can be compared to decide whether two models can be stacked."""
-
-
-@dataclass(frozen=True)
-class SourceRows:
-    """The rows that a minibatch takes from one source.
-
-    Arguments:
-        source: the source of the rows.
-        rows: the rows as tensors, which may be empty.
-        count: the number of rows. A loss is divided by this number to give a mean. If the rows are used with DP-SGD, it
-            is the expected number of rows, because the actual number must stay secret.
-        private: whether the model may train on the rows only with DP-SGD.
-    """
-
-    source: Source
-    rows: Rows
-    count: float
-    private: bool
 
 
 class TorchModel(ABC, Generic[Net]):
@@ -414,7 +390,7 @@ class TorchModel(ABC, Generic[Net]):
         if stacking has failed before for its class.
         """
         mine = type(self)
-        stackable = mine.draw is not TorchModel.draw and mine.generate is TorchModel.generate and mine not in _ALONE
+        stackable = mine.draw is not TorchModel.draw and mine.generate is TorchModel.generate and mine not in ALONE
         if not stackable or self.accountant is not None or self._epochs is not None or self._settings is None:
             return None
         return type(self), self._settings, self._next_steps
@@ -444,14 +420,14 @@ class TorchModel(ABC, Generic[Net]):
             return [None] * len(models)
         # In a stack, a side effect would be lost, or would reach the wrong player.
         if self._mode.runs_users_code and not is_pure(self, partial(self._rehearse, method, requests[0]), _INTERNAL):
-            _ALONE.add(type(self))
+            ALONE.add(type(self))
             return [None] * len(models)
         # Stacks run in parallel with one thread each, as threads that share an operation wait for the slowest.
         workers = usable_cpus() if self.device.type == "cpu" else 1
         size = min(_STACKED, -(-len(models) // workers))
         begins = range(0, len(models), size)
         with ThreadPoolExecutor(workers) as pool:
-            parts = pool.map(lambda k: _run_stacked(method, models[k : k + size], requests[k : k + size]), begins)
+            parts = pool.map(lambda k: run_stacked(method, models[k : k + size], requests[k : k + size]), begins)
             return [answer for answers in parts for answer in answers]
 
     @property
@@ -585,133 +561,6 @@ def refuse_privacy(model: str, privacy: Privacy | None) -> None:
     """
     if privacy is not None and privacy.finite:
         raise PrivacyError(f"{model} cannot learn with a privacy budget; set privacy.epsilon to .inf")
-
-
-# --- many models at once ----------------------------------------------------------------------------------------------
-
-_Requests: TypeAlias = Sequence[tuple[Any, np.random.Generator]]
-"""The arguments of `learn` or `generate` for each model."""
-
-
-class _Part(NamedTuple):
-    """The key by which the rows of a minibatch are grouped for stacking.
-
-    It records whether the rows are private, the names of their variables, and the number of rows.
-    """
-
-    own: bool
-    names: tuple[str, ...]
-    rows: int
-
-
-def _run_stacked(method: str, models: Sequence[TorchModel[Any]], requests: _Requests) -> list[tuple[Any] | None]:
-    """Calls `learn` or `generate` for several models of one kind as a single stacked network.
-
-    Returns the result of each model in a tuple of length one. If the stacked call fails, it returns None for each
-    model, and the models must be called separately.
-    """
-    first, before = models[0], [rng.bit_generator.state for _, rng in requests]
-    use_threads(1)
-    first._stands_for_others = True
-    try:
-        return _learn_stacked(models, requests) if method == "learn" else _generate_stacked(models, requests)
-    except Exception as error:  # each model is then called separately, and reports its own error
-        for (_, rng), state in zip(requests, before, strict=True):
-            rng.bit_generator.state = state
-        if not isinstance(error, LossError | ModelError):  # a `ModelError` comes from the sender's model
-            _ALONE.add(type(first))
-            _LOG.info("%s cannot be stacked: %s: %s", type(first).__name__, type(error).__name__, error)
-        return [None] * len(models)
-    finally:
-        first._stands_for_others = False
-
-
-def _learn_stacked(models: Sequence[TorchModel[Any]], requests: _Requests) -> list[tuple[Any] | None]:
-    """Takes the gradient steps of all models as one stacked network, each on its own minibatches.
-
-    Only tensors of the same shape can be stacked. Each step is therefore taken in groups of players whose minibatches
-    have equal numbers of private and received rows over the same variables.
-    """
-    first, trainers = models[0], [model._trainer for model in models]
-    steps = first._next_steps
-    for model, (sources, _) in zip(models, requests, strict=True):
-        model._unit_scales.fit(sources)
-    streams = [torch_stream(rng, first.device) for _, rng in requests]
-    picks = [list(minibatches(sources, first.batch, steps, rng)) for sources, rng in requests]
-    batches = {id(source.batch): source.batch for sources, _ in requests for source in sources}
-    tensors = {key: to_tensors(first.space, batch, first.device) for key, batch in batches.items()}
-    stack = Stack([model.network for model in models], [trainer.optimizer for trainer in trainers], streams)
-    total = torch.zeros((), device=first.device)
-    for k in range(steps):
-        groups: dict[tuple[_Part, ...], dict[int, list[Rows]]] = {}
-        for player, (sources, _) in enumerate(requests):
-            parts = _parts(sources, picks[player][k], tensors)
-            scaled = map(models[player]._unit_scales.to_network, parts.values())
-            groups.setdefault(tuple(parts), {})[player] = list(scaled)
-        for kinds, parts_of in groups.items():
-            players = list(parts_of)
-            rows = [_stacked(part) for part in zip(*parts_of.values(), strict=True)]
-            with first._mode.enabled():
-                loss = stack.compute(partial(_loss, first, kinds), rows, players).sum()
-            loss.backward()  # type: ignore[no-untyped-call]
-            total += loss.detach()
-            stack.step([trainers[p].rate_at(trainers[p].steps + k) for p in players], players)
-    if not (bool(total.isfinite()) and stack.is_finite()):
-        raise first._trainer.lost("the loss of a player is not finite", steps)
-    stack.write()
-    for trainer in trainers:
-        trainer.steps += steps
-    return [(None,)] * len(models)
-
-
-def _parts(
-    sources: Sequence[Source], picks: Sequence[NDArray[np.int64]], tensors: Mapping[int, Rows]
-) -> dict[_Part, Rows]:
-    """Groups the selected rows of the sources by whether they are private, and by their variables."""
-    groups: dict[tuple[bool, tuple[str, ...]], list[Rows]] = {}
-    for source, pick in zip(sources, picks, strict=True):
-        rows = tensors[id(source.batch)]
-        if len(pick):
-            at = torch.from_numpy(pick).to(next(iter(rows.values())).device)
-            groups.setdefault((source.own, tuple(rows)), []).append({name: v[at] for name, v in rows.items()})
-    whole = {kind: joined(parts) for kind, parts in groups.items()}
-    return {_Part(own, names, length(rows)): rows for (own, names), rows in whole.items()}
-
-
-def _stacked(groups: Sequence[Rows]) -> Rows:
-    """Stacks equally shaped rows from each player into tensors `[players, n, …]`."""
-    return {name: torch.stack([rows[name] for rows in groups]) for name in groups[0]}
-
-
-def _loss(model: TorchModel[Any], kinds: Sequence[_Part], rows: Sequence[Rows], stream: TorchStream) -> Tensor:
-    """Returns the total loss of one minibatch.
-
-    `rows` holds the minibatch as groups of rows. `kinds` states the size of each group, and whether it is private.
-    """
-    minibatch = [
-        SourceRows(Source(model.space.empty(), kind.rows / model.batch, kind.own), part, kind.rows, private=False)
-        for kind, part in zip(kinds, rows, strict=True)
-    ]
-    losses = [term for each in model.losses(minibatch, stream) for term in each.sums(model.batch, model.chunk)]
-    return torch.stack(losses).sum()
-
-
-def _generate_stacked(models: Sequence[TorchModel[Any]], requests: _Requests) -> list[tuple[Any] | None]:
-    """Samples rows for several models as a single stacked network, and returns the result of each model.
-
-    All models must be asked for the same positive number of rows. Otherwise the result is None for each model.
-    """
-    first, n = models[0], requests[0][0]
-    if n == 0 or any(asked != n for asked, _ in requests):
-        return [None] * len(models)
-    stack = Stack([model.network for model in models], [], [torch_stream(rng, first.device) for _, rng in requests])
-    with torch.no_grad():
-        drawn = stack.compute(lambda rows, stream: first.draw(n, stream), [])
-    answers: list[tuple[Any] | None] = []
-    for k, (model, (_, rng)) in enumerate(zip(models, requests, strict=True)):
-        own = model._unit_scales.to_data({name: values[k] for name, values in drawn.items()})
-        answers.append((to_batch(model.space, own, rng),))
-    return answers
 
 
 def _is_empty(model_class: type) -> bool:

@@ -10,6 +10,7 @@ import numpy as np
 
 from ....agents import Message, Player
 from ....agents.models.protocol import limited_threads
+from ....agents.models.seeding import mark_game_thread
 from ....games import Game
 from ....topology import GraphSequence
 from ...network.settings import Network
@@ -149,7 +150,7 @@ def rounds(
     """
     require_whole(moves=moves, every=every, workers=workers)
     game = rounds_game(game, exchange)
-    pool = ThreadPoolExecutor(workers)  # It starts no thread until it is used.
+    pool = ThreadPoolExecutor(workers, initializer=mark_game_thread)  # It starts no thread until it is used.
 
     def side_by_side(function: Callable[[Player], Any], players: Sequence[Player]) -> list[Any]:
         # Some libraries have one thread limit per process. This outer limit keeps the first player that finishes from

@@ -1,1 +1,1 @@
-"""The parts with which `TorchClassifier` adapts to the way in which a network is written."""
+"""The parts with which training adapts to the way in which a network is written."""

@@ -24,9 +24,9 @@ from .....topology import require_name
 from .....topology._support.file_locks import has_file_locks
 from ...protocol import Source
 from ..pretrained import PretrainedError, loading, without_progress
-from ..steps import RowLosses, use_threads
+from ..steps import RowLosses, SourceRows, use_threads
 from ..tensors import Rows, chunk_sizes, cut, to_float64
-from ..training import SourceRows, TorchModel, refuse_privacy
+from ..training import TorchModel, refuse_privacy
 from .language_memory import MemoryEstimate, estimate_memory, of_parameters, require_room
 from .language_tokens import EXTRA, ByteTokenizer, PretrainedTokenizer, Tokenizer
 

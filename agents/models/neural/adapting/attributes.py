@@ -5,17 +5,17 @@ from collections import deque
 from collections.abc import Callable, Container, Hashable, Iterator, Mapping, Sequence
 from functools import partial
 from types import FunctionType
-from typing import Any, NamedTuple, TypeAlias, final
+from typing import Any, NamedTuple, TypeAlias, TypeGuard, final
 
 import numpy as np
 import torch
 from torch import Tensor, nn
 
-from ....topology._support.ignored import warn_caller
-from ....topology._support.user_code.ownership import is_users
-from ...plugin_state import decode, encode
-from ..protocol import State
-from .steps import ArchitectureError, as_array
+from .....topology._support.ignored import warn_caller
+from .....topology._support.user_code.ownership import is_users
+from ....plugin_state import decode, encode
+from ...protocol import State
+from ..steps import ArchitectureError, as_array
 
 Path: TypeAlias = tuple[str, ...]
 """The attribute names, keys and indices that lead from a model to a value."""
@@ -250,7 +250,7 @@ def _is_temporary(value: Any) -> bool:
     return isinstance(value, Tensor) and torch.func.debug_unwrap(value) is not value
 
 
-def _is_named_tuple(value: Any) -> bool:
+def _is_named_tuple(value: Any) -> TypeGuard[Any]:
     return isinstance(value, tuple) and hasattr(value, "_make")
 
 

@@ -17,7 +17,7 @@ from nashgossip.runners.experiments.files.loading import load_experiment
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.topology import attach_alpha
 
-from .ordinary_code import AVERAGING, Shift, WithDropout, field
+from ..ordinary_code import AVERAGING, Shift, WithDropout, field
 
 PAIR = Space((Variable("x", "real", (2,)),))
 ROWS = PAIR.batch({"x": np.random.default_rng(0).normal(size=(100, 2))})

@@ -18,7 +18,7 @@ from nashgossip.agents.models.neural import ArchitectureError, LossError
 from nashgossip.games import Space, Variable
 from nashgossip.runners.storage.checkpoints import CheckpointStore
 
-from .ordinary_code import AVERAGING, AverageBeside, Shift, field
+from ..ordinary_code import AVERAGING, AverageBeside, Shift, field
 
 PAIR = Space((Variable("x", "real", (2,)),))
 

@@ -12,12 +12,12 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from ....games import Batch, Space
-from ....games.privacy import PrivacyError
-from ..seeding import global_states, seeded_globals
+from .....games import Batch, Space
+from .....games.privacy import PrivacyError
+from ...seeding import global_states, seeded_globals
+from ..steps import RowLosses
+from ..tensors import length
 from .attributes import Path, Snapshot
-from .steps import RowLosses
-from .tensors import length
 
 LossesOf: TypeAlias = Callable[[Batch, torch.Generator], Iterator[RowLosses]]
 """A function that yields a model's losses on a minibatch of these private rows."""

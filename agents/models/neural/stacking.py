@@ -1,0 +1,148 @@
+"""Trains or samples several instances of a `TorchModel` as one stacked network."""
+
+import logging
+from collections.abc import Mapping, Sequence
+from functools import partial
+from typing import Any, NamedTuple, TypeAlias
+
+import numpy as np
+import torch
+from numpy.typing import NDArray
+from torch import Tensor
+
+from ..protocol import ModelError, Source
+from ..sampling import minibatches
+from .steps import LossError, SourceRows, use_threads
+from .tensors import Rows, Stack, TorchStream, joined, length, to_batch, to_tensors, torch_stream
+
+_LOG = logging.getLogger(__name__)
+
+ALONE: set[type] = set()
+"""The model classes for which stacking has failed, and which are therefore called separately."""
+
+_Model: TypeAlias = Any
+"""A `TorchModel`, whose module imports this one."""
+
+_Requests: TypeAlias = Sequence[tuple[Any, np.random.Generator]]
+"""The arguments of `learn` or `generate` for each model."""
+
+
+class _Part(NamedTuple):
+    """The key by which the rows of a minibatch are grouped for stacking.
+
+    It records whether the rows are private, the names of their variables, and the number of rows.
+    """
+
+    own: bool
+    names: tuple[str, ...]
+    rows: int
+
+
+def run_stacked(method: str, models: Sequence[_Model], requests: _Requests) -> list[tuple[Any] | None]:
+    """Calls `learn` or `generate` for several models of one kind as a single stacked network.
+
+    Returns the result of each model in a tuple of length one. If the stacked call fails, it returns None for each
+    model, and the models must be called separately.
+    """
+    first, before = models[0], [rng.bit_generator.state for _, rng in requests]
+    use_threads(1)
+    first._stands_for_others = True
+    try:
+        return _learn_stacked(models, requests) if method == "learn" else _generate_stacked(models, requests)
+    except Exception as error:  # each model is then called separately, and reports its own error
+        for (_, rng), state in zip(requests, before, strict=True):
+            rng.bit_generator.state = state
+        if not isinstance(error, LossError | ModelError):  # a `ModelError` comes from the sender's model
+            ALONE.add(type(first))
+            _LOG.info("%s cannot be stacked: %s: %s", type(first).__name__, type(error).__name__, error)
+        return [None] * len(models)
+    finally:
+        first._stands_for_others = False
+
+
+def _learn_stacked(models: Sequence[_Model], requests: _Requests) -> list[tuple[Any] | None]:
+    """Takes the gradient steps of all models as one stacked network, each on its own minibatches.
+
+    Only tensors of the same shape can be stacked. Each step is therefore taken in groups of players whose minibatches
+    have equal numbers of private and received rows over the same variables.
+    """
+    first, trainers = models[0], [model._trainer for model in models]
+    steps = first._next_steps
+    for model, (sources, _) in zip(models, requests, strict=True):
+        model._unit_scales.fit(sources)
+    streams = [torch_stream(rng, first.device) for _, rng in requests]
+    picks = [list(minibatches(sources, first.batch, steps, rng)) for sources, rng in requests]
+    batches = {id(source.batch): source.batch for sources, _ in requests for source in sources}
+    tensors = {key: to_tensors(first.space, batch, first.device) for key, batch in batches.items()}
+    stack = Stack([model.network for model in models], [trainer.optimizer for trainer in trainers], streams)
+    total = torch.zeros((), device=first.device)
+    for k in range(steps):
+        groups: dict[tuple[_Part, ...], dict[int, list[Rows]]] = {}
+        for player, (sources, _) in enumerate(requests):
+            parts = _parts(sources, picks[player][k], tensors)
+            scaled = map(models[player]._unit_scales.to_network, parts.values())
+            groups.setdefault(tuple(parts), {})[player] = list(scaled)
+        for kinds, parts_of in groups.items():
+            players = list(parts_of)
+            rows = [_stacked(part) for part in zip(*parts_of.values(), strict=True)]
+            with first._mode.enabled():
+                loss = stack.compute(partial(_loss, first, kinds), rows, players).sum()
+            loss.backward()  # type: ignore[no-untyped-call]
+            total += loss.detach()
+            stack.step([trainers[p].rate_at(trainers[p].steps + k) for p in players], players)
+    if not (bool(total.isfinite()) and stack.is_finite()):
+        raise first._trainer.lost("the loss of a player is not finite", steps)
+    stack.write()
+    for trainer in trainers:
+        trainer.steps += steps
+    return [(None,)] * len(models)
+
+
+def _parts(
+    sources: Sequence[Source], picks: Sequence[NDArray[np.int64]], tensors: Mapping[int, Rows]
+) -> dict[_Part, Rows]:
+    """Groups the selected rows of the sources by whether they are private, and by their variables."""
+    groups: dict[tuple[bool, tuple[str, ...]], list[Rows]] = {}
+    for source, pick in zip(sources, picks, strict=True):
+        rows = tensors[id(source.batch)]
+        if len(pick):
+            at = torch.from_numpy(pick).to(next(iter(rows.values())).device)
+            groups.setdefault((source.own, tuple(rows)), []).append({name: v[at] for name, v in rows.items()})
+    whole = {kind: joined(parts) for kind, parts in groups.items()}
+    return {_Part(own, names, length(rows)): rows for (own, names), rows in whole.items()}
+
+
+def _stacked(groups: Sequence[Rows]) -> Rows:
+    """Stacks equally shaped rows from each player into tensors `[players, n, …]`."""
+    return {name: torch.stack([rows[name] for rows in groups]) for name in groups[0]}
+
+
+def _loss(model: _Model, kinds: Sequence[_Part], rows: Sequence[Rows], stream: TorchStream) -> Tensor:
+    """Returns the total loss of one minibatch.
+
+    `rows` holds the minibatch as groups of rows. `kinds` states the size of each group, and whether it is private.
+    """
+    minibatch = [
+        SourceRows(Source(model.space.empty(), kind.rows / model.batch, kind.own), part, kind.rows, private=False)
+        for kind, part in zip(kinds, rows, strict=True)
+    ]
+    losses = [term for each in model.losses(minibatch, stream) for term in each.sums(model.batch, model.chunk)]
+    return torch.stack(losses).sum()
+
+
+def _generate_stacked(models: Sequence[_Model], requests: _Requests) -> list[tuple[Any] | None]:
+    """Samples rows for several models as a single stacked network, and returns the result of each model.
+
+    All models must be asked for the same positive number of rows. Otherwise the result is None for each model.
+    """
+    first, n = models[0], requests[0][0]
+    if n == 0 or any(asked != n for asked, _ in requests):
+        return [None] * len(models)
+    stack = Stack([model.network for model in models], [], [torch_stream(rng, first.device) for _, rng in requests])
+    with torch.no_grad():
+        drawn = stack.compute(lambda rows, stream: first.draw(n, stream), [])
+    answers: list[tuple[Any] | None] = []
+    for k, (model, (_, rng)) in enumerate(zip(models, requests, strict=True)):
+        own = model._unit_scales.to_data({name: values[k] for name, values in drawn.items()})
+        answers.append((to_batch(model.space, own, rng),))
+    return answers

@@ -5,7 +5,7 @@ from collections import deque
 from collections.abc import Callable, Container, Hashable, Iterator, Mapping, Sequence
 from functools import partial
 from types import FunctionType
-from typing import Any, NamedTuple, TypeAlias, TypeGuard, final
+from typing import Any, NamedTuple, TypeAlias, final
 
 import numpy as np
 import torch
@@ -111,14 +111,14 @@ class Snapshot:
             if old is not None and (change["in_place"] or isinstance(old, nn.Parameter)):
                 _fill(old, value)
             else:
-                holder[key] = old._make(value) if _is_named_tuple(old) else value
+                holder[key] = old._make(value) if old is not None and _is_named_tuple(old) else value
 
     def _encoded_changes(self, model: Any, may_store: Callable[[Path], bool]) -> tuple[list[State], list[Path]]:
         """Returns the changes that can be stored, and the paths of the others."""
         saved: list[State] = []
         lost: list[Path] = []
         for path, (_, _, value, place) in self._changed_slots(model).items():
-            original = self._objects.get(path)
+            original: Any = self._objects.get(path)
             # A container is replaced, because other models may share it, as they may share a log.
             in_place = value is original and not isinstance(value, _CONTAINERS)
             if _has_state(value) and type(value) is type(original):
@@ -154,7 +154,7 @@ class Snapshot:
         if _is_temporary(value):
             return False
         if path not in self._copies:
-            original = self._objects.get(path)
+            original: Any = self._objects.get(path)
             return value is not original and not (type(value) is type(original) and _holders(value))
         before = self._copies[path]
         if _is_value(value) or not isinstance(value, _CONTAINERS):
@@ -250,7 +250,7 @@ def _is_temporary(value: Any) -> bool:
     return isinstance(value, Tensor) and torch.func.debug_unwrap(value) is not value
 
 
-def _is_named_tuple(value: Any) -> TypeGuard[Any]:
+def _is_named_tuple(value: Any) -> bool:
     return isinstance(value, tuple) and hasattr(value, "_make")
 
 

@@ -64,14 +64,16 @@ def test_one_seed_gives_one_result_in_this_process(name):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("space", [PAIR, IMAGE])
 @pytest.mark.parametrize("simulated", [False, True])
-def test_one_seed_gives_one_result_on_all_engines(simulated):
+def test_one_seed_gives_one_result_on_all_engines(simulated, space):
+    names = [name for name, (own, _) in MODELS.items() if own == space]
     with ray_session(ordinary_code):
         if simulated:
             network = Network(compute=Duration("exponential"))
-            on_ray, here = (played(MODELS, runner, network=network) for runner in ("ray", "virtual"))
+            on_ray, here = (played(names, runner, network=network) for runner in ("ray", "virtual"))
         else:
-            on_ray, here = played(MODELS, "ray", mode="synchronous"), played(MODELS, "rounds")
+            on_ray, here = played(names, "ray", mode="synchronous"), played(names, "rounds")
     assert [player for player in here if on_ray[player] != here[player]] == []
 
 

@@ -355,7 +355,8 @@ def seeded_learning(model: Any, rng: np.random.Generator) -> AbstractContextMana
     Such a model may draw its noise from the global generators, and the seed of the run would make it guessable.
     """
     if is_built_in(model) or accountant_of(model) is None:
-        return seeded_call(model, rng)
+        # A subclass that inherits `learn` from a built-in model must get the same random numbers as that model.
+        return seeded_call(model, rng, may_advance=not is_built_in(model.learn))
     return seeded_for(model, secrets.randbits(128))
 
 

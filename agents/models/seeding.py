@@ -92,16 +92,16 @@ def seeded_for(model: object, *key: int) -> Iterator[None]:
 
 
 @contextmanager
-def seeded_call(model: object, rng: np.random.Generator) -> Iterator[None]:
-    """Is `seeded_for` for one call of a model that gets `rng`.
+def seeded_call(model: object, rng: np.random.Generator, *, may_advance: bool = True) -> Iterator[None]:
+    """Seeds the global generators from `rng` for one call of a model; see `seeded_for`.
 
     The model draws the same numbers from `rng` as without the block. If a user's model draws none, the block advances
-    `rng`, so that the next call gets another seed.
+    `rng` if it `may_advance`, so that the next call gets another seed.
     """
     key = () if is_built_in(model) else (_next_number(rng),)
     with seeded_for(model, *key):
         yield
-    if key and key == (_next_number(rng),):
+    if may_advance and key and key == (_next_number(rng),):
         rng.bit_generator.random_raw()
 
 

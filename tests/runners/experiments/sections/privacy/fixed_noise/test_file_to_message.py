@@ -4,6 +4,7 @@ Each source below writes its files, with the changes `row` in one row, and retur
 """
 
 import io
+import re
 import shutil
 from pathlib import Path
 from typing import NamedTuple
@@ -311,7 +312,7 @@ def moved_rows(before, after):
     return sum(len(old - new) for pair in players for old, new in zip(*pair, strict=True))
 
 
-def require_covered(answers, source, rows, settings):
+def require_covered(answers, source, rows, settings, caveats=""):
     before = played(source({}), settings)
     assert answers.recorded
     for row in rows:
@@ -320,7 +321,8 @@ def require_covered(answers, source, rows, settings):
         assert moved_rows(before, after) <= 1, row
         assert after.trained == before.trained, row
         assert after.messages == before.messages, row
-        assert after.caveats == before.caveats == ""
+        assert after.caveats == before.caveats
+        assert re.fullmatch(caveats, before.caveats)
 
 
 def by_name(value):
@@ -417,7 +419,8 @@ def test_no_setting_lets_a_replaced_row_show(answers, settings):
 )
 def test_a_replaced_row_reaches_a_network_only_through_noisy_gradients(gradients, source, rows, kind, options):
     model = {"kind": kind, "options": {"steps": 2, "batch": 30, **options}}
-    require_covered(gradients, source, rows, {"model": model, "privacy.noise": 2.0, **ALL_ROWS})
+    settings = {"model": model, "privacy.noise": 2.0, **ALL_ROWS}
+    require_covered(gradients, source, rows, settings, caveats=r"ε holds for \w+ only in simulation[^.]*\.")
 
 
 @pytest.mark.slow_after(2)

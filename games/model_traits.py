@@ -100,7 +100,8 @@ class ModelTags:
         refits: whether each call of `learn` is a cheap fit from scratch. Gains are then measured by default.
         few_exchanges: whether one call of `learn` takes up all that a message holds, so that a few large messages are
             better than many small ones. An experiment then derives the length of the run and the size of messages.
-            Outside studies, one fit on the private rows is then the default baseline.
+            It does not for a model that spends a budget on training steps. Outside studies, one fit on the private rows
+            is the default baseline of such a model.
         large: whether the model is too large to be built only for inspection. It must keep the space that it is given.
             Its options `model` and `tokenizer` may name files on Hugging Face's hub.
 
@@ -191,6 +192,7 @@ class ModelTraits:
         rows_needed: the number of private rows below which the model's privacy noise exceeds the signal; 0 if unknown.
         model_class: the class of the model.
         parameter_bytes: the size of the parameters of the model's torch modules; 0 if unknown.
+        classifies: whether the model has `class_probabilities`.
     """
 
     name: str
@@ -206,6 +208,7 @@ class ModelTraits:
     rows_needed: int = 0
     model_class: type = object
     parameter_bytes: int = 0
+    classifies: bool = False
 
     @staticmethod
     def of(model: Any) -> "ModelTraits":
@@ -225,6 +228,7 @@ class ModelTraits:
             rows_needed=getattr(model, "rows_needed", 0),
             model_class=type(model),
             parameter_bytes=_parameter_bytes(model),
+            classifies=hasattr(model, "class_probabilities"),
         )
 
     @staticmethod
@@ -238,6 +242,7 @@ class ModelTraits:
             budget=None,
             stratifies=getattr(model_class, "stratifies", False) is True,
             model_class=model_class,
+            classifies=hasattr(model_class, "class_probabilities"),
         )
 
 

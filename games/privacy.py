@@ -5,6 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, fields, is_dataclass
 from functools import lru_cache
 from hashlib import blake2b
+from numbers import Real
 
 import numpy as np
 
@@ -50,7 +51,7 @@ class Privacy:
         delta: δ, in (0, 1). It should be well below 1/n for n private rows.
         clip: the clipping bound C in the Euclidean norm. For an exponential family, C bounds the distance ‖φ(x) −
             reference‖ of each row's statistics, and None uses the family's own bound if there is one. For a neural
-            network, C bounds the gradient of each row, and None means 1. `trees` refuses a bound, and a mixture with
+            network, C bounds the gradient of each row, and None means 1. Trees refuse a bound, and a mixture with
             declared bounds ignores it. Real columns with declared bounds are first scaled to [−1, 1].
         noise: the noise multiplier σ of a neural network, so that the noise of a step has standard deviation σC. None
             uses the smallest σ with which the planned moves stay within the budget. An exponential family always uses
@@ -63,7 +64,7 @@ class Privacy:
         secret: whether the noise comes from the operating system instead of `seed`. It cannot be drawn again, so a
             `PlayerSpec` keeps its one release, and every game that is played with it uses that release. Neural networks
             refuse this setting.
-        adaptive: whether `trees` and `low-rank-mixture` estimate centres and scales within the budget, and fit the
+        adaptive: whether the default generators estimate centres and scales within the budget, and fit the
             capacity of their release to the noisy counts. The guarantee is the same.
 
     Source: Dwork & Roth, *The Algorithmic Foundations of Differential Privacy*, 2014.
@@ -332,3 +333,10 @@ def clipped_rows(family: ExponentialFamily, batch: Batch, clip: float) -> int:
             away = family.statistics(batch.select(slice(first, first + _BLOCK))) - family.reference
             within += int((np.linalg.norm(away, axis=1) <= clip).sum())
     return len(batch) - within
+
+
+def is_interval(bounds: object) -> bool:
+    """Returns whether a value is a pair of finite, increasing numbers."""
+    if not isinstance(bounds, list | tuple) or len(bounds) != 2 or not all(isinstance(end, Real) for end in bounds):
+        return False
+    return bool(0 < bounds[1] - bounds[0] < np.inf)

@@ -54,6 +54,7 @@ a user's methods: extending/test_methods.py::test_interrupted_run_resumes_to_the
 
 # Models
 default model of tables: runners/experiments/derived/test_table_quality.py::test_defaults_are_nearer_to_pooled_scikit_learn_than_to_training_alone
+a new default generator: runners/experiments/derived/test_descriptions.py::test_a_new_default_gets_scores_a_gain_and_a_report
 default model of arrays: runners/experiments/derived/test_quality.py::test_defaults_are_as_accurate_as_a_linear_model_on_the_pooled_rows
 declared rules: agents/models/trees/test_tree_rules.py::test_generated_and_completed_rows_keep_the_rules
 estimators as generators: agents/models/test_estimator.py::test_black_boxes_reach_the_predicted_equilibrium

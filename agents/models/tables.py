@@ -14,6 +14,7 @@ from ...games.model_traits import ModelTags
 from ...games.privacy import PrivacyError
 from ...games.space import require_known
 from .accounting import PrivacyPlan
+from .describing.description import Description
 from .exponential_family import ExponentialFamilyModel, PartialFamily
 from .mixture.private.rows import PrivateRows
 from .protocol import Array, State
@@ -214,6 +215,7 @@ class NaiveBayesModel(ExponentialFamilyModel):
     """
 
     model_tags = ModelTags(label=True, privacy="release")
+    _model_description = Description(gaussian_release=True)
     family: "IndependentColumns"
 
     def __init__(

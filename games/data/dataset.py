@@ -291,7 +291,7 @@ def dataset_of(
             docs/reference/formats.md#schemas.
         model_gaps: whether to add what a model needs to reproduce missing values and decimal places. Each column with
             missing values then gets a second variable that indicates them, and each numeric variable records its
-            resolution. `agents.TreeModel` uses both, and experiments set this option for that model.
+            resolution. Experiments set this option for models with the tag `gaps`, which use both.
         numeric_label: whether a label without a declared kind is `real`. Experiments set this option for amounts.
         standardise: whether to standardise the continuous columns that no schema declares. If false, they keep the
             table's numbers, and no scale or bound is taken from the rows. `privacy.recipe` turns it off.

@@ -97,6 +97,8 @@ class DataRule(StrEnum):
     """Beside players with their own models, the predictor is derived, and with `model.kind: default` all settings."""
     DERIVED_CURVES = auto()
     """In a study, the default models are also scored between the start and the end of a trial."""
+    DERIVED_FROM_DESCRIPTIONS = auto()
+    """A generator that does not classify gets the predictor, and DP-SGD lengthens a run only under a budget."""
 
 
 DataRules: TypeAlias = frozenset[DataRule]

@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 from scipy.special import ndtr
 
-from ...agents import LowRankMixtureModel, NaiveBayesModel, TreeModel
+from ...agents.models.describing.description import describe_player
 from ...games import Game, PlayerSpec
 from ...games.privacy import noise_multiplier
 from ..evaluation.quality.grouped_gains import design_effect
@@ -41,8 +41,6 @@ their messages with a low-rank mixture, and `projected-least-squares` only on pl
 
 _OF_SOME_PLAYERS = ("calibrated-distance", "projected-least-squares", "mixture-ratio")
 
-_GAUSSIAN_RELEASES = (LowRankMixtureModel, NaiveBayesModel, TreeModel)
-"""The models that read private rows only through Gaussian mechanisms, which together have the noise multiplier σ."""
 
 ON_CANARIES = ("nearest", "trace")
 """The names of the attacks on canaries (artificial training rows). `Finding.scores` adds the prefix `canaries,`."""
@@ -369,6 +367,6 @@ def auc_bound(spec: PlayerSpec) -> float | None:
         return None
     if spec.groups is not None and design_effect([*spec.groups.training, *spec.groups.held_out]) > 1:
         return None
-    if spec.model is not None and not (spec.traits and issubclass(spec.traits.model_class, _GAUSSIAN_RELEASES)):
+    if spec.model is not None and not describe_player(spec).gaussian_release:
         return None
     return float(ndtr(1 / noise_multiplier(budget.epsilon, budget.delta)))

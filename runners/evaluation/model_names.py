@@ -2,7 +2,6 @@
 
 from collections.abc import Iterable
 
-from ...agents.models.protocol import HasClasses
 from ...games import Exchange, Game, PlayerSpec
 from ...games.personal import SAME
 from ...games.player_spec import personal_label
@@ -22,8 +21,8 @@ def model_names(
         exchange: the method that replaces the game, or None.
         predicts: whether the run has a variable to predict.
 
-    >>> model_names(["trees", "trees"], ["mlp", None], None, predicts=True)
-    {'generator': 'trees', 'predictor': 'mlp'}
+    >>> model_names(["hvae", "hvae"], ["mlp", None], None, predicts=True)
+    {'generator': 'hvae', 'predictor': 'mlp'}
     """
     predictors = ["a second model like the generator" if name == SAME else name for name in personal if name]
     if predictors and exchange is not None and not exchange.forwards:  # Only the predictors are trained and merged.
@@ -49,7 +48,7 @@ def has_predictor(game: Game) -> bool:
 def _predicts(spec: PlayerSpec) -> bool:
     if spec.commons or personal_label(spec) is None or len(spec.variables.names) == 1:
         return False
-    return spec.personal is not None or spec.traits is None or issubclass(spec.traits.model_class, HasClasses)
+    return spec.personal is not None or spec.traits is None or spec.traits.classifies
 
 
 def _generator_name(spec: PlayerSpec) -> str:

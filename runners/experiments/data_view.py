@@ -30,6 +30,7 @@ from ...games.game import player_title, title_of
 from ...games.metadata.grid import UNKNOWN, Grid
 from ...topology._support.phrases import Detail
 from .conditions import require_game
+from .default_models import DEFAULTS
 from .experiment import Experiment, ExperimentError, inputs_of
 from .files.loading import experiment_of
 from .sections.data.family_rows import synthetic_shards
@@ -210,7 +211,7 @@ def view_file(file: str, settings: Sequence[str] = ()) -> DataView:
     content = {
         "name": "data",
         "topology": {"generator": "cycle_graph"},  # nothing is played, but a graph and a model are required
-        "model": {"kind": "trees"},
+        "model": {"kind": DEFAULTS["table"].name},
         "data": {"source": _source_of(Path(file)), "file": file},
     }
     experiment = experiment_of(content, file, settings)

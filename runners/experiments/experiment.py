@@ -11,9 +11,10 @@ from ...games.data.spec import Preprocessing
 from .._compat.rule_versions import without_versions
 from ..evaluation.quality.gain_summary import CaresAbout
 from ..storage.paths import RunPath
+from .default_models import default_kind, exchange_of
 from .files.inputs import Inputs
 from .files.quantities import without_units
-from .left_out import DEFAULT_KIND, DEFAULT_MIXTURE, DEFAULT_TREES, LeftOut, without_default
+from .left_out import DEFAULT_KIND, LeftOut, without_default
 from .sections.audit.keys import AuditSection
 from .sections.changes.keys import ChangesSection
 from .sections.cluster import ClusterSection
@@ -33,24 +34,6 @@ from .sections.verifier.keys import VerifierSection
 
 DESCRIPTIVE_KEYS = ("description", "cares_about")
 """The keys that affect neither play nor scores. Experiments that differ in these alone have the same results."""
-
-_EXCHANGES_OF_ROWS = ("data", "relay")
-
-_SOURCES_OF_ARRAYS = (
-    "npz",
-    "images",
-    "digits",
-    "mnist",
-    "fashion-mnist",
-    "medmnist",
-    "mfeat",
-    "audio",
-    "fsdd",
-    "sib200",
-    "spoken-mnist",
-    "polymnist",
-    "polymnist-built",
-)
 
 
 class Experiment(Section):
@@ -118,10 +101,7 @@ class Experiment(Section):
     @model_validator(mode="before")
     @classmethod
     def _default_model(cls, value: Any) -> Any:
-        """Chooses a default model for tables, arrays and images if the experiment names no kind or family.
-
-        The default for tables is `trees`. If the players average parameters, it is `naive-bayes`, because trees have no
-        parameters to average. If any player has arrays, media or encoded features, the default is `low-rank-mixture`.
+        """Chooses the default generator if the experiment names no kind or family.
 
         A stored experiment always names its model, as `kind` or `DEFAULT_KIND`, so this default does not affect it.
         """
@@ -137,27 +117,14 @@ class Experiment(Section):
             return {**value, "model": model}
         if not isinstance(model, dict) or "kind" in model or model.get("family") is not None:
             return value
-        data = value["data"] if isinstance(value.get("data"), dict) else {}
-        players = data["players"].values() if isinstance(data.get("players"), dict) else ()
-        entries = [data, *(own for own in players if isinstance(own, dict))]
-        if any(own.get("source") in _SOURCES_OF_ARRAYS or own.get("encoders") for own in entries):
-            return {**value, "model": {**model, "kind": DEFAULT_MIXTURE}}
-        if all(own.get("source") != "table" for own in entries):
-            return value
-        from .sections.data.media_tables import lists_only_media  # Other experiments load without the table readers.
-
-        if _exchange_of(value) not in _EXCHANGES_OF_ROWS:
-            return {**value, "model": {**model, "kind": "naive-bayes"}}
-        has_tree_options = bool(model.get("options"))
-        if not has_tree_options and lists_only_media(without_versions(value)["data"]):
-            return {**value, "model": {**model, "kind": DEFAULT_MIXTURE}}
-        return {**value, "model": {**model, "kind": DEFAULT_TREES}}
+        kind = default_kind(value)
+        return value if kind is None else {**value, "model": {**model, "kind": kind}}
 
     @model_validator(mode="before")
     @classmethod
     def _default_mode(cls, value: Any) -> Any:
         """Makes FedAvg synchronous on the engines that have both modes, if the experiment names no mode."""
-        if _exchange_of(value) != "fedavg" or value["play"].get("runner") not in ("virtual", "ray"):
+        if exchange_of(value) != "fedavg" or value["play"].get("runner") not in ("virtual", "ray"):
             return value
         return {**value, "play": {"mode": "synchronous", **value["play"]}}
 
@@ -171,18 +138,6 @@ class Experiment(Section):
         return experiment
 
 
-def exchanges_models(content: Any) -> bool:
-    """Returns whether a mapping with some keys of an experiment names an exchange of anything but rows."""
-    return _exchange_of(content) not in (None, *_EXCHANGES_OF_ROWS)
-
-
-def _exchange_of(content: Any) -> Any:
-    """Returns the name in `play.exchange` of an experiment's mapping, which has not been validated yet."""
-    play = content.get("play") if isinstance(content, dict) else None
-    exchange = play.get("exchange", "data") if isinstance(play, dict) else "data"
-    return exchange.get("kind") if isinstance(exchange, dict) else exchange
-
-
 def inputs_of(experiment: Experiment) -> Inputs:
     """Returns the `Inputs` of an experiment: the folders searched for its input files, and where each was found."""
     return experiment._inputs
@@ -192,6 +147,11 @@ def left_out(experiment: Experiment) -> frozenset[str]:
     """Returns the dotted keys that the user has not given, of those whose values depend on other keys or the data."""
     set_in_copy = {f"play.{name}" for name in experiment.play.model_fields_set}
     return experiment._left_out.unchanged_in(experiment) - set_in_copy
+
+
+def has_default_generator(experiment: Experiment) -> bool:
+    """Returns whether the common generator is a default that gets all the settings that it recommends as such."""
+    return experiment._left_out.recommended and "model.kind" in left_out(experiment)
 
 
 def derives_per_player(experiment: Experiment) -> bool:

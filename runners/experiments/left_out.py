@@ -6,12 +6,7 @@ from operator import attrgetter
 from typing import Any
 
 from ...games.data.reading_rules import DataRule
-
-DEFAULT_MIXTURE = "low-rank-mixture"
-"""The default model for arrays."""
-
-DEFAULT_TREES = "trees"
-"""The default model for tables."""
+from .default_models import DEFAULTS, default_loaders
 
 DEFAULT_KIND = "default_kind"
 """Replaces `kind` in a written-out section `model` if the user named no model, so that all trials share the default."""
@@ -41,11 +36,13 @@ class LeftOut:
         defaults: the default value of each dotted key that was left out, and that matters to derived settings.
         model: the default model if the experiment names none, even if nothing is derived for it.
         per_player: whether `model.kind` is `DEFAULT`, and the experiment is not that of an earlier version's study.
+        recommended: whether the default model gets what it recommends as the default.
     """
 
     defaults: Mapping[str, Any] = field(default_factory=dict, compare=False)
     model: str | None = field(default=None, compare=False)
     per_player: bool = field(default=False, compare=False)
+    recommended: bool = field(default=True, compare=False)
 
     @staticmethod
     def of(content: Mapping[str, Any], experiment: object) -> "LeftOut":
@@ -58,12 +55,10 @@ class LeftOut:
             keys += _CURVE_KEYS
         defaults = {key: _value(experiment, key) for key in keys if _lacks(content, key)}
         model = defaults.get("model.kind") if _value(experiment, "model.family") is None else None
-        if defaults.get("model.kind") not in (
-            DEFAULT_MIXTURE,
-            DEFAULT_TREES,
-        ):  # No other default model has derived options.
+        if model not in default_loaders():  # No other default model has derived options.
             defaults.pop("model.kind", None)
-        return LeftOut(defaults, model, per_player)
+        is_released_table = model == DEFAULTS["table"].name and DataRule.DERIVED_TABLE_MODELS not in rules
+        return LeftOut(defaults, model, per_player, recommended=not is_released_table)
 
     def unchanged_in(self, experiment: object) -> frozenset[str]:
         """Returns the keys that still have their defaults. A copy of the experiment may have replaced some."""

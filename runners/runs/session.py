@@ -33,7 +33,7 @@ from ..experiments.files.loading import (
 )
 from ..experiments.files.overwriting import check_directory, module_files
 from ..experiments.files.python_values import Settings
-from ..experiments.parallel.default_models import threads_as_in_actors
+from ..experiments.parallel.threads import threads_as_in_actors
 from ..experiments.prepare import Prepared, prepare, reading
 from ..experiments.sections.data.task import target_notice
 from ..experiments.sections.model.devices import require_devices

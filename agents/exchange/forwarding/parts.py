@@ -4,7 +4,7 @@ A part holds only what generating needs. It is never the `state()` of a model, w
 """
 
 from functools import partial
-from typing import Any
+from typing import Any, Protocol, runtime_checkable
 
 import numpy as np
 
@@ -14,31 +14,36 @@ from ...models.exponential_family import ExponentialFamilyModel, PartialFamily
 _LARGEST_MEAN = 1e100
 
 
+@runtime_checkable
+class HasParts(Protocol):
+    """The protocol of the generators, other than exponential families, that implement the functions below."""
+
+    def _part_format(self) -> object: ...
+
+    def _parts(self, mass: float, max_bytes: int) -> list[Part]: ...
+
+    def _read_part(self, data: bytes) -> Sampler: ...
+
+
 def part_format(model: Any) -> object:
     """Returns a value that is equal for models that can read each other's parts, or None if a model has no parts."""
     if type(model).generate is ExponentialFamilyModel.generate:
         return type(model.family), model.family.size, getattr(model.family, "parameters", None)
-    from ...models.mixture.model import LowRankMixtureModel  # It imports SciPy, which families do not need.
-
-    return LowRankMixtureModel if type(model).generate is LowRankMixtureModel.generate else None
+    return model._part_format() if isinstance(model, HasParts) else None
 
 
-def parts_of(model: Any, mass: float, max_bytes: int) -> list[Part]:
+def parts_of(model: ExponentialFamilyModel | HasParts, mass: float, max_bytes: int) -> list[Part]:
     """Returns the parts of a fitted model, with the given total mass, and if possible of at most `max_bytes` each."""
     if isinstance(model, ExponentialFamilyModel):
         # A variance is a difference of mean parameters, which single precision could make negative.
         return [Part(MIXED_CLASSES, mass, model.mean_parameters.astype("<f8").tobytes())]
-    from .mixture_parts import mixture_parts
-
-    return mixture_parts(model, mass, max_bytes)
+    return model._parts(mass, max_bytes)
 
 
-def read_part(model: Any, data: bytes) -> Sampler:
+def read_part(model: ExponentialFamilyModel | HasParts, data: bytes) -> Sampler:
     """Returns the sampler of an untrusted part of a model like this one. It raises an exception if that is invalid."""
     if not isinstance(model, ExponentialFamilyModel):
-        from .mixture_parts import read_mixture
-
-        return read_mixture(model.space, data)
+        return model._read_part(data)
     family = model.family
     mean = np.frombuffer(data, "<f8").reshape(family.size)
     if not (np.abs(mean) < _LARGEST_MEAN).all():

@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 from scipy.special import logsumexp, softmax
 
 from ....games import Batch, Privacy, Space, SpaceError, Variable
-from ....games.model_traits import ModelTags
+from ....games.exchange.forwarding import Part, Sampler
 from ....games.space import require_count
 from ..accounting import PrivacyPlan
 from ..protocol import (
@@ -26,9 +26,11 @@ from ..protocol import (
 from ..sampling import MessageNoise
 from .class_rows import MAX_CLUSTERS
 from .columns import Columns, Indices, Scale
+from .description import DESCRIPTION
 from .discriminant import Discriminant
 from .label_skew import has_label_skew
 from .mixture import ANY_CLASS, FEWEST_SHARING, Mixture, no_variables
+from .parts import mixture_parts, read_mixture
 from .private.pool import Pool
 from .private.rows import PrivateRows, total_weight
 
@@ -123,7 +125,8 @@ class LowRankMixtureModel:
     (2, 4)
     """
 
-    model_tags = ModelTags(label=True, privacy="release", multimodal=True, needs_informed_rows=True, few_exchanges=True)
+    model_tags = DESCRIPTION.tags
+    _model_description = DESCRIPTION
 
     def __init__(
         self,
@@ -211,6 +214,18 @@ class LowRankMixtureModel:
     def _complete_message(self, labels: Batch, rng: np.random.Generator) -> Batch:
         """Draws the rows of a class-balanced message likewise."""
         return self.complete(labels, rng) if self._pool is None else self._pool.draw(labels, rng)
+
+    def _part_format(self) -> object:
+        """Returns the class whose parts this model reads, or None if a subclass generates other rows than its parts."""
+        return LowRankMixtureModel if type(self).generate is LowRankMixtureModel.generate else None
+
+    def _parts(self, mass: float, max_bytes: int) -> list[Part]:
+        """Returns the components for flooding."""
+        return mixture_parts(self.space, self.state()["mixture"], mass, max_bytes)
+
+    def _read_part(self, data: bytes) -> Sampler:
+        """Returns the sampler of another player's components."""
+        return read_mixture(self.space, data)
 
     def _message_noise(self, n: int) -> MessageNoise:
         """Returns the noise of a class-balanced message of n rows."""

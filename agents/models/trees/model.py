@@ -12,7 +12,6 @@ from ....games import Batch, Privacy, Space, SpaceError
 from ....games.data.preprocessing.schemas.allowed import mended
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
 from ....games.metadata.grid import PRESENT, UNKNOWN, Cells, Grid
-from ....games.model_traits import ModelTags
 from ....games.space import Groups, groups_of
 from ..accounting import PrivacyPlan, ReleaseAccountant
 from ..protocol import Array, Source, State, has_numeric_target, limited_threads, not_learned, require_at_least
@@ -21,6 +20,7 @@ from . import inference
 from .chain import Chain
 from .class_prior import Prior, prior_ratios
 from .clustered.clustering import MOSTLY
+from .description import DESCRIPTION
 from .fitting import fit_chain
 from .release import fewest_rows, private_rows
 from .resampling import PostponedFit, PrivateFit, Resampler
@@ -117,7 +117,8 @@ class TreeModel:
     [('Oslo', 'NO'), ('Rome', 'IT')]
     """
 
-    model_tags = ModelTags(label=True, gaps=True, privacy="release", refits=True, few_exchanges=True)
+    model_tags = DESCRIPTION.tags
+    _model_description = DESCRIPTION
     stratifies = True
     _class_weights: Array | None = None  # Pickles of released versions lack it.
 

@@ -6,7 +6,7 @@ from typing import Any
 from ....games.data.reading_rules import ALL_DATA_RULES, DataRule
 from ....topology._support.reading_rules import ALL_GRAPH_RULES
 from ...experiments.experiment import Experiment
-from ...experiments.left_out import DEFAULT_KIND, DEFAULT_TREES
+from ...experiments.left_out import DEFAULT_KIND
 from ..stored_settings import predates_blind_splits, with_stored_roles, with_stored_split, with_stored_variables
 
 _RENYI_NOISE = 2
@@ -72,7 +72,7 @@ def with_former_defaults(base: dict[str, Any], stored: Mapping[str, Any]) -> dic
         former["play"] = {**base["play"], "mode": "asynchronous"}
     is_released = DataRule.DERIVED_TABLE_MODELS not in experiment["data"]["reading_rules"]
     names_exchange = "exchange" in repr([{**stored, "experiment": None}, experiment["variants"]])
-    was_replaced = (base["model"].get(DEFAULT_KIND), experiment["model"].get("kind")) == (DEFAULT_TREES, "naive-bayes")
+    was_replaced = (base["model"].get(DEFAULT_KIND), experiment["model"].get("kind")) == ("trees", "naive-bayes")
     if is_released and names_exchange and was_replaced:
         former["model"] = {**base["model"], "kind": "naive-bayes"}
     return None if former == base else former
@@ -97,7 +97,7 @@ def restored_noise(base: Mapping[str, Any], plan: Experiment, settings: Sequence
 def _with_named_models(model: Mapping[str, Any], stored: Mapping[str, Any]) -> dict[str, Any]:
     """Writes out the default model of a table and the absence of a personal model, as 0.6.0 did."""
     named = dict(model)
-    if named.get(DEFAULT_KIND) == DEFAULT_TREES and "kind" in stored:
+    if named.get(DEFAULT_KIND) == "trees" and "kind" in stored:
         named["kind"] = named.pop(DEFAULT_KIND)
     if "kind" in stored["personal"]:
         named["personal"] = {"kind": None, **named["personal"]}

@@ -5,12 +5,13 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
-from ....agents import ExponentialFamilyModel, GeneratorWithClassifier
+from ....agents import GeneratorWithClassifier
+from ....agents.models.describing.description import Recommendation, describe_player
 from ....games import PlayerSpec
 from ....games.checks.personal_scope import personal_variables
 from ....games.data.reading_rules import DataRule
 from ....games.exchange.settings import merges_parameters
-from ....games.model_traits import ModelFactory
+from ....games.model_traits import ModelFactory, ModelTags
 from ....games.personal import ENSEMBLE, SAME, Personal
 from ....topology._support.phrases import Detail
 from ....topology.formats.assembly import plain_name
@@ -22,11 +23,11 @@ from ..sections.player_names import by_player
 from .evaluation import evaluation_rows
 from .messages import LONG_RUN_ROWS, can_balance, can_send_balanced, message_encoding, message_rows
 from .mixed_kinds import default_players, without_own_kinds
-from .model_options import common_options, model_options, personal_options
 from .moves import moves_needed, paying_reach
 from .notice import WITHHELD_NOTE, disclosure_notes
-from .predictor import Predictor, derived_predictor, ensemble_options
+from .predictor import Predictor, derived_predictor, ensemble_options, network_options
 from .reach import Reach
+from .recommendations import implied_options, recommendation
 
 _ENGINES = ("rounds", "virtual", "ray")
 """The engines that play black-box models with a known timing."""
@@ -145,7 +146,7 @@ def derive_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable,
     """Chooses the settings that an experiment leaves out.
 
     The keys of `play` and `gossip` are derived only if all models have the tag `few_exchanges`, the engine is built
-    in, and players do not merge parameters. `data.distil` and DP-SGD keep the general defaults too. With
+    in, and players do not merge parameters. `data.distil` and DP-SGD under a budget keep the general defaults too. With
     `model.kind: default`, the players that name their generator do not take these settings from the others.
 
     Arguments:
@@ -160,65 +161,66 @@ def _chosen_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable
         return DerivedSettings()
     has_known_engine = experiment.play.runner in _ENGINES
     if experiment.model.family is not None and experiment.privacy.uses_recipe and has_known_engine:
-        return DerivedSettings(predictor=derived_predictor(experiment, specs))
+        return DerivedSettings(predictor=derived_predictor(experiment, specs, Recommendation()))
     if not all(map(_has_one_black_box, specs.values())):
         return DerivedSettings()
-    options, player_options = model_options(experiment, specs)
-    chosen = DerivedSettings(options=options, player_options=player_options)
-    chosen = _with_messages(chosen, experiment, graph, specs, own={})
+    players = list(specs.values())
+    recommended = recommendation(experiment, players, players)
+    chosen = _with_messages(experiment, graph, specs, recommended, own={})
     defaults = default_players(experiment, specs)
+    of_default = recommended
     if 0 < len(defaults) < len(specs):
-        per_player = _per_player(experiment, graph, specs, player_options)
-        chosen = per_player if derives_per_player(experiment) else replace(chosen, withheld=per_player != chosen)
-    predictor = derived_predictor(experiment, specs) if has_known_engine else None
-    of_personal = personal_options(experiment, chosen.options)
+        # These are the settings of a game of default generators, with exceptions for the players that name their own.
+        uniform = without_own_kinds(experiment)
+        of_default = recommendation(uniform, list(defaults.values()), players)
+        entries = by_player(experiment.model.players, specs, "model.players")
+        own = {player: entry for player, entry in entries.items() if "kind" in entry}
+        per_player = _with_messages(uniform, graph, specs, of_default, own)
+        if derives_per_player(experiment):
+            chosen = per_player
+            recommended = of_default
+        else:
+            chosen = replace(chosen, withheld=per_player != chosen)
+
+    predictor = derived_predictor(experiment, specs, of_default) if has_known_engine else None
+    of_personal = network_options(experiment, recommended)
     personal_kind = experiment.model.personal.kind if predictor is None else predictor.kind
     if personal_kind == ENSEMBLE or (predictor is not None and personal_kind != SAME):
-        of_personal = ensemble_options(experiment, specs, chosen.options)
+        of_personal = ensemble_options(experiment, specs, recommended.options, of_default)
     chosen = replace(chosen, personal_options=of_personal, predictor=predictor)
+
+    player_options = implied_options(specs)
+    if player_options and not experiment.model.players:  # All players have the same.
+        return replace(chosen, options=next(iter(player_options.values())) | recommended.options)
     named_kinds = [entry.get("kind") for entry in experiment.model.players.values()]
     if chosen.options and experiment.model.kind in named_kinds:  # That player would inherit `model.options`.
         of_defaults = {str(player): chosen.options for player in defaults}
         return replace(chosen, options={}, player_options={**player_options, **of_defaults})
-    return chosen
-
-
-def _per_player(
-    experiment: Experiment,
-    graph: Any,
-    specs: Mapping[Hashable, PlayerSpec],
-    player_options: Mapping[str, Mapping[str, Any]],
-) -> DerivedSettings:
-    """Returns the settings of a game of default generators, with exceptions for the players that name their own."""
-    entries = by_player(experiment.model.players, specs, "model.players")
-    own = {player: entry for player, entry in entries.items() if "kind" in entry}
-    uniform = without_own_kinds(experiment)
-    defaults = [spec for player, spec in specs.items() if player not in own]
-    options = common_options(uniform, defaults, list(specs.values()))
-    return _with_messages(DerivedSettings(options=options, player_options=player_options), uniform, graph, specs, own)
+    return replace(chosen, player_options=player_options)
 
 
 def _with_messages(
-    chosen: DerivedSettings,
     experiment: Experiment,
     graph: Any,
     specs: Mapping[Hashable, PlayerSpec],
+    recommended: Recommendation,
     own: Mapping[Hashable, Mapping[str, Any]],
 ) -> DerivedSettings:
-    """Adds the number, the size and the format of messages.
+    """Returns the recommended options, with the number, the size and the format of messages.
 
     Arguments:
         own: the entries of `model.players` that name a generator, and that have been taken out of the experiment.
     """
+    chosen = DerivedSettings(options=recommended.options)
     open_keys = left_out(experiment)
     if not open_keys & {"play.moves", "play.samples"} or not _needs_few_exchanges(experiment):
         return chosen
     reach = Reach.of(graph)
-    if chosen.options.get("covariance") == "shared":
+    if recommended.nearby_suffices:
         reach = paying_reach(experiment, reach, graph, specs)
     players = list(specs.values())
     may_be_short = all(_learns_in_one_move(experiment, specs[player], entry) for player, entry in own.items())
-    play = _length_and_size(experiment, reach, players, may_be_short=may_be_short)
+    play = _length_and_size(experiment, reach, players, recommended.message_factor, may_be_short=may_be_short)
     if "samples" not in play:
         return replace(chosen, play=play)
     if "play.measure" in open_keys and (measured := evaluation_rows(experiment, players)):
@@ -240,10 +242,15 @@ def _with_messages(
 def _learns_in_one_move(experiment: Experiment, spec: PlayerSpec, entry: Mapping[str, Any]) -> bool:
     """Returns whether a generator is known to need no further moves once all rows have reached it."""
     tags = kind_tags(experiment, entry["kind"])
-    if tags.privacy == "steps" or "step" in entry.get("options", {}):
+    if _plans_steps(experiment, tags) or "step" in entry.get("options", {}):
         return False
-    is_closed_form = spec.traits is not None and issubclass(spec.traits.model_class, ExponentialFamilyModel)
-    return tags.few_exchanges or tags.refits or is_closed_form
+    return replace(describe_player(spec), tags=tags).learns_in_one_move  # The tags may be those of a factory.
+
+
+def _plans_steps(experiment: Experiment, tags: ModelTags) -> bool:
+    """Returns whether a model was built to spend a privacy budget on the steps of a run of the general length."""
+    is_released = DataRule.DERIVED_FROM_DESCRIPTIONS not in experiment.data.rules
+    return tags.privacy == "steps" and (experiment.privacy.has_budget or is_released)
 
 
 def _kept_defaults(
@@ -260,14 +267,14 @@ def _kept_defaults(
 
 
 def _length_and_size(
-    experiment: Experiment, reach: Reach, players: list[PlayerSpec], *, may_be_short: bool
+    experiment: Experiment, reach: Reach, players: list[PlayerSpec], factor: int, *, may_be_short: bool
 ) -> dict[str, Any]:
     """Returns `moves` and `samples`, as far as they are left out and can be derived."""
     open_keys = left_out(experiment)
     play: dict[str, Any] = {}
     if "play.moves" in open_keys and may_be_short and (moves := moves_needed(experiment, reach, players)):
         play["moves"] = moves
-    if "play.samples" in open_keys and (rows := message_rows(experiment, reach, players)):
+    if "play.samples" in open_keys and (rows := message_rows(experiment, reach, players, factor)):
         if "play.moves" in open_keys and "moves" not in play:
             rows = min(rows, LONG_RUN_ROWS)
         play["samples"] = rows
@@ -292,7 +299,7 @@ def _needs_few_exchanges(experiment: Experiment) -> bool:
     if merges_parameters(experiment.play.exchange) or experiment.play.runner not in _ENGINES:
         return False
     all_tags = tags_in(experiment)
-    built_for_default_length = experiment.data.distil or any(tags.privacy == "steps" for tags in all_tags)
+    built_for_default_length = experiment.data.distil or any(_plans_steps(experiment, tags) for tags in all_tags)
     return all(tags.few_exchanges for tags in all_tags) and not built_for_default_length
 
 

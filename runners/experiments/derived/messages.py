@@ -7,6 +7,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ....agents.models.describing.summary import class_count
 from ....games import PlayerSpec
 from ....games.checks.balancing import ignores_weights
 from ....games.checks.rounding_warning import is_distorted
@@ -14,13 +15,9 @@ from ....games.messages.encoding import Encoding
 from ..experiment import Experiment
 from .moves import waits_for_messages
 from .reach import Reach
-from .table_options import has_default_trees
 
 USUAL_ROWS = 2000
 """The rows of a message, unless there are many classes, many private rows or many senders."""
-
-TABLE_FACTOR = 2
-"""The factor for the default model of tables, whose predictor learns from the rows of the last messages alone."""
 
 DENSE_SENDERS = 4
 """The number of senders from which on half as many rows suffice, because an inbox has several messages of a class."""
@@ -50,16 +47,14 @@ _INSPECTED_ROWS = 200
 """The rows of each batch by which images of bytes are recognised."""
 
 
-def message_rows(experiment: Experiment, reach: Reach, players: Sequence[PlayerSpec]) -> int | None:
-    """Returns the number of rows in a message, or None to keep the default."""
+def message_rows(experiment: Experiment, reach: Reach, players: Sequence[PlayerSpec], factor: int) -> int | None:
+    """Returns the number of rows in a message, or None to keep the default. `factor` scales the usual number."""
     window = experiment.gossip.keeps.window
     size_sets_weights = experiment.gossip.weights == "rows" or experiment.commons
     if not reach.senders or window is None or size_sets_weights or _size_delays_learning(experiment):
         return None
     usual = USUAL_ROWS if reach.usual_senders < DENSE_SENDERS else USUAL_ROWS // 2
-    if has_default_trees(experiment):
-        usual *= TABLE_FACTOR
-    wanted = max(usual, ROWS_PER_CLASS * max(map(class_count, players)))
+    wanted = max(factor * usual, ROWS_PER_CLASS * max(map(class_count, players)))
     if not experiment.privacy.has_budget:
         wanted = max(wanted, *(spec.rows for spec in players))
     row_bytes = max(spec.variables.row_bytes for spec in players)
@@ -99,13 +94,6 @@ def message_encoding(experiment: Experiment, players: Sequence[PlayerSpec]) -> E
     if largest < _LARGEST_ROUNDED and _is_harmless("compact-32", players):
         return "compact-32"
     return "compact"
-
-
-def class_count(spec: PlayerSpec) -> int:
-    """Returns the number of classes of a player's label, or 1 if it has none."""
-    if spec.label is None or spec.label not in spec.variables:
-        return 1
-    return spec.variables[spec.label].categories or 1
 
 
 def _size_delays_learning(experiment: Experiment) -> bool:

@@ -7,6 +7,7 @@ from typing import Any
 
 import numpy as np
 
+from ....agents.models.describing.summary import class_shares_of
 from ....games import PlayerSpec
 from ....games.peer_sampling import SAMPLERS
 from ....games.player_spec import has_timed_training
@@ -14,7 +15,6 @@ from ..capabilities import simulates_time
 from ..experiment import Experiment
 from ..sections.section import given
 from .reach import Reach, hops_to_collect
-from .table_options import class_shares_of
 
 SPARE_MOVES = 1
 """The moves that follow the arrival of the most distant player's classes."""
@@ -29,7 +29,7 @@ SPARE_DEVIATIONS = 4
 """The margin for a fan-out and for message loss, in standard deviations of the number of exchanges."""
 
 ENOUGH_PLAYERS, ENOUGH_ROWS = 20, 50
-"""The players, and the private rows of each class, beyond which a mixture gains little from more distant ones."""
+"""The players, and the private rows of each class, beyond which distant players add little."""
 
 FEWEST_SHORTENED = 3
 """The number of moves below which no run is shortened for that reason."""
@@ -54,7 +54,7 @@ def moves_needed(experiment: Experiment, reach: Reach, players: Sequence[PlayerS
 
 
 def paying_reach(experiment: Experiment, reach: Reach, graph: Any, specs: Mapping[Hashable, PlayerSpec]) -> Reach:
-    """Returns the reach without the hops that do not pay for the default mixture, which is refitted in each move.
+    """Returns the reach without the hops that do not pay for a generator that is refitted in each move.
 
     Distant players have little weight, so they matter only for classes that nearer ones lack.
     """

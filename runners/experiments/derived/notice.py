@@ -6,6 +6,8 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import cache
 
+from ..default_models import default_description, default_loaders
+
 WITHHELD_NOTE = (
     "some players name their own model, so the others lack the default model's message size and options; "
     "model.kind=default restores them, which usually raises the scores but reveals more about private rows"
@@ -15,13 +17,12 @@ _wanted = ContextVar("wanted", default=True)
 
 
 def disclosure_notes(assignments: Iterable[str]) -> list[str]:
-    """Returns a list with one note if derived settings, given as `key=value`, make messages reveal more."""
-    if not any(one.endswith(".options.clusters=true") for one in assignments):
+    """Returns the notes of the default generators on derived options, given as `key=value`, that reveal more."""
+    switched_on = {one.partition(".options.")[2].removesuffix("=true") for one in assignments if one.endswith("=true")}
+    if not switched_on - {""}:  # No generator is then imported.
         return []
-    return [
-        "messages of the default trees can reveal more about private rows than those of plain trees; "
-        "set model.kind=trees for plain ones, or privacy.epsilon to bound the leak"
-    ]
+    disclosures = [default_description(kind).disclosures for kind in default_loaders()]
+    return [note for notes in disclosures for option, note in notes.items() if option in switched_on]
 
 
 def tell_caller(notes: Iterable[str]) -> None:

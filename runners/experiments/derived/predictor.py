@@ -1,20 +1,22 @@
-"""The personal model that an experiment gets if it names none."""
+"""The personal model that an experiment gets if it names none, and the derived options of personal models."""
 
-from collections.abc import Hashable, Mapping
-from typing import Any, NamedTuple
+from collections.abc import Collection, Hashable, Mapping
+from typing import NamedTuple
 
+from ....agents.models.describing.description import Options, Recommendation, describe_player
+from ....agents.models.describing.summary import prior_under_skew
 from ....games import PlayerSpec
+from ....games.data.reading_rules import DataRule
 from ....games.exchange.settings import merges_parameters
-from ....games.personal import ENSEMBLE
+from ....games.personal import ENSEMBLE, NETWORKS, SAME
 from ....games.player_spec import row_spaces
+from ....games.space import is_text
 from ..experiment import Experiment, left_out
-from ..left_out import DEFAULT_TREES
 from ..sections.data.summaries import target_of
 from ..sections.model.entries import has_own_kinds
+from ..sections.model.kinds import is_built_in
 from ..sections.player_names import by_player
-from .mixed_kinds import default_players, without_own_kinds
-from .recipe import recipe_ensemble_options, recipe_predictor
-from .table_options import has_default_trees, prior_under_skew
+from .mixed_kinds import default_players
 
 
 class Predictor(NamedTuple):
@@ -34,12 +36,14 @@ class Predictor(NamedTuple):
     curve: bool = False
 
 
-def derived_predictor(experiment: Experiment, specs: Mapping[Hashable, PlayerSpec]) -> Predictor | None:
+def derived_predictor(
+    experiment: Experiment, specs: Mapping[Hashable, PlayerSpec], default: Recommendation
+) -> Predictor | None:
     """Returns the personal model of an experiment that names none, or None if the generators predict.
 
-    It is derived for a numeric target, which no generator predicts, and for the label of the default model for tables.
-    With `privacy.recipe`, every player that receives rows gets one. Players that name their own generator get the
-    predictor of the others, so that their scores are comparable.
+    It is derived for a numeric target, which no generator predicts. It is derived for a label if a generator does not
+    classify, or if the `default` generator recommends it. With `privacy.recipe`, every player that receives rows
+    gets one. All players that model the label get the same predictor, so that their scores are comparable.
     """
     if not _leaves_predictor_open(experiment):
         return None
@@ -48,15 +52,17 @@ def derived_predictor(experiment: Experiment, specs: Mapping[Hashable, PlayerSpe
     scored = {player: spec for player, spec in specs.items() if not spec.commons and player not in decided}
     if experiment.privacy.uses_recipe:
         return _predictor_of_recipe(experiment, scored)
+    defaults = default_players(experiment, specs)
+    is_needed = _needs_classifier(experiment, scored.values())
     unlabelled: tuple[Hashable, ...] = ()
-    if defaults := default_players(experiment, specs):
+    if defaults or is_needed:
         unlabelled = tuple(player for player, spec in scored.items() if player not in defaults and _lacks_label(spec))
         scored = {player: spec for player, spec in scored.items() if player not in unlabelled}
         # If players only decline a personal model, all generators are scored. A predictor would take their scores away.
         only_declined = bool(decided) and not any(entries[player]["personal"] for player in decided)
-        classifies = has_default_trees(without_own_kinds(experiment)) and not only_declined
+        classifies = (is_needed or default.wants_predictor) and not only_declined
     else:
-        classifies = has_default_trees(experiment) and not decided
+        classifies = default.wants_predictor and not decided
     names = {target_of(experiment, spec) or (spec.label if classifies else None) for spec in scored.values()}
     if len(names) != 1 or (name := names.pop()) is None:
         return None
@@ -70,24 +76,61 @@ def derived_predictor(experiment: Experiment, specs: Mapping[Hashable, PlayerSpe
 
 
 def ensemble_options(
-    experiment: Experiment, specs: Mapping[Hashable, PlayerSpec], generator_options: Mapping[str, Any]
-) -> dict[str, Any]:
-    """Returns the derived options of `ensemble`. It classifies with the given or derived `prior` of the trees."""
+    experiment: Experiment, specs: Mapping[Hashable, PlayerSpec], generator_options: Options, default: Recommendation
+) -> Options:
+    """Returns the derived options of `ensemble`. It classifies with the given or derived `prior` of the generator.
+
+    If the generators have no common prior, label skew chooses one. `default` is what the default generator recommends.
+    """
     model = experiment.model
     players = specs.values()
-    defaults = default_players(experiment, specs)
     own_kinds = [own["personal"].get("kind", ENSEMBLE) for own in model.players.values() if own.get("personal")]
     # An entry of the same kind would inherit the options, and those of the recipe end the scoring of generators.
-    if own_kinds and (not defaults or ENSEMBLE in own_kinds or experiment.privacy.uses_recipe):
+    uses_recipe = experiment.privacy.uses_recipe
+    if own_kinds and (not default_players(experiment, specs) or ENSEMBLE in own_kinds or uses_recipe):
         return {}
-    if experiment.privacy.uses_recipe:
-        return recipe_ensemble_options(experiment, players)
-    prior = {**model.options, **generator_options}.get("prior")
-    if prior is None and defaults and has_own_kinds(model) and not experiment.privacy.has_budget:
+    has_open_prior = model.personal.class_weights == "auto" and all(spec.label for spec in players)
+    wanted: Options = {}
+    if uses_recipe:
+        wanted["noisy"] = True
+        prior = model.options.get("prior", "received")
+    else:
+        prior = {**model.options, **generator_options}.get("prior") if is_built_in(model.kind) else None
+    is_beside_others = default.wants_predictor and has_own_kinds(model)
+    if prior is None and (is_beside_others or _needs_classifier(experiment, players)):
         prior = prior_under_skew(players)
-    is_open = "prior" not in model.personal.options and model.personal.class_weights == "auto"
-    classifies_table = model.kind == DEFAULT_TREES and all(spec.label for spec in players)
-    return {"prior": prior} if prior and is_open and classifies_table else {}
+    if prior and has_open_prior:
+        wanted["prior"] = prior
+    return {name: value for name, value in wanted.items() if name not in model.personal.options}
+
+
+def network_options(experiment: Experiment, recommended: Recommendation) -> Options:
+    """Returns the derived options of the built-in personal networks."""
+    personal = experiment.model.personal
+    if personal.kind not in NETWORKS or "standardise" in personal.options or not recommended.standardise:
+        return {}
+    if any(own.get("personal") for own in experiment.model.players.values()):
+        return {}
+    if experiment.data.where != "driver" and merges_parameters(experiment.play.exchange):
+        return {}  # The players have already summarised their rows, without the moments that an exchange needs.
+    return {"standardise": True}
+
+
+def may_add_classifier(experiment: Experiment) -> bool:
+    """Returns whether the settings allow a predictor beside generators that do not classify.
+
+    Under a privacy budget, a run gets none unless it asks, because it would store a model of the private rows.
+    """
+    if DataRule.DERIVED_FROM_DESCRIPTIONS not in experiment.data.rules or experiment.privacy.has_budget:
+        return False
+    return _leaves_predictor_open(experiment) and not merges_parameters(experiment.play.exchange)
+
+
+def _needs_classifier(experiment: Experiment, players: Collection[PlayerSpec]) -> bool:
+    """Returns whether a player would have no accuracy without a predictor, although its generator models the label."""
+    if not may_add_classifier(experiment) or _have_texts(players):
+        return False
+    return any(spec.label in spec.variables.names and not describe_player(spec).classifies for spec in players)
 
 
 def _predictor_of_recipe(experiment: Experiment, players: Mapping[Hashable, PlayerSpec]) -> Predictor | None:
@@ -97,7 +140,8 @@ def _predictor_of_recipe(experiment: Experiment, players: Mapping[Hashable, Play
     label = names.pop() if len(names) == 1 else None
     if label is not None and not all(_can_predict(spec, label) for spec in players.values()):
         label = None
-    return Predictor(recipe_predictor(experiment, players.values(), label), label, frozenset(players))
+    needs_same = label is None or _have_texts(players.values()) or experiment.model.family is not None
+    return Predictor(SAME if needs_same else ENSEMBLE, label, frozenset(players))
 
 
 def _leaves_predictor_open(experiment: Experiment) -> bool:
@@ -107,7 +151,12 @@ def _leaves_predictor_open(experiment: Experiment) -> bool:
     # Without a kind, these keys have always had no effect, and they may be meant for a network.
     if model.personal.options or model.personal.sample is not None or model.personal.training != "final":
         return False
-    return "label" not in model.options
+    only_switches_label = model.options.get("label") is True and not experiment.privacy.has_budget
+    return "label" not in model.options or only_switches_label
+
+
+def _have_texts(players: Collection[PlayerSpec]) -> bool:
+    return any(is_text(variable) for spec in players for variable in spec.variables)
 
 
 def _lacks_label(spec: PlayerSpec) -> bool:

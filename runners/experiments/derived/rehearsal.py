@@ -8,6 +8,7 @@ from typing import NamedTuple, final
 
 import numpy as np
 
+from ....agents.models.describing.summary import class_count
 from ....games import Bernoulli, Game, Gossip, PlayerSpec
 from ....games.checks.balancing import balanced_classes
 from ....games.exchange.settings import Exchange
@@ -20,7 +21,6 @@ from ...engines.measurements import Measurements
 from ...network.settings import Network
 from ..experiment import Experiment
 from ..sections.model.entries import own_message_sizes
-from .messages import class_count
 
 _REAL_TIME_MARGIN = 1.25
 """The factor on the bytes of asynchronous play in real time, whose moves a rehearsal only imitates."""

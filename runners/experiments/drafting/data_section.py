@@ -8,6 +8,7 @@ from ....games.data.errors import abridged, warn_misread
 from ....games.data.preprocessing.columns.columns import key_of
 from ....games.data.spec import ALL_FEATURES, FOLDER
 from ....topology._support.phrases import Detail
+from ..default_models import DEFAULTS
 from ..experiment import ExperimentError
 from ..files.loading import experiment_of
 from ..sections.data.loading import load_groups
@@ -274,7 +275,8 @@ class DataDraft:
             name: {"source": "table", **own, **given.get(name, {})} for name, own in self.keys["players"].items()
         }
         data = {**self.keys, **self._given, "players": entries}
-        probe = {"name": "sites", "data": data, "topology": {"generator": "complete"}, "model": {"kind": "trees"}}
+        model = {"kind": DEFAULTS["table"].name}
+        probe = {"name": "sites", "data": data, "topology": {"generator": "complete"}, "model": model}
         try:
             load_groups(experiment_of(probe), list(entries.values()))
         except ExperimentError as error:

@@ -17,6 +17,7 @@ from pydantic import ValidationError
 from ....agents.garbage import allocating_in_bulk
 from ....games.data.readers.parsed_files import parsing_once
 from ...storage.credentials import without_credentials
+from ..default_models import DEFAULTS
 from ..experiment import Experiment, ExperimentError
 from ..files.inputs import Search, locate
 from ..files.loading import experiment_of, file_name
@@ -162,7 +163,7 @@ def _given_keys(name: str, settings: Sequence[str]) -> dict[str, Any]:
     """Returns the user's settings as a mapping, after checking the types of those on which the draft depends."""
     given = with_settings({}, settings)
     probe = {"name": name, "data": {"source": "table"}, "topology": {"generator": "complete"}}
-    experiment_of(_merged(probe, {"data": given.get("data", {}), "model": {"kind": "trees"}}), name)
+    experiment_of(_merged(probe, {"data": given.get("data", {}), "model": {"kind": DEFAULTS["table"].name}}), name)
     return given
 
 

@@ -14,6 +14,7 @@ from pydantic import TypeAdapter, ValidationError
 
 from ....topology import UnknownNameError
 from ....topology._support.ignored import warn_ignored
+from ..._compat.default_models import with_implied_default
 from ..._compat.old_keys import is_whole_of_format_1, renewed
 from ..._compat.stored_settings import as_run_was_stored
 from ...engines.capabilities import ENGINE_KEYS, runner_uses
@@ -33,7 +34,7 @@ from .inputs import SEARCH, Inputs, Search, locate, normalised
 from .namesakes import warn_of_namesakes
 from .overrides import given_by, override, put_key, unknown_key, with_settings
 from .plain_yaml import YamlError, dump_yaml, read_yaml
-from .python_values import Settings, gives_own_generator, plain_settings, setting_texts
+from .python_values import Settings, plain_settings, setting_texts
 from .replaced_graph import with_replaced_graph
 from .written_file import is_stored_file, paths_in_settings, pinned_inputs
 
@@ -80,9 +81,7 @@ def load_experiment(
     if isinstance(source, Experiment):
         return experiment_of(reloadable_content(source), source.name, settings)
     if isinstance(source, Mapping):
-        content = {"name": "experiment", **plain_settings(source)}
-        if gives_own_generator(source):
-            content = with_default(content)
+        content = with_implied_default({"name": "experiment", **plain_settings(source)}, source)
         return experiment_of(content, "the dictionary", settings)
     if not isinstance(source, str | RunPath):
         raise TypeError(

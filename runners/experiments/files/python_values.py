@@ -14,7 +14,6 @@ from ....topology._support.plugins import reference_to
 from ....topology._support.units import Timed
 from ...network.durations import Duration
 from ..experiment import ExperimentError
-from ..sections.model.kinds import is_synthesizer
 from ..sections.section import given
 from .item_files import with_item_files
 from .object_files import with_object_files
@@ -49,26 +48,16 @@ def setting_texts(settings: Settings | None) -> list[str]:
 
 def plain_settings(settings: Mapping[str, Any]) -> dict[str, Any]:
     """Returns an experiment or its overrides as plain values. Objects become files, and plug-ins become names."""
-    keys = with_item_files(settings)
-    return {key: plain_content(with_object_files(value, str(key)), key) for key, value in keys.items()}
-
-
-def gives_own_generator(experiment: Any) -> bool:
-    """Returns whether a dictionary gives a player a class with `fit` and `sample`, which implies `model.kind: default`.
-
-    Other classes and functions do not count. Programs written for 0.7.0 have them, and must keep their privacy.
-
-    >>> class Normal:
-    ...     fit = sample = print
-    >>> [gives_own_generator({"model": {"players": {"a": {"kind": kind}}}}) for kind in ("trees", dict, Normal)]
-    [False, False, True]
-    """
-    match experiment:
-        case {"model": {"players": Mapping() as players}}:
-            kinds = [entry.get("kind") for entry in players.values() if isinstance(entry, Mapping)]
-            kinds = [kind.func if isinstance(kind, partial) else kind for kind in kinds]
-            return any(callable(kind) and is_synthesizer(kind) for kind in kinds)
-    return False
+    plain = {}
+    for key, value in with_item_files(settings).items():
+        plain[key] = plain_content(with_object_files(value, str(key)), key)
+        if isinstance(value, partial) and str(key).endswith(".kind") and value.keywords:
+            # The arguments of the partial function are the options beside that key.
+            reference = plain[key]
+            plain[key] = reference["kind"]
+            for name, option in reference["options"].items():
+                plain[f"{key.removesuffix('kind')}options.{name}"] = option
+    return plain
 
 
 def plain_content(value: Any, key: object = "") -> Any:

@@ -13,8 +13,8 @@ from ..experiment import Experiment
 from ..prepare import Prepared, build_engine
 from ..sections.play import PlaySection
 from ..without_budget import has_comparable_scores, is_cheap
-from .default_models import has_default_models
 from .division import Division, Machine, OneProcess, divide_players
+from .work import known_cost
 
 EngineKeys: TypeAlias = dict[str, dict[str, Any]]
 """Keys of the sections `play` and `cluster`, by section."""
@@ -54,7 +54,7 @@ def with_parallel_advice(ready: Prepared, machine: Machine) -> Prepared:
 
 def _division_of(ready: Prepared, machine: Machine) -> Division | OneProcess:
     experiment = ready.experiment
-    if not isinstance(ready.game, Game) or not has_default_models(experiment) or experiment.play.exchange != "data":
+    if not isinstance(ready.game, Game) or known_cost(experiment) is None or experiment.play.exchange != "data":
         return OneProcess("the work is estimated only for the default models and exchange")
     if trusted() or experiment.play.metrics:
         return OneProcess("your own code may depend on the process in which it runs")

@@ -60,7 +60,7 @@ class OneProcess:
 
 
 def divide_players(experiment: Experiment, game: Game, machine: Machine) -> Division | OneProcess:
-    """Chooses at most one process per CPU for a game with the default models."""
+    """Chooses at most one process per CPU for a game whose cost is known."""
     costs = player_seconds(experiment, game)
     seconds = sum(costs)
     if seconds < LEAST_SECONDS:

@@ -4,7 +4,8 @@ from collections.abc import Callable, Collection, Iterable
 
 import numpy as np
 
-from ....agents import GenerativeModel, TreeModel
+from ....agents import GenerativeModel
+from ....agents.models.describing.description import describe
 from ....games import Batch
 from ....games.data.errors import abridged
 from ....games.data.preprocessing.schemas.allowed import mended
@@ -44,10 +45,10 @@ def rule_notes(models: Iterable[GenerativeModel]) -> list[str]:
     notes = []
     for model in models:
         rules = rules_of(model.space)
-        if rules and not isinstance(model, TreeModel):
+        if rules and not describe(type(model)).keeps_rules:
             notes.append(
                 "the model does not know the declared rules, so rows that broke one were mended, which shifts the "
-                "frequencies of values; model.kind=trees learns within the rules"
+                "frequencies of values; the default model of tables learns within the rules"
             )
         if rules.skipped:
             skipped = abridged([repr(text) for text in dict.fromkeys(rules.skipped)], 3)

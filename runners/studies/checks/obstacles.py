@@ -7,14 +7,15 @@ Each function `_no_…` returns the reason why something is lacking, or an empty
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from ....agents import ExponentialFamilyModel, HasClasses
+from ....agents.models.describing.description import Description, describe
 from ....games.exchange.settings import merges_parameters
 from ....games.families.registry import FAMILIES
 from ....games.personal import ENSEMBLE, NETWORKS, SAME
 from ...experiments.derived.curves import leaves_curve_open
+from ...experiments.derived.predictor import may_add_classifier
 from ...experiments.experiment import Experiment, ExperimentError, left_out
 from ...experiments.sections.model.entries import generators_of, personal_models_of
-from ...experiments.sections.model.kinds import BLACK_BOXES, ModelKind, find_kind
+from ...experiments.sections.model.kinds import BLACK_BOXES, find_kind
 
 
 @dataclass(frozen=True)
@@ -85,7 +86,7 @@ def _until_end(experiment: Experiment) -> dict[str, str]:
 def _no_final_accuracy(experiment: Experiment) -> str:
     # Without test rows, the final accuracy comes from the comparison with training alone on the held-out rows.
     scores_expensive_generators = not personal_models_of(experiment) and _all_lack(
-        _is_rebuilt, _scored_kinds(experiment)
+        lambda one: one.learns_in_one_move, _scored_kinds(experiment)
     )
     if _no_holdout(experiment) or _no_baseline(experiment) or scores_expensive_generators:
         return _both(_no_classifier(experiment), _no_test_rows(experiment))
@@ -135,7 +136,7 @@ def _no_generated_rows(experiment: Experiment) -> str:
 
 def _no_classifier(experiment: Experiment) -> str:
     scored = _scored_kinds(experiment)
-    if _all_lack(_classifies, scored):
+    if _all_lack(lambda one: one.classifies, scored):
         return f"the model {min(scored)} does not classify; set model.personal.kind, for example to mlp"
     labelled = f"class-conditional-{experiment.model.family}"
     if scored == {"family"} and labelled in FAMILIES:
@@ -160,7 +161,7 @@ def _no_baseline(experiment: Experiment) -> str:
 
 def _no_regret(experiment: Experiment) -> str:
     generators = _generator_kinds(experiment)
-    if _all_lack(_is_family, generators):
+    if _all_lack(lambda one: one.is_family, generators):
         return f"the regret of the model {min(generators)} is unknown; use the distance to the equilibrium instead"
     return ""
 
@@ -199,42 +200,37 @@ def _generator_kinds(experiment: Experiment) -> set[str]:
 def _scored_kinds(experiment: Experiment) -> set[str]:
     """Returns the kinds of the personal models, or those of the generators if there are no personal models."""
     kinds = {one["kind"] for one in personal_models_of(experiment)}
+    if not kinds and may_add_classifier(experiment) and _may_model_label(experiment):
+        kinds = {ENSEMBLE, SAME}
     if not kinds or SAME in kinds:
         return (kinds - {SAME}) | _generator_kinds(experiment)
     return kinds
 
 
+def _may_model_label(experiment: Experiment) -> bool:
+    """Returns whether a generator that does not classify may have the label, and so gets a derived predictor."""
+    if experiment.model.family is not None:
+        return False
+    if any(options.keys() & {"label", "variables"} for _, options in generators_of(experiment)):
+        return True
+    return not _all_lack(lambda one: one.tags.label and not one.classifies, _generator_kinds(experiment))
+
+
 def _scores_expensive_models(experiment: Experiment) -> bool:
-    return _all_lack(
-        _is_rebuilt if experiment.data.tested else _is_cheap, _scored_kinds(experiment).difference(NETWORKS)
-    )
+    kinds = _scored_kinds(experiment).difference(NETWORKS)
+    if experiment.data.tested:  # The driver then rebuilds a model and its baseline.
+        return _all_lack(lambda one: one.learns_in_one_move, kinds)
+    return _all_lack(lambda one: one.tags.refits or one.is_family, kinds)
 
 
-def _all_lack(ability: Callable[[ModelKind], bool], names: set[str]) -> bool:
+def _all_lack(ability: Callable[[Description], bool], names: set[str]) -> bool:
     """Returns whether all of these kinds are built-in models that are known to lack an ability."""
     if not names.issubset(BLACK_BOXES):
         return False
     try:
-        return not any(ability(find_kind(name)) for name in names)
+        return not any(ability(describe(find_kind(name).model)) for name in names)
     except ExperimentError:  # A package is not installed, which `missing_extras` reports.
         return False
-
-
-def _classifies(kind: ModelKind) -> bool:
-    return issubclass(kind.model, HasClasses)
-
-
-def _is_cheap(kind: ModelKind) -> bool:
-    return kind.tags.refits or _is_family(kind)
-
-
-def _is_rebuilt(kind: ModelKind) -> bool:
-    """Returns whether the driver rebuilds a model and its baseline, to score them on all held-out rows."""
-    return _is_cheap(kind) or kind.tags.few_exchanges
-
-
-def _is_family(kind: ModelKind) -> bool:
-    return issubclass(kind.model, ExponentialFamilyModel)
 
 
 def _both(one: str, other: str) -> str:

@@ -6,10 +6,10 @@ from typing import Any
 import networkx as nx
 
 from ....games.data.dataset import has_items
+from ..._compat.default_models import with_implied_default
 from ...experiments.experiment import Experiment
 from ...experiments.files.loading import reloadable_content
-from ...experiments.files.python_values import gives_own_generator, plain_content, plain_settings
-from ...experiments.left_out import with_default
+from ...experiments.files.python_values import plain_content, plain_settings
 from ...plain_values import flat
 from .graph_choices import distinct_names
 
@@ -31,8 +31,8 @@ def plain_study(content: Mapping[str, Any]) -> dict[str, Any]:
     study = {key: _plain(value, _DEPTHS[key]) if key in _DEPTHS else value for key, value in content.items()}
     if isinstance(study.get("experiment"), dict):
         study["experiment"].setdefault("name", "experiment")
-    if gives_own_generator(content.get("experiment")):
-        study["experiment"] = with_default(study["experiment"])
+    if "experiment" in content:
+        study["experiment"] = with_implied_default(study["experiment"], content["experiment"])
     return study
 
 

@@ -14,7 +14,8 @@ from ....topology import UnknownNameError
 from ..._compat.studies.old_study_keys import renewed_study
 from ..._compat.studies.stored_studies import as_study_was_stored
 from ...engines.clocks import Axis
-from ...experiments.experiment import Experiment, ExperimentError, exchanges_models
+from ...experiments.default_models import DEFAULTS, exchanges_models
+from ...experiments.experiment import Experiment, ExperimentError
 from ...experiments.files.built_in import built_in_names, built_in_text
 from ...experiments.files.loading import (
     experiment_names,
@@ -27,7 +28,7 @@ from ...experiments.files.overrides import override_text
 from ...experiments.files.plain_yaml import YamlError, dump_yaml, read_yaml
 from ...experiments.files.python_values import Settings, setting_texts
 from ...experiments.files.written_file import is_stored_file
-from ...experiments.left_out import DEFAULT, DEFAULT_KIND, DEFAULT_TREES
+from ...experiments.left_out import DEFAULT, DEFAULT_KIND
 from ...experiments.sections.section import Section
 from ...storage.cache_references import with_cache_references
 from ...storage.credentials import without_credentials
@@ -342,10 +343,9 @@ class StudyFile(Section):
         """
         content = self._written_out()
         content["variants"] = {**content["variants"], **self.variants}
-        has_trees = content["model"].get(DEFAULT_KIND, content["model"].get("kind")) == DEFAULT_TREES
-        if has_trees and self._needs_parameters(content["variants"]):
-            # Trees have no parameters to exchange. All trials share one model, so a default model is replaced by the
-            # default for parameter averaging.
+        kind = content["model"].get(DEFAULT_KIND, content["model"].get("kind"))
+        if kind == DEFAULTS["table"].name and self._needs_parameters(content["variants"]):
+            # All trials share one model, so the default of tables is replaced by that for parameter averaging.
             content["model"] = self._written_out("play.runner=rounds", "play.exchange=parameters")["model"]
         return content
 
@@ -356,7 +356,7 @@ class StudyFile(Section):
         if kind in (None, DEFAULT) or is_replaced or kind == self._loaded().model.kind:
             return None
         return (
-            f"the default model of all trials is {kind}, because the default of a single game, {DEFAULT_TREES}, has no "
+            f"the default model of all trials is {kind}, because the default of a single game has no "
             "parameters to exchange; --set 'model={}' gives each method its own default, which can make the game far "
             "more accurate, above all for a numeric target"
         )

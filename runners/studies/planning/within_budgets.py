@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import Any, NamedTuple, final
 
 from ....agents.metrics.scoring.generator_scores import keeps_generator_scores
+from ....agents.models.describing.summary import class_count
 from ....games import Game, PlayerSpec
 from ....games.data.reading_rules import DataRule
 from ....games.exchange.settings import Exchange
@@ -14,7 +15,7 @@ from ....games.personal import Personal, is_continual
 from ....games.player_spec import has_timed_training, numeric_target
 from ...experiments.derived.choice import DerivedSettings
 from ...experiments.derived.curves import with_curve
-from ...experiments.derived.messages import FEWEST_BALANCED_ROWS, class_count
+from ...experiments.derived.messages import FEWEST_BALANCED_ROWS
 from ...experiments.derived.moves import SPARE_MOVES, crossing_moves, moves_for_records
 from ...experiments.derived.notice import WITHHELD_NOTE, tell_caller
 from ...experiments.derived.reach import Reach

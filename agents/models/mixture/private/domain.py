@@ -3,14 +3,13 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
-from numbers import Real
 from typing import Any
 
 import numpy as np
 from scipy.linalg import block_diag
 
 from .....games import Batch, Variable
-from .....games.privacy import PrivacyError
+from .....games.privacy import PrivacyError, is_interval
 from .....games.releases.queries import clipped
 from .....topology._support.ignored import warn_ignored
 from ...estimation.cosines import by_frequency
@@ -177,13 +176,6 @@ class Domain:
                 coefficients[band] = _shrunk(coefficients[band], deviation)
             result[at] = idctn(coefficients.reshape(shape), norm="ortho").ravel()
         return result
-
-
-def is_interval(bounds: object) -> bool:
-    """Returns whether a value is a pair of finite, increasing numbers."""
-    if not isinstance(bounds, list | tuple) or len(bounds) != 2 or not all(isinstance(end, Real) for end in bounds):
-        return False
-    return bool(0 < bounds[1] - bounds[0] < np.inf)
 
 
 def _are_bounds(bounds: Any, size: int | None) -> bool:

@@ -7,6 +7,7 @@ import tempfile
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from inspect import signature
+from itertools import takewhile
 from pathlib import Path
 from typing import Any, Self, cast
 
@@ -22,6 +23,7 @@ from .....games.model_traits import BUILDING_ON_CPU, ModelTags
 from .....games.space import is_text
 from .....topology import require_name
 from .....topology._support.file_locks import has_file_locks
+from ...describing.description import Description, Options
 from ...protocol import Source
 from ..pretrained import PretrainedError, loading, without_progress
 from ..steps import RowLosses, SourceRows, use_threads
@@ -44,6 +46,17 @@ FINE_TUNING_RATE = 5e-5
 
 _CHANGED = 0.02
 """The largest fraction of private texts that may change in a round trip through the tokenizer."""
+
+
+def _fine_tuning_options(model_class: Any, options: Mapping[str, Any]) -> Options:
+    """Returns the learning rate for training all weights of a pretrained model. Adapters keep the general one."""
+    below = takewhile(lambda base: base is not LanguageModel, model_class.__mro__)
+    may_set_rate = any(vars(base).keys() & {"__init__", "from_options"} for base in below)
+    model = options.get("model")
+    is_pretrained = isinstance(model, str) and _tiny_name(model) is None
+    if "rate" in options or may_set_rate or not is_pretrained or options.get("lora") is not None:
+        return {}
+    return {"rate": FINE_TUNING_RATE}
 
 
 class LanguageModel(TorchModel[nn.Module]):
@@ -98,6 +111,7 @@ class LanguageModel(TorchModel[nn.Module]):
     """
 
     model_tags = ModelTags(large=True)
+    _model_description = Description(implied_options=_fine_tuning_options)
     _changes_only_by_gradients = True
 
     def __init__(
@@ -146,13 +160,6 @@ class LanguageModel(TorchModel[nn.Module]):
         """Builds the model from the options of an experiment, in which `model` may name a `tiny_language_model`."""
         tiny = tiny_language_model(model) if isinstance(model, str) else None
         return cls(space, model=tiny or model, **options)
-
-    @staticmethod
-    def _fine_tuning_rate(options: Mapping[str, Any]) -> float | None:
-        """Returns the learning rate for an experiment's options, or None for new weights, adapters and `tiny`."""
-        model = options.get("model")
-        is_pretrained = isinstance(model, str) and _tiny_name(model) is None
-        return FINE_TUNING_RATE if is_pretrained and options.get("lora") is None else None
 
     def losses(self, minibatch: Sequence[SourceRows], stream: torch.Generator) -> Iterator[RowLosses]:
         """Yields the negative log-likelihood of each text."""

@@ -50,7 +50,7 @@ def family_shards(experiment: Experiment, parts: Mapping[int, Part]) -> dict[int
         if shard.gaps is not None:
             raise ExperimentError(
                 f"rows of {dataset.name!r} have missing values, but the family {name} needs complete rows; use a "
-                "model.kind that completes rows: trees, naive-bayes, conditional-gaussian, table or "
+                "model.kind that completes rows: default, naive-bayes, conditional-gaussian, table or "
                 "dependency-network"
             )
         train, holdout = (over_space(family.space, rows) for rows in (shard.train, shard.holdout))

@@ -13,11 +13,12 @@ from .....games.privacy import PrivacyError
 from .....games.space import is_text
 from .....topology import require_name
 from .....topology._support.ignored import warn_ignored
+from ...default_models import default_loaders
 from ...experiment import ExperimentError
 from .bounds import public_bounds, require_fit_for_network
 from .kinds import KindFinder, ModelKind, find_kind, neural
 
-_PRIVATE_KINDS = "dependency-network, flow, hvae, low-rank-mixture, naive-bayes, trees"
+_PRIVATE_KINDS = ", ".join(sorted(["dependency-network", "flow", "hvae", "naive-bayes", *default_loaders()]))
 """The kinds that an error suggests for a privacy budget. Reading their tags would import torch."""
 
 

@@ -5,11 +5,10 @@ from typing import Any
 
 import numpy as np
 
-from .....agents.models.mixture.private.domain import is_interval
 from .....games import Dataset, Privacy, Space, Variable
 from .....games.data.errors import abridged
 from .....games.metadata.columns import Column
-from .....games.privacy import PrivacyError
+from .....games.privacy import PrivacyError, is_interval
 from .....topology._support.ignored import warn_ignored
 
 _MOST_DEVIATIONS = 10
@@ -54,14 +53,14 @@ def require_fit_for_network(kind: str, privacy: Privacy, dataset: Dataset, space
     if privacy.secret:
         raise PrivacyError(
             f"model kind {kind!r} draws new noise at each step, so it cannot have secret noise, which --epsilon sets "
-            "(privacy.secret); use `trees` or `low-rank-mixture`, or simulate it with --set privacy.secret=false"
+            "(privacy.secret); use the default model, or simulate it with --set privacy.secret=false"
         )
     real = [column for column in dataset.columns if column.kind == "real" and column.variable in space.names]
     unscaled = [one.name for one in real if one.most is None and (one.mean, one.deviation) == (0.0, 1.0)]
     if unscaled:
         raise PrivacyError(
             f"model kind {kind!r} cannot estimate scales within a privacy budget, and no bounds are declared for "
-            f"{abridged(unscaled, 8)}; declare them in data.schema, or use `trees` or `low-rank-mixture`"
+            f"{abridged(unscaled, 8)}; declare them in data.schema, or use the default model"
         )
 
 

@@ -6,6 +6,7 @@ from pydantic import model_validator
 
 from .....games.personal import ClassWeights, OwnRows, SourceWeights, Training
 from .....games.step_size import StepSize
+from ...default_models import AVERAGED_TABLE, DEFAULTS, default_description
 from ..data.keys import NO_DATA_SET, NOT_WITH_FAMILY
 from ..section import Conflict, Key, NoEffect, Section, key, means_nothing
 
@@ -89,9 +90,9 @@ class ModelSection(Section):
 
     kind: str = key(
         "family",
-        "A black box instead of a family: [`trees`](models.md#trees) (the default for tables, or `naive-bayes` if "
-        "parameters are averaged), [`low-rank-mixture`](models.md#the-low-rank-mixture) (the default for arrays and "
-        "images), "
+        f"A black box instead of a family: [`{DEFAULTS['table'].name}`](models.md#trees) (the default for tables, or "
+        f"`{AVERAGED_TABLE}` if parameters are averaged), [`{DEFAULTS['arrays'].name}`](models.md) (the default for "
+        "arrays and images), "
         "[`hvae`, `flow`, `diffusion`](models.md#neural-networks), `gaussian-mixture`, `kernel-density`, "
         "`dependency-network`, `empirical`, [`ngram`, `causal-lm`](models.md#language-models), "
         "[`table`](formats.md#variables-of-players), `conditional-gaussian`, [`ppca`, `synthesizer` or your "
@@ -148,7 +149,7 @@ class ModelSection(Section):
         "`variables` (by default the player's own and, for most kinds, the label) and `generator` (a second model that "
         "generates the rows instead).",
         Conflict(
-            lambda s, e: e.commons and s.kind == "trees" and s.options.get("resample"),
+            lambda s, e: e.commons and s.options.get("resample") and default_description(s.kind).passes_rows_on,
             "model.options.resample would pass on the real rows that the shared pools in `commons` send; leave it out",
         ),
         parts={

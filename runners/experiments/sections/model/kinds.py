@@ -12,6 +12,7 @@ from .....games.model_traits import ModelTags, declared_tags, members_below, tag
 from .....topology import named
 from .....topology._support.extras import missing_extra
 from ....storage.model_cache import cached_model, is_cached_name
+from ...default_models import default_loaders
 from ...experiment import ExperimentError
 
 _RESERVED = ("privacy", "plan", "parts")
@@ -131,6 +132,11 @@ def find_kind(name: str, options: Collection[str] = ()) -> ModelKind:
     return ModelKind(name, model, tags, declared, lacks_inherited_label=declaration.label and not tags.label)
 
 
+def is_built_in(name: str) -> bool:
+    """Returns whether a name is that of a built-in generator."""
+    return name in _KINDS or name in default_loaders()
+
+
 def is_synthesizer(kind: Any) -> bool:
     """Returns whether a class has `fit` and `sample` instead of the interface of a model."""
     builds_a_model = hasattr(kind, "learn") or hasattr(kind, "from_options")
@@ -163,20 +169,18 @@ _KINDS: dict[str, Callable[[], Any]] = {
     "gaussian-mixture": lambda: _density("GaussianMixture"),
     "hvae": lambda: neural("HVAE"),
     "kernel-density": lambda: _density("KernelDensity"),
-    "low-rank-mixture": lambda: agents.LowRankMixtureModel,
     "naive-bayes": lambda: agents.NaiveBayesModel,
     "ngram": lambda: agents.NgramModel,
     "ppca": lambda: agents.PPCAModel,
     "synthesizer": lambda: agents.SynthesizerModel,
     "table": lambda: agents.JointTable,
-    "trees": lambda: agents.TreeModel,
 }
-"""The class of each built-in kind. It is imported only if an experiment uses it."""
+"""The class of each built-in kind other than the defaults. It is imported only if an experiment uses it."""
 
 _VARIANTS: dict[tuple[str, str], Callable[[], Any]] = {("flow", "latent"): lambda: neural("LatentFlowModel")}
 """The classes that a name stands for if a certain option is given."""
 
-BLACK_BOXES = tuple(_KINDS)
+BLACK_BOXES = tuple(sorted(_KINDS | default_loaders()))
 """The names of the built-in model kinds, other than `family`."""
 
 
@@ -186,8 +190,8 @@ def _load(name: str, options: Collection[str]) -> Any:
     for option in options:
         if (name, option) in _VARIANTS:
             return _VARIANTS[name, option]()
-    found = named("model kind", name, _KINDS)
-    if name in _KINDS:
+    found = named("model kind", name, _KINDS | default_loaders())
+    if is_built_in(name):
         return found()
     return _synthesizer_factory(found) if is_synthesizer(found) else found
 

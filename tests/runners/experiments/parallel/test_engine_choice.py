@@ -11,8 +11,8 @@ from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
 from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.experiments.parallel.choice import with_chosen_engine, with_parallel_advice
-from nashgossip.runners.experiments.parallel.default_models import threads_as_in_actors
 from nashgossip.runners.experiments.parallel.division import Machine
+from nashgossip.runners.experiments.parallel.threads import threads_as_in_actors
 from nashgossip.runners.experiments.prepare import prepare
 
 FORTY = ["topology={generator: regular, arguments: {n: 40, d: 4}}", "data.split={kind: iid}", "play.moves=3"]

@@ -7,11 +7,12 @@ import pandas as pd
 import pytest
 import yaml
 
+from nashgossip.agents.models.describing.description import Recommendation
 from nashgossip.games.checks.privacy_caveats import privacy_caveats
 from nashgossip.games.privacy import PrivacyError
 from nashgossip.games.space import Units
 from nashgossip.runners import load_experiment
-from nashgossip.runners.experiments.derived import model_options
+from nashgossip.runners.experiments.derived import choice
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.experiments.remote_rows import answer_here
 from nashgossip.runners.experiments.sections.privacy.notes import class_notes, recipe_notes
@@ -187,7 +188,7 @@ def test_scores_of_an_unscaled_target_are_in_its_unit(rows):
 
 
 def test_players_that_read_their_own_rows_draw_one_release_with_the_derived_options(monkeypatch):
-    monkeypatch.setattr(model_options, "recipe_model_options", lambda *_: {"resample": False})
+    monkeypatch.setattr(choice, "recommendation", lambda *_: Recommendation(options={"resample": False}))
     drawn_with = []
 
     def read(text, players, draws=True):

@@ -16,11 +16,12 @@ from numpy.typing import NDArray
 
 from ....games import Batch, Space, Variable
 from ....games.exchange.forwarding import MIXED_CLASSES, Part, Sampler
-from ...models.mixture.columns import CODES, Columns, Scale
-from ...models.mixture.component import Component
-from ...models.mixture.mixture import ANY_CLASS, Mixture, no_variables
-from ...models.mixture.residual import MOST_FACTORS, SharedResidual
-from ...models.mixture.tails import Tails
+from ..protocol import State
+from .columns import CODES, Columns, Scale
+from .component import Component
+from .mixture import ANY_CLASS, Mixture, no_variables
+from .residual import MOST_FACTORS, SharedResidual
+from .tails import Tails
 
 _KNOTS = 48
 """The length of the quantile map of a component."""
@@ -32,9 +33,9 @@ _LARGEST = 1e12
 """The bound on the standardised values of a part, within which single precision does not overflow."""
 
 
-def mixture_parts(model: Any, mass: float, max_bytes: int) -> list[Part]:
+def mixture_parts(space: Space, state: State, mass: float, max_bytes: int) -> list[Part]:
     """Returns one part for each component. Components with a shared covariance stay together as far as they fit."""
-    mixture = Mixture.load(_values(model.space), model.state()["mixture"])
+    mixture = Mixture.load(_values(space), state)
     weighted = [replace(c, weight=mass * share) for c, share in zip(mixture.components, mixture.shares, strict=True)]
 
     def split(components: Sequence[Component]) -> list[Part]:

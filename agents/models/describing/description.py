@@ -1,0 +1,122 @@
+"""The description of a generator, from which the settings and the engine of a run are derived.
+
+A built-in generator declares its description beside its code. That of a user's model follows from its tags and its
+methods. The runners read descriptions, and never ask which generator they have.
+"""
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, replace
+from typing import Any, Protocol, TypeAlias, runtime_checkable
+
+from ....games import PlayerSpec
+from ....games.model_traits import ModelTags, tags_of
+from ..exponential_family import ExponentialFamilyModel
+from ..protocol import HasClasses
+from .summary import GameSummary
+
+Options: TypeAlias = dict[str, Any]
+
+
+@dataclass(frozen=True, kw_only=True)
+class Recommendation:
+    """What a generator recommends for one game.
+
+    Arguments:
+        options: options of the generator. Those that the experiment gives, or that a subclass lacks, are not applied.
+        message_factor: the factor on the usual number of rows in a message.
+        wants_predictor: whether a personal model should predict the label, although the generator classifies.
+        standardise: whether a personal network should standardise its inputs.
+        nearby_suffices: whether distant players matter only for the classes that nearer ones lack.
+    """
+
+    options: Options = field(default_factory=dict)
+    message_factor: int = 1
+    wants_predictor: bool = False
+    standardise: bool = False
+    nearby_suffices: bool = False
+
+
+@dataclass(frozen=True, kw_only=True)
+class Cost:
+    """The CPU time of a generator that gains little from more than one thread, in seconds on a core of 2 GHz.
+
+    The values are rough. They only have to distinguish seconds from minutes.
+
+    Arguments:
+        start: the cost of a player's first fit and of its measurements.
+        move: the cost of a move, however few rows it has.
+        row: the further cost of each training row in a move, however few values it has.
+        value: the further cost of each value of these rows.
+        libraries: the modules with thread pools that the generator imports on first use.
+    """
+
+    start: float
+    move: float = 0.01
+    row: float = 0.0
+    value: float = 0.0
+    libraries: tuple[str, ...] = ()
+
+    def seconds(self, moves: int, rows: int, width: int) -> float:
+        """Returns the time of one player that trains on rows of `width` values. Its final scores cost one move."""
+        return self.start + (moves + 1) * (self.move + rows * (self.row + self.value * width))
+
+
+@dataclass(frozen=True, kw_only=True)
+class Description:
+    """What is known about a generator without building it.
+
+    Arguments:
+        tags: how it trains, and which variables it accepts.
+        classifies: whether it has `class_probabilities`.
+        is_family: whether it is an exponential family, which is fitted in closed form.
+        cost: its CPU time, or None if that is unknown.
+        recommend: returns what it recommends for a game in which it is the common generator.
+        implied_options: returns the options that follow from one player's model class and given options.
+        disclosures: for each Boolean option that makes messages reveal more, the note for a run that derives it.
+        passes_rows_on: whether its option `resample` sends received rows on, even without a privacy budget.
+        keeps_rules: whether its rows keep the rules that the schema of a table declares.
+        gaussian_release: whether a privacy budget lets it read private rows only through Gaussian mechanisms, which
+            together have the noise multiplier σ.
+    """
+
+    tags: ModelTags = field(default_factory=ModelTags)
+    classifies: bool = False
+    is_family: bool = False
+    cost: Cost | None = None
+    recommend: Callable[[GameSummary], Recommendation] = lambda game: Recommendation()
+    implied_options: Callable[[Any, Mapping[str, Any]], Options] = lambda model, options: {}
+    disclosures: Mapping[str, str] = field(default_factory=dict)
+    passes_rows_on: bool = False
+    keeps_rules: bool = False
+    gaussian_release: bool = False
+
+    @property
+    def learns_in_one_move(self) -> bool:
+        """Whether one call of `learn` takes up all that its sources hold. Otherwise the generator trains gradually."""
+        return self.tags.few_exchanges or self.tags.refits or self.is_family
+
+
+@runtime_checkable
+class Described(Protocol):
+    """The protocol of the model classes that declare more than their tags. A subclass inherits the declaration."""
+
+    _model_description: Description
+
+
+def describe(model: Any) -> Description:
+    """Returns the description of a model class or a factory function.
+
+    >>> from nashgossip.agents import NaiveBayesModel, PPCAModel
+    >>> [(describe(model).classifies, describe(model).learns_in_one_move) for model in (NaiveBayesModel, PPCAModel)]
+    [(True, True), (False, False)]
+    """
+    is_family = isinstance(model, type) and issubclass(model, ExponentialFamilyModel)
+    declared = model._model_description if isinstance(model, Described) else Description()
+    return replace(declared, tags=tags_of(model), classifies=isinstance(model, HasClasses), is_family=is_family)
+
+
+def describe_player(spec: PlayerSpec) -> Description:
+    """Returns the description of a player's black box. A built model can show more than its class or its factory."""
+    if spec.traits is None:
+        return Description()
+    return replace(describe(spec.traits.model_class), classifies=spec.traits.classifies)

@@ -1,0 +1,87 @@
+"""The description of the low-rank mixture, with the options that it recommends."""
+
+from ....games import PlayerSpec
+from ....games.model_traits import ModelTags
+from ....games.privacy import noise_multiplier
+from ..describing.description import Cost, Description, Options, Recommendation
+from ..describing.summary import GameSummary, class_count
+from .class_rows import MAX_CLUSTERS
+from .private.release import FEWEST_CLUSTERED
+
+_CLUSTERS = 10
+"""The number of clusters that the private rows of the largest player should fill."""
+
+_FEWEST_ROWS_PER_CLUSTER = 60
+_MOST_ROWS_PER_CLUSTER = 300
+
+_MODEL_BYTES = 700_000_000
+"""The memory that the clusters of all players should fit into."""
+
+_BYTES_PER_VALUE = 100
+"""The approximate size of a cluster, for each value of a row."""
+
+_LOWEST_LIMIT = 8
+"""The number of clusters per class that is allowed in a game of any size."""
+
+
+def _recommend(game: GameSummary) -> Recommendation:
+    """Recommends a shared covariance, and as many clusters as the rows fill and the memory holds."""
+    if not game.is_built_in:
+        return Recommendation()
+    if game.uses_recipe:  # Each player then passes the releases of the others on as faithfully as possible.
+        options = _capacity(game) if any(map(_may_have_clusters, game.everyone)) else {"max_clusters": 1}
+        if game.may_resample:
+            options["resample"] = True
+        return _with_shared_covariance(game, options)
+    # The few factors of the clusters alone would lose most of the correlations of a numeric target.
+    if game.has_budget or not (_have_one_array(game) or any(game.targets)):
+        return Recommendation()
+    if game.is_default and "covariance" not in game.given:
+        return _with_shared_covariance(game, _capacity(game))
+    return Recommendation(options=_capacity(game) if _cluster_limit(game) < MAX_CLUSTERS else {})
+
+
+DESCRIPTION = Description(
+    tags=ModelTags(label=True, privacy="release", multimodal=True, needs_informed_rows=True, few_exchanges=True),
+    cost=Cost(start=0.45, row=3e-5, value=1e-7),  # More rows make more clusters.
+    recommend=_recommend,
+    gaussian_release=True,
+)
+
+
+def _with_shared_covariance(game: GameSummary, options: Options) -> Recommendation:
+    """Adds the shared covariance. Without it, standardising would amplify the grain of independent residuals."""
+    is_shared = "covariance" not in game.given
+    return Recommendation(options={"covariance": "shared", **options}, standardise=is_shared, nearby_suffices=True)
+
+
+def _capacity(game: GameSummary) -> Options:
+    """Returns the options `rows_per_cluster` and `max_clusters`, unless one of them is given.
+
+    With the general defaults, small players would have one cluster per class, and many players would fill the memory.
+    """
+    if "rows_per_cluster" in game.given or "max_clusters" in game.given:
+        return {}
+    rows = max(spec.rows for spec in game.everyone) // _CLUSTERS
+    options = {"rows_per_cluster": min(max(rows, _FEWEST_ROWS_PER_CLUSTER), _MOST_ROWS_PER_CLUSTER)}
+    if (limit := _cluster_limit(game)) < MAX_CLUSTERS:
+        options["max_clusters"] = limit
+    return options
+
+
+def _cluster_limit(game: GameSummary) -> int:
+    values = sum(class_count(spec) * sum(variable.size for variable in spec.variables) for spec in game.everyone)
+    return max(_MODEL_BYTES // (_BYTES_PER_VALUE * values), _LOWEST_LIMIT)
+
+
+def _have_one_array(game: GameSummary) -> bool:
+    """Returns whether all players model the same array, and nothing else but the label."""
+    spaces = [spec.variables for spec in game.players]
+    variables = {(v.name, v.shape) for space in spaces for v in space if v.name not in space.labels}
+    return len(variables) == 1 and all(shape for _, shape in variables)
+
+
+def _may_have_clusters(spec: PlayerSpec) -> bool:
+    if spec.private is None:
+        return spec.rows > 0
+    return spec.rows >= FEWEST_CLUSTERED * noise_multiplier(spec.private.epsilon, spec.private.delta)

@@ -1,0 +1,28 @@
+"""The spellings by which released programs and files leave the generator to the default."""
+
+from collections.abc import Mapping
+from functools import partial
+from typing import Any
+
+from ..experiments.left_out import with_default
+from ..experiments.sections.model.kinds import is_synthesizer
+
+
+def with_implied_default(plain: dict[str, Any], experiment: Any) -> dict[str, Any]:
+    """Adds `model.kind: default` to the `plain` form of a dictionary that gives a player a synthesizer.
+
+    0.7.0 refused a class with `fit` and `sample` as a kind. It took other classes and functions, so programs that give
+    those must keep their privacy, and get the settings of the default only if they ask.
+
+    >>> class Normal:
+    ...     fit = sample = print
+    >>> [with_implied_default({}, {"model": {"players": {"a": {"kind": kind}}}}) for kind in (dict, Normal)]
+    [{}, {'model': {'kind': 'default'}}]
+    """
+    match experiment:
+        case {"model": {"players": Mapping() as players}}:
+            kinds = [entry.get("kind") for entry in players.values() if isinstance(entry, Mapping)]
+            kinds = [kind.func if isinstance(kind, partial) else kind for kind in kinds]
+            if any(callable(kind) and is_synthesizer(kind) for kind in kinds):
+                return with_default(plain)
+    return plain

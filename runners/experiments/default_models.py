@@ -1,0 +1,88 @@
+"""The table of default generators, and the choice among them when an experiment is loaded."""
+
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+from ... import agents
+from ...agents.models.describing.description import Description, describe
+from .._compat.rule_versions import without_versions
+
+
+class Default(NamedTuple):
+    """A default generator: its name in experiments, and a function that imports its class."""
+
+    name: str
+    load: Callable[[], Any]
+
+
+DEFAULTS = {
+    "table": Default("trees", lambda: agents.TreeModel),
+    "arrays": Default("low-rank-mixture", lambda: agents.LowRankMixtureModel),
+}
+"""The generator for each form of data. All else that a run needs to know of it is in its description."""
+
+AVERAGED_TABLE = "naive-bayes"
+"""The generator of a table whose players exchange models, which the default need not support."""
+
+_EXCHANGES_OF_ROWS = ("data", "relay")
+
+_SOURCES_OF_ARRAYS = (
+    "npz",
+    "images",
+    "digits",
+    "mnist",
+    "fashion-mnist",
+    "medmnist",
+    "mfeat",
+    "audio",
+    "fsdd",
+    "sib200",
+    "spoken-mnist",
+    "polymnist",
+    "polymnist-built",
+)
+
+
+def default_kind(content: dict[str, Any]) -> str | None:
+    """Returns the generator for the mapping of an experiment that names none, or None if its data has no default.
+
+    The data counts as arrays if any player has arrays, media or encoded features. The mapping is not validated yet.
+    """
+    data = content["data"] if isinstance(content.get("data"), dict) else {}
+    players = data["players"].values() if isinstance(data.get("players"), dict) else ()
+    entries = [data, *(own for own in players if isinstance(own, dict))]
+    if any(own.get("source") in _SOURCES_OF_ARRAYS or own.get("encoders") for own in entries):
+        return DEFAULTS["arrays"].name
+    if all(own.get("source") != "table" for own in entries):
+        return None
+    from .sections.data.media_tables import lists_only_media  # Other experiments load without the table readers.
+
+    if exchange_of(content) not in _EXCHANGES_OF_ROWS:
+        return AVERAGED_TABLE
+    has_table_options = bool(content.get("model", {}).get("options"))
+    if not has_table_options and lists_only_media(without_versions(content)["data"]):
+        return DEFAULTS["arrays"].name
+    return DEFAULTS["table"].name
+
+
+def default_loaders() -> dict[str, Callable[[], Any]]:
+    """Returns the function that imports each default generator, by name."""
+    return dict(DEFAULTS.values())
+
+
+def default_description(kind: str) -> Description:
+    """Returns the description of a default generator, and an empty one for any other kind. It loads no user's code."""
+    load = default_loaders().get(kind)
+    return Description() if load is None else describe(load())
+
+
+def exchanges_models(content: Any) -> bool:
+    """Returns whether a mapping with some keys of an experiment names an exchange of anything but rows."""
+    return exchange_of(content) not in (None, *_EXCHANGES_OF_ROWS)
+
+
+def exchange_of(content: Any) -> Any:
+    """Returns the name in `play.exchange` of an experiment's mapping, which has not been validated yet."""
+    play = content.get("play") if isinstance(content, dict) else None
+    exchange = play.get("exchange", "data") if isinstance(play, dict) else "data"
+    return exchange.get("kind") if isinstance(exchange, dict) else exchange

@@ -1,0 +1,57 @@
+"""Asks the generators of an experiment for the options that they recommend."""
+
+from collections.abc import Hashable, Mapping, Sequence
+from dataclasses import replace
+
+from ....agents.models.describing.description import Options, Recommendation, describe, describe_player
+from ....agents.models.describing.summary import GameSummary
+from ....games import PlayerSpec
+from ....games.model_traits import ModelFactory
+from ..experiment import Experiment, has_default_generator
+from ..sections.data.summaries import target_of
+from ..sections.model.entries import given_options, has_own_kinds
+from ..sections.model.kinds import is_built_in
+from ..sections.model.lookup import kind_finder
+
+
+def recommendation(
+    experiment: Experiment, players: Sequence[PlayerSpec], everyone: Sequence[PlayerSpec]
+) -> Recommendation:
+    """Returns what the common generator of the `players` recommends, with the options that can be set for them all."""
+    model = experiment.model
+    if has_own_kinds(model):
+        return Recommendation()
+    privacy = experiment.privacy
+    summary = GameSummary(
+        players=players,
+        everyone=everyone,
+        targets={target_of(experiment, spec) for spec in (everyone if privacy.uses_recipe else players)},
+        given=given_options(model),
+        is_built_in=is_built_in(model.kind),
+        is_default=has_default_generator(experiment),
+        has_budget=privacy.has_budget,
+        uses_recipe=privacy.uses_recipe,
+        may_resample=_may_pass_rows_on(experiment),
+    )
+    recommended = describe_player(players[0]).recommend(summary)
+    kind = kind_finder(experiment)(model.kind, model.options)
+    accepted = kind.options if kind.declared else ()  # Another constructor may set the options itself.
+    options = {name: one for name, one in recommended.options.items() if name in accepted and name not in summary.given}
+    return replace(recommended, options=options)
+
+
+def implied_options(specs: Mapping[Hashable, PlayerSpec]) -> dict[str, Options]:
+    """Returns the options that follow from each player's own generator and its given options, by player name."""
+    found = {}
+    for player, spec in specs.items():
+        assert isinstance(spec.model, ModelFactory)  # Only black-box models have derived settings.
+        source = spec.model.source
+        if options := describe(source).implied_options(source, getattr(spec.model.make, "keywords", {})):
+            found[str(player)] = options
+    return found
+
+
+def _may_pass_rows_on(experiment: Experiment) -> bool:
+    """Returns whether resampling is safe. A shared pool sends real rows, and it would undo stratified sampling."""
+    is_game = experiment.play.exchange == "data"
+    return is_game and not experiment.commons and experiment.gossip.sampling == "independent"

@@ -12,7 +12,7 @@ from nashgossip.runners import load_experiment, read_study, study
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.sections.model.kinds import BLACK_BOXES
 from nashgossip.runners.studies import StudyError
-from nashgossip.runners.studies.checks.obstacles import _all_lack, _classifies, obstacles_of
+from nashgossip.runners.studies.checks.obstacles import _all_lack, obstacles_of
 from nashgossip.topology._support.extras import EXTRAS
 
 CURVE = {"figures": {"f": {"kind": "curves", "y": "accuracy"}}}
@@ -76,7 +76,7 @@ def test_the_obstacles_agree_with_a_played_trial(settings, rows, tmp_path):
 @pytest.mark.slow
 def test_the_list_of_models_that_do_not_classify_is_complete():
     pytest.importorskip("torch")
-    found = " ".join(name for name in BLACK_BOXES if _all_lack(_classifies, {name}))
+    found = " ".join(name for name in BLACK_BOXES if _all_lack(lambda one: one.classifies, {name}))
     assert found == "causal-lm diffusion empirical flow gaussian-mixture kernel-density ngram ppca synthesizer"
 
 

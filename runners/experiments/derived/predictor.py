@@ -11,7 +11,7 @@ from ....games.exchange.settings import merges_parameters
 from ....games.personal import ENSEMBLE, NETWORKS, SAME
 from ....games.player_spec import row_spaces
 from ....games.space import is_text
-from ..experiment import Experiment, left_out
+from ..experiment import Experiment, derives_per_player, left_out
 from ..sections.data.summaries import target_of
 from ..sections.model.entries import has_own_kinds
 from ..sections.model.kinds import is_built_in
@@ -53,7 +53,7 @@ def derived_predictor(
     if experiment.privacy.uses_recipe:
         return _predictor_of_recipe(experiment, scored)
     defaults = default_players(experiment, specs)
-    is_needed = _needs_classifier(experiment, scored.values())
+    is_needed = _needs_classifier(experiment, specs)
     unlabelled: tuple[Hashable, ...] = ()
     if defaults or is_needed:
         unlabelled = tuple(player for player, spec in scored.items() if player not in defaults and _lacks_label(spec))
@@ -97,7 +97,7 @@ def ensemble_options(
     else:
         prior = {**model.options, **generator_options}.get("prior") if is_built_in(model.kind) else None
     is_beside_others = default.wants_predictor and has_own_kinds(model)
-    if prior is None and (is_beside_others or _needs_classifier(experiment, players)):
+    if prior is None and (is_beside_others or _needs_classifier(experiment, specs)):
         prior = prior_under_skew(players)
     if prior and has_open_prior:
         wanted["prior"] = prior
@@ -126,11 +126,17 @@ def may_add_classifier(experiment: Experiment) -> bool:
     return _leaves_predictor_open(experiment) and not merges_parameters(experiment.play.exchange)
 
 
-def _needs_classifier(experiment: Experiment, players: Collection[PlayerSpec]) -> bool:
-    """Returns whether a player would have no accuracy without a predictor, although its generator models the label."""
-    if not may_add_classifier(experiment) or _have_texts(players):
+def _needs_classifier(experiment: Experiment, specs: Mapping[Hashable, PlayerSpec]) -> bool:
+    """Returns whether a player would have no accuracy without a predictor, although its generator models the label.
+
+    Scores then refer to the predictors of all players. A generator that classifies would lose its own accuracy, so the
+    experiment must have left that choice to `model.kind: default`.
+    """
+    if not may_add_classifier(experiment) or _have_texts(specs.values()):
         return False
-    return any(spec.label in spec.variables.names and not describe_player(spec).classifies for spec in players)
+    defaults = default_players(experiment, specs) if derives_per_player(experiment) else {}
+    named = [spec for player, spec in specs.items() if player not in defaults and not spec.commons]
+    return {describe_player(spec).classifies for spec in named if spec.label in spec.variables.names} == {False}
 
 
 def _predictor_of_recipe(experiment: Experiment, players: Mapping[Hashable, PlayerSpec]) -> Predictor | None:

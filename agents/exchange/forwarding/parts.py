@@ -4,7 +4,7 @@ A part holds only what generating needs. It is never the `state()` of a model, w
 """
 
 from functools import partial
-from typing import Any, Protocol, runtime_checkable
+from typing import Any, Protocol, cast, runtime_checkable
 
 import numpy as np
 
@@ -32,18 +32,18 @@ def part_format(model: Any) -> object:
     return model._part_format() if isinstance(model, HasParts) else None
 
 
-def parts_of(model: ExponentialFamilyModel | HasParts, mass: float, max_bytes: int) -> list[Part]:
+def parts_of(model: Any, mass: float, max_bytes: int) -> list[Part]:
     """Returns the parts of a fitted model, with the given total mass, and if possible of at most `max_bytes` each."""
     if isinstance(model, ExponentialFamilyModel):
         # A variance is a difference of mean parameters, which single precision could make negative.
         return [Part(MIXED_CLASSES, mass, model.mean_parameters.astype("<f8").tobytes())]
-    return model._parts(mass, max_bytes)
+    return cast("HasParts", model)._parts(mass, max_bytes)
 
 
-def read_part(model: ExponentialFamilyModel | HasParts, data: bytes) -> Sampler:
+def read_part(model: Any, data: bytes) -> Sampler:
     """Returns the sampler of an untrusted part of a model like this one. It raises an exception if that is invalid."""
     if not isinstance(model, ExponentialFamilyModel):
-        return model._read_part(data)
+        return cast("HasParts", model)._read_part(data)
     family = model.family
     mean = np.frombuffer(data, "<f8").reshape(family.size)
     if not (np.abs(mean) < _LARGEST_MEAN).all():

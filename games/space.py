@@ -713,8 +713,13 @@ def from_matrix(space: Space, matrix: NDArray[np.float64]) -> Batch:
     Raises:
         BatchError: a value is not finite.
     """
+    return space.batch(split_matrix(space, matrix))
+
+
+def split_matrix(space: Space, matrix: NDArray[np.float64]) -> dict[str, NDArray[np.float64]]:
+    """Returns the columns of each variable in a matrix `[n, d]` as an array `[n, *shape]`, without validating them."""
     parts = np.split(matrix, np.cumsum([v.size for v in space])[:-1], axis=1)
-    return space.batch({v.name: part.reshape(len(matrix), *v.shape) for v, part in zip(space, parts, strict=True)})
+    return {v.name: part.reshape(len(matrix), *v.shape) for v, part in zip(space, parts, strict=True)}
 
 
 def is_text(variable: Variable) -> bool:

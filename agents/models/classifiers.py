@@ -9,7 +9,9 @@ from numpy.typing import NDArray
 from ...games import Batch, Space, SpaceError, Variable
 from ...games.exchange.moments import Moments
 from ...games.metadata.grid import PRESENT
+from .encoding import one_hot_columns, one_hot_width, standard_scale
 from .protocol import Array, Source, State, has_numeric_target
+from .sampling import row_weights
 
 _CHUNK = 4096
 """The number of rows that are converted at once, which bounds the size of temporary arrays."""
@@ -67,7 +69,7 @@ class Inputs:
         self.outputs = self.classes or 1
         self.target_mean = 0.0
         self.target_deviation = 1.0
-        first, widths = self._variables[0], [v.size * (v.categories or 1) for v in self._variables]
+        first, widths = self._variables[0], list(map(one_hot_width, self._variables))
         self._array = len(self._variables) == 1 and bool(first.shape) and first.kind != "categorical"
         self._channels_last = len(first.shape) == 3 and first.shape[2] <= _MOST_CHANNELS < first.shape[0]
         self.shape: tuple[int, ...] = first.shape if self._array else (sum(widths),)
@@ -100,7 +102,7 @@ class Inputs:
         """Sets the means and scales from labelled sources."""
         if self.is_numeric:
             targets = self._targets(labelled)
-            weights = _row_weights(labelled)
+            weights = _row_shares(labelled)
             mean = weights @ targets
             self._set_target_scaling(mean, weights @ (targets - mean) ** 2)
         if self._unscaled:
@@ -109,7 +111,7 @@ class Inputs:
             self._set_scaling(*_array_moments(labelled, self._variables[0].name))
             return
         inputs = self._raw([s.batch for s in labelled])
-        known = _row_weights(labelled)[:, None] * ~np.isnan(inputs)
+        known = _row_shares(labelled)[:, None] * ~np.isnan(inputs)
         known /= np.maximum(known.sum(axis=0), np.finfo(np.float64).tiny)
         mean = np.nansum(known * inputs, axis=0)
         self._set_scaling(mean, np.nansum(known * (inputs - mean) ** 2, axis=0))
@@ -122,14 +124,14 @@ class Inputs:
             return
         columns = []
         for variable in self._variables:
-            zeros = np.zeros(variable.size * (variable.categories or 1))
+            zeros = np.zeros(one_hot_width(variable))
             columns.append(moments.get(variable.name, Moments(0, zeros, zeros)))
         self._set_scaling(np.hstack([one.mean for one in columns]), np.hstack([one.variance for one in columns]))
 
     def examples(self, labelled: Sequence[Source]) -> Examples:
         """Returns the encoded rows of labelled sources."""
         inputs = self._standardised(self._raw([s.batch for s in labelled]))
-        return Examples(inputs, self._targets(labelled), _row_weights(labelled))
+        return Examples(inputs, self._targets(labelled), _row_shares(labelled))
 
     def encode(self, batch: Batch) -> NDArray[np.float32]:
         """Returns the encoded rows, `[n, *shape]`. Raises `SpaceError` if they have none of the input variables."""
@@ -163,9 +165,8 @@ class Inputs:
             mean = self._as_input(mean).ravel()
             by_channel = self._as_input(variance).reshape(self.shape[0], -1)
             variance = np.repeat(by_channel.mean(axis=1), by_channel.shape[1])
-        spread = np.sqrt(variance)
         self._mean = mean
-        self._scale = np.where(self._numbers & (spread > 1e-12 * np.abs(mean)), spread, 1.0)
+        self._scale = np.where(self._numbers, standard_scale(mean, variance), 1.0)
 
     def _has(self, batch: Batch) -> bool:
         return any(v.name in batch.space for v in self._variables)
@@ -180,7 +181,9 @@ class Inputs:
         return self._as_input(values)
 
     def _table_columns(self, variable: Variable, rows: Batch) -> Array:
-        columns = _columns(variable, rows)
+        if variable.name not in rows.space:
+            return np.full((len(rows), one_hot_width(variable)), np.nan)
+        columns = one_hot_columns(variable, rows)
         gap = self._gaps.get(variable.name)
         if gap is None or gap.name not in rows.space:
             return columns
@@ -215,19 +218,9 @@ def _array_moments(sources: Sequence[Source], name: str) -> tuple[Array, Array]:
     return mean, np.sum([((x - mean) ** 2).sum(axis=0) for x in chunks], axis=0) / rows
 
 
-def _row_weights(sources: Sequence[Source]) -> Array:
-    weights = np.concatenate([np.full(len(s.batch), s.weight / len(s.batch)) for s in sources])
+def _row_shares(sources: Sequence[Source]) -> Array:
+    weights = row_weights(sources)
     return np.asarray(weights / weights.sum())
-
-
-def _columns(variable: Variable, batch: Batch) -> Array:
-    shape = len(batch), variable.size * (variable.categories or 1)
-    if variable.name not in batch.space:
-        return np.full(shape, np.nan)
-    values = batch[variable.name]
-    if variable.categories is not None:
-        values = values[..., None] == np.arange(variable.categories)
-    return np.asarray(values, np.float64).reshape(shape)
 
 
 def not_trained() -> ValueError:

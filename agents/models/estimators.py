@@ -11,12 +11,15 @@ from typing import Any, Self, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ...games import Batch, ExponentialFamily, Space, SpaceError
+from ...games import Batch, ExponentialFamily, Space, SpaceError, Variable
 from ...games.model_traits import ModelTags
-from ...games.space import from_matrix, require_real, to_matrix
+from ...games.space import from_matrix, holds_integers, require_real, split_matrix, to_matrix, with_integers
 from ...topology import named
 from ...topology._support.extras import is_instance
+from ...topology._support.ignored import warn_caller
+from ...topology._support.phrases import first_names
 from ...topology._support.plugins import Reference, split_reference
+from .encoding import Arrays, Encoding
 from .protocol import (
     Array,
     GenerativeModel,
@@ -30,6 +33,9 @@ from .protocol import (
 )
 from .sampling import allocate
 from .seeding import seeded_call, seeded_globals, seeded_result
+
+_TRIAL_ROWS = 200
+"""The number of generated rows that show whether a synthesizer can model standardised values."""
 
 # --- estimators that are fitted anew in each move ---------------------------------------------------------------------
 
@@ -48,16 +54,12 @@ class _Refitted(ABC):
         self._seed = 0
 
     @abstractmethod
-    def _draw(self, sources: Sequence[Source], rng: np.random.Generator) -> Batch:
-        """Samples the training rows of one fit from the sources, in proportion to their weights."""
-
-    @abstractmethod
-    def _to_training(self, rows: Batch) -> Any:
-        """Converts rows to the form in which they are passed to the estimator and stored in the state."""
+    def _draw(self, sources: Sequence[Source], rng: np.random.Generator) -> Any:
+        """Samples the rows of one fit in proportion to the weights of the sources, in the form that `state` stores."""
 
     @abstractmethod
     def _fit_new(self, training: Any, seed: int) -> Any:
-        """Returns a new estimator that is fitted to the result of `_to_training`."""
+        """Returns a new estimator that is fitted to the result of `_draw`."""
 
     @abstractmethod
     def _sample(self, n: int, rng: np.random.Generator) -> Batch:
@@ -69,7 +71,7 @@ class _Refitted(ABC):
         Raises:
             SpaceError: a source lacks variables that the model cannot impute.
         """
-        self._fit(self._to_training(self._draw(sources, rng)), int(rng.integers(2**31)))
+        self._fit(self._draw(sources, rng), int(rng.integers(2**31)))
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
         """Samples n rows from the most recently fitted estimator.
@@ -128,11 +130,8 @@ class EstimatorModel(_Refitted):
         density: Array = self._fitted.score_samples(to_matrix(self.space, batch))
         return density
 
-    def _draw(self, sources: Sequence[Source], rng: np.random.Generator) -> Batch:
-        return _resampled(sources, self.space, self._rows, rng)
-
-    def _to_training(self, rows: Batch) -> Any:
-        return to_matrix(self.space, rows)
+    def _draw(self, sources: Sequence[Source], rng: np.random.Generator) -> Any:
+        return to_matrix(self.space, _resampled(sources, self.space, self._rows, rng))
 
     def _fit_new(self, training: Any, seed: int) -> Any:
         from sklearn.base import clone  # imported late, so that players start without scikit-learn
@@ -161,15 +160,17 @@ class SynthesizerModel(_Refitted):
     A missing value is imputed from a near row of the fit that has one, so the synthesizer sees no NaN.
 
     Arguments:
-        space: scalar variables, which are the columns of the table.
+        space: the variables, which are the columns of the table. An array `x` has the columns `x[0]`, `x[1]`, ….
         make: a factory that is called with the training rows as a pandas frame, in which categories are integers. The
             factory returns an object with `fit(frame)` and `sample(n)`. The method `sample` must return a frame with
             the same columns, or an array with the same number of columns. A class is also accepted if its constructor
             needs no rows, as in `Bumps(width=0.3)`.
         rows: the largest number of rows in a fit. If m private rows have the weight α, a fit has at most m / α rows.
+        standardise: whether counts and real values are standardised for each fit, and samples are scaled back. It is
+            True by default in an experiment. The real columns of a table keep the scale that all players share.
 
-    Raises:
-        SpaceError: a variable is not scalar.
+    A model of counts, such as a Poisson distribution, cannot learn standardised values. It either raises an error, or
+    generates only whole or only non-negative numbers. The model then warns, and stops standardising.
 
     Synthesizer libraries use the global random generators of Python, NumPy and torch. These generators are seeded from
     the player's own stream during each call, and restored afterwards. `state()` holds the rows and the seed of the last
@@ -206,46 +207,90 @@ class SynthesizerModel(_Refitted):
 
     model_tags = ModelTags(label=True)
 
-    def __init__(self, space: Space, *, make: Callable[..., Any], rows: int = 1000) -> None:
-        wide = [v.name for v in space if v.shape]
-        if wide:
-            raise SpaceError(
-                f"a synthesizer has columns of one value, but {', '.join(wide)} hold several; leave them out"
-            )
+    def __init__(self, space: Space, *, make: Callable[..., Any], rows: int = 1000, standardise: bool = False) -> None:
         super().__init__(space, rows)
         self._make = make
+        self._standardise = standardise
 
     @classmethod
-    def from_options(cls, space: Space, *, make: Reference, **options: Any) -> Self:
+    def from_options(cls, space: Space, *, make: Reference, standardise: bool = True, **options: Any) -> Self:
         """Builds the model from the options of an experiment, in which `make` is a name or `{kind, options}`."""
         name, arguments = split_reference("synthesizer", make)
         factory: Callable[..., Any] = named("synthesizer", name, {})
-        return cls(space, make=partial(factory, **arguments) if arguments else factory, **options)
+        if arguments:
+            factory = partial(factory, **arguments)
+        return cls(space, make=factory, standardise=standardise, **options)
 
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
         """Returns complete rows, whose missing variables are those of a near one among 1,000 generated rows."""
         return _hot_deck([batch, self.generate(1000, rng)], self.space, rng).select(slice(len(batch)))
 
-    def _draw(self, sources: Sequence[Source], rng: np.random.Generator) -> Batch:
-        rows = _hot_deck(_subsampled(sources, self._rows, rng), self.space, rng)
-        return rows.select(rng.permutation(len(rows)))
+    def state(self) -> State:
+        """Returns the training rows and the seed of the last fit, and whether the rows are standardised."""
+        return {**super().state(), "standardise": self._standardise}
 
-    def _to_training(self, rows: Batch) -> Any:
-        return copied_arrays(rows)
+    def load(self, state: State) -> None:
+        """Restores the model by refitting the synthesizer as `state()` describes."""
+        self._standardise = bool(state.get("standardise"))  # Earlier versions did not standardise.
+        super().load(state)
+
+    def _draw(self, sources: Sequence[Source], rng: np.random.Generator) -> Any:
+        rows = _hot_deck(_subsampled(sources, self._rows, rng), self.space, rng)
+        return copied_arrays(rows.select(rng.permutation(len(rows))))
 
     def _fit_new(self, training: Any, seed: int) -> Any:
-        import pandas as pd  # imported late, as it takes half a second
+        fit = partial(_Synthesizer, self._make, self.space.batch(training), seed)
+        scaled = [v for v in self.space if self._standardise and _needs_scaling(v)]
+        if not scaled:
+            return fit([])
+        try:
+            return fit(scaled)
+        except Exception as error:
+            fitted = fit([])  # An error that has another cause is raised here.
+            self._standardise = False
+            warn_caller(
+                f"the synthesizer cannot model standardised values ({type(error).__name__}: {error}), so it gets "
+                f"{', '.join(v.name for v in scaled)} unscaled",
+                UserWarning,
+            )
+            return fitted
+
+    def _sample(self, n: int, rng: np.random.Generator) -> Batch:
+        fitted: _Synthesizer = self._fitted
+        rows = fitted.encoding.decode(self.space, fitted.sample(n, rng))
+        return self.space.batch({v.name: with_integers(v, rows[v.name]) for v in self.space})
+
+
+@final
+class _Synthesizer:
+    """A user's synthesizer that is fitted to rows, and the `encoding` of these rows, which standardises `scaled`.
+
+    Raises:
+        ValueError: the synthesizer generates counts in place of standardised values.
+    """
+
+    def __init__(self, make: Callable[..., Any], rows: Batch, seed: int, scaled: Sequence[Variable]) -> None:
+        self._space = rows.space
+        self.encoding = Encoding(scaled, dtype=np.float64)
+        self.encoding.fit([Source(rows, 1.0)])
+        encoded = self.encoding.encode(rows.arrays)
 
         def fit() -> Any:
-            frame = pd.DataFrame({name: values.copy() for name, values in training.items()})
-            fitted = self._make(frame) if _takes_rows(self._make) else self._make()
+            frame = _frame(encoded)
+            fitted = make(frame) if _takes_rows(make) else make()
             fitted.fit(frame)
             return fitted
 
-        return seeded_result(seed, fit)
+        self._fitted = seeded_result(seed, fit)
+        if not scaled:
+            return
+        drawn = self.sample(_TRIAL_ROWS, np.random.default_rng(seed))
+        for v in scaled:
+            if _could_be_counts(drawn[v.name]) and not _could_be_counts(encoded[v.name]):
+                raise ValueError(f"its values of {v.name} are all whole numbers, or none is negative")
 
-    def _sample(self, n: int, rng: np.random.Generator) -> Batch:
-        """Samples n rows from the synthesizer, and rounds and clips each value to the range of its variable."""
+    def sample(self, n: int, rng: np.random.Generator) -> Arrays:
+        """Returns n rows as the synthesizer generates them, before they are decoded."""
         seed = int(rng.integers(2**31))
         with seeded_globals(seed):
             if hasattr(self._fitted, "_set_random_state"):  # SDV 1 has a seed of its own, the same after each fit
@@ -255,21 +300,41 @@ class SynthesizerModel(_Refitted):
             frame = rng.permutation(frame[0])  # A mixture returns rows sorted by component, and their components.
         if is_instance(frame, "torch", "Tensor"):
             frame = frame.detach().cpu()
-        if np.ndim(frame) == 2 and not hasattr(frame, "columns") and np.shape(frame)[1] == len(self.space.names):
-            import pandas as pd
-
-            frame = pd.DataFrame(np.asarray(frame), columns=list(self.space.names))
-        missing = [name for name in self.space.names if name not in frame]
-        if missing or len(frame) != n:
+        names = _column_names(self._space.empty().arrays)
+        if hasattr(frame, "columns"):
+            if missing := [name for name in names if name not in frame]:
+                raise ValueError(f"sample({n}) lacks the columns {first_names(missing, 6)}, which `fit` received")
+            frame = frame[names]
+        if np.shape(frame) != (n, len(names)):
             raise ValueError(
-                f"sample({n}) gave {len(frame)} rows with columns {', '.join(map(str, frame))}, expected {n} rows with "
-                f"{', '.join(self.space.names)}"
+                f"sample({n}) has the shape {np.shape(frame)}, expected {n} rows with the {len(names)} columns that "
+                f"`fit` received: {first_names(names, 6)}"
             )
-        arrays = {}
-        for v in self.space:
-            values = frame[v.name].to_numpy(np.float64)
-            arrays[v.name] = (values if v.kind == "real" else np.round(values)).clip(*v.bounds).astype(v.dtype)
-        return self.space.batch(arrays)
+        return split_matrix(self._space, np.asarray(frame, np.float64))
+
+
+def _needs_scaling(variable: Variable) -> bool:
+    """Returns whether a variable is a number, unless it is a real column of a table, which its reader has scaled."""
+    is_scaled = variable.units is not None and not variable.shape and not holds_integers(variable)
+    return variable.kind == "count" or (variable.kind == "real" and not is_scaled)
+
+
+def _could_be_counts(values: NDArray[Any]) -> bool:
+    """Returns whether values are all whole numbers, or none is negative. NaN, as from a logarithm, counts as well."""
+    return not values.min() < 0 or np.array_equal(values, values.round())
+
+
+def _frame(arrays: Arrays) -> Any:
+    """Returns a pandas frame with one column for each value of a row."""
+    import pandas as pd  # imported late, as it takes half a second
+
+    columns = [column for values in arrays.values() for column in values.reshape(len(values), -1).T]
+    return pd.DataFrame(dict(zip(_column_names(arrays), columns, strict=True)))
+
+
+def _column_names(arrays: Arrays) -> list[str]:
+    """Returns the names of scalar variables, and names such as `x[0, 1]` for the values of the other variables."""
+    return [f"{name}{list(at) or ''}" for name, values in arrays.items() for at in np.ndindex(values.shape[1:])]
 
 
 def _takes_rows(make: Callable[..., Any]) -> bool:
@@ -429,16 +494,16 @@ def _subsampled(sources: Sequence[Source], most: int, rng: np.random.Generator) 
 
 
 def _hot_deck(parts: Sequence[Batch], space: Space, rng: np.random.Generator) -> Batch:
-    """Concatenates rows of scalar variables. A missing value is that of a near row that has one, or else 0."""
+    """Concatenates rows. A missing value is that of a near row that has one, or else 0."""
     if all(name in part.space for part in parts for name in space.names):
         return Batch.concatenate([part.restrict(space) for part in parts])
-    import pandas as pd
     from sklearn.impute import KNNImputer
 
-    table = pd.concat(pd.DataFrame(dict(part.arrays), dtype=float) for part in parts).reindex(columns=space.names)
+    names = _column_names(space.empty().arrays)
+    table = np.concatenate([_frame(part.arrays).reindex(columns=names).to_numpy(np.float64) for part in parts])
     tie_breaker = rng.random(len(table))  # Otherwise equal rows would all have the same donor.
     filled = KNNImputer(n_neighbors=1, keep_empty_features=True).fit_transform(np.c_[table, tie_breaker])
-    return space.batch({v.name: filled[:, k].astype(v.dtype) for k, v in enumerate(space)})
+    return Encoding().decode(space, split_matrix(space, filled[:, :-1]))
 
 
 def _whole_rows(batch: Batch, space: Space) -> Batch:

@@ -9,8 +9,9 @@ from scipy.special import ndtri
 
 from ...games import Batch, Space, SpaceError
 from ...games.model_traits import ModelTags
-from ...games.space import require_count, require_real, to_matrix
+from ...games.space import require_count, require_real, split_matrix, to_matrix
 from .protocol import Array, Source, State, TooFewRowsError, not_learned, require_whole
+from .sampling import row_weights
 
 
 class PPCAModel:
@@ -76,7 +77,7 @@ class PPCAModel:
         for source in sources:
             require_whole(self.space, source.batch.space)
         x = np.concatenate([to_matrix(self._values, source.batch) for source in sources])
-        weights = np.repeat([s.weight / len(s.batch) for s in sources], [len(s.batch) for s in sources])
+        weights = row_weights(sources)
         y = np.zeros(len(x), int) if self._label is None else np.concatenate([s.batch[self._label] for s in sources])
         labels = np.flatnonzero(np.bincount(y) > 1)
         if not len(labels):
@@ -99,10 +100,7 @@ class PPCAModel:
         for k, one in enumerate(self._classes):
             x[chosen == k] = self._draw(one["mean"], one["factors"], one["noise"], int((chosen == k).sum()), rng)
         labels = {} if self._label is None else {self._label: np.array([c["label"] for c in self._classes])[chosen]}
-        parts = np.split(x, np.cumsum([v.size for v in self._values])[:-1], axis=1)
-        values = {
-            v.name: part.reshape(n, *v.shape).astype(v.dtype) for v, part in zip(self._values, parts, strict=True)
-        }
+        values = {name: part.astype(self.space[name].dtype) for name, part in split_matrix(self._values, x).items()}
         return self.space.batch(labels | values)
 
     def state(self) -> State:

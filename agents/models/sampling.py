@@ -7,9 +7,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...games import Batch, Space
+from ...games.player_spec import class_histogram
 from ...games.space import over_space
 from .accounting import sampling_rate
-from .protocol import Source
+from .protocol import Array, Source
+
+_SKEW = 0.2
+"""Label skew begins at this total variation distance between the class shares of private and received rows."""
 
 
 class MessageNoise(NamedTuple):
@@ -51,6 +55,11 @@ def allocate(weights: Sequence[float], n: int, rng: np.random.Generator) -> NDAr
     edges[-1] = n
     counts: NDArray[np.int64] = np.diff(np.floor(np.round(edges, 9) + rng.random())).astype(np.int64)
     return counts
+
+
+def allocated_indices(weights: Array, n: int, rng: np.random.Generator) -> NDArray[np.int64]:
+    """Returns n sorted indices of rows or classes, in which k occurs as often as `allocate` decides for its weight."""
+    return np.repeat(np.arange(len(weights)), allocate(weights.tolist(), n, rng))
 
 
 def minibatches(
@@ -159,6 +168,35 @@ def own_sources(parts: Sequence[Batch], weight: float) -> list[Source]:
     """
     rows = sum(map(len, parts))
     return [Source(part, weight * (len(part) / rows), own=True) for part in parts] if weight > 0 else []
+
+
+def row_weights(sources: Sequence[Source]) -> Array:
+    """Returns the weight of each row of the concatenated sources, `[n]`. The rows of a source share its weight."""
+    return np.repeat([s.weight / len(s.batch) for s in sources], [len(s.batch) for s in sources])
+
+
+def class_weights(sources: Sequence[Source], label: str | None) -> Array:
+    """Returns the total weight of each class, `[classes]`, or a scalar 0 if no source has the label.
+
+    These are the class shares of the training mixture if all sources have the label. With the label None, all rows form
+    one class.
+
+    >>> from nashgossip.games import Space, Variable
+    >>> space = Space((Variable("c", "categorical", categories=3),))
+    >>> class_weights([Source(space.batch({"c": [0, 1]}), 0.5), Source(space.batch({"c": [1]}), 0.5)], "c").tolist()
+    [0.25, 0.75, 0.0]
+    """
+    if label is None:
+        return np.array([sum(source.weight for source in sources)])
+    return np.asarray(sum(s.weight * class_histogram(s.batch, label) for s in sources if label in s.batch.space))
+
+
+def has_label_skew(sources: Sequence[Source], label: str) -> bool:
+    """Returns whether the private rows have clearly different class shares than the received rows."""
+    own, received = (class_weights([s for s in sources if s.own == own], label) for own in (True, False))
+    if not own.any() or not received.any():
+        return False
+    return bool(np.abs(own / own.sum() - received / received.sum()).sum() / 2 > _SKEW)
 
 
 def rows_over(space: Space, batch: Batch) -> Batch | None:

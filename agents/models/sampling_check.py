@@ -7,6 +7,7 @@ import numpy as np
 
 from ...games import Batch
 from ...games.messages.stratified import Stratified
+from .encoding import standardising
 from .protocol import Array, GenerativeModel
 
 _MESSAGES = 10
@@ -71,8 +72,8 @@ def _statistics(messages: Sequence[Batch]) -> dict[str, Array]:
     if len(groups) > 1:
         groups["the row"] = np.hstack([*groups.values()])
     for name, x in groups.items():
-        deviation = x.std(axis=0)
-        z = (x - x.mean(axis=0)) / np.where(deviation > 0, deviation, 1.0)
+        mean, scale = standardising(x)
+        z = (x - mean) / scale
         for k in range(0, z.shape[1], -(-z.shape[1] // _MOST_VALUES)):
             statistics[f"value {k} of {name}"] = z[:, k]
             if k + 1 < z.shape[1]:

@@ -13,13 +13,10 @@ from ...games.space import with_groups
 from ..deferred_calls import flush
 from ..exchange.interface import Participant
 from ..models.ensemble.model import Ensemble
-from ..models.protocol import Array, Source
-from ..models.sampling import rows_over
+from ..models.protocol import Source
+from ..models.sampling import class_weights, has_label_skew, rows_over
 from .building import PersonalModel, inputs_of
 from .sources import weighted_sources
-
-_SKEW = 0.2
-"""Label skew begins at this total variation distance between the class shares of private and received rows."""
 
 
 def own_and_received(player: Participant, model: PersonalModel, rng: np.random.Generator) -> list[Source]:
@@ -27,7 +24,7 @@ def own_and_received(player: Participant, model: PersonalModel, rng: np.random.G
     own_rows = cast("Personal", player.spec.personal).own_rows
     _, label = personal_variables(player.spec)
     sources = weighted_sources(player, model)
-    if own_rows == "auto" and _classifies_images(model) and _is_skewed(sources, str(label)):
+    if own_rows == "auto" and _classifies_images(model) and has_label_skew(sources, str(label)):
         own_rows = "generated"
     if own_rows == "generated" and player.ready:
         return _with_generated_rows(sources, player, label if label in player.model.space.labels else None, rng)
@@ -56,19 +53,6 @@ def _classifies_images(model: PersonalModel) -> bool:
         return False
     inputs = inputs_of(model)
     return inputs is not None and not inputs.is_numeric and len(inputs.shape) == 3
-
-
-def _is_skewed(sources: Sequence[Source], label: str) -> bool:
-    """Returns whether the private rows have clearly different class shares than the received rows."""
-    own, received = (_class_masses([s for s in sources if s.own == own], label) for own in (True, False))
-    if not own.any() or not received.any():
-        return False
-    return bool(np.abs(own / own.sum() - received / received.sum()).sum() / 2 > _SKEW)
-
-
-def _class_masses(sources: Sequence[Source], label: str) -> Array:
-    """Returns the total weight of each class, `[k]`, or a scalar 0 if no source has the label."""
-    return np.asarray(sum(s.weight * class_histogram(s.batch, label) for s in sources if label in s.batch.space))
 
 
 def _with_generated_rows(
@@ -100,7 +84,7 @@ def _with_generated_rows(
 
 def _with_equal_classes(sources: Sequence[Source], label: str) -> list[Source]:
     """Splits the labelled sources by class, and gives each class that occurs the same share of their total weight."""
-    masses, result = _class_masses(sources, label), []
+    masses, result = class_weights(sources, label), []
     for source in sources:
         if label not in source.batch.space or not source.weight:
             result.append(source)

@@ -5,13 +5,13 @@ from dataclasses import dataclass, field
 from typing import Any, final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ... import games
 from ...games import Batch, Space
 from ...games.adversaries import clipped
 from ...games.families.base import Array
 from ..mailbox import Received
+from ..models.encoding import one_hot_columns, one_hot_width
 from ..streams import PURPOSES, keyed_stream
 from .rules import WeightContext
 
@@ -159,7 +159,7 @@ class Guard:
             rows = features(part, space)
             chosen = keyed_stream(*self._key).permutation(len(rows))[: self._settings.rows]
             scale = rows.std(axis=0)
-            widths = [v.size * (v.categories or 1) for v in space]
+            widths = list(map(one_hot_width, space))
             indicators = np.repeat([v.kind in ("binary", "categorical") for v in space], widths)
             scale[(scale == 0) | indicators] = 1.0
             self._references[heard] = space, rows[chosen] / scale, scale
@@ -234,13 +234,7 @@ def features(batch: Batch, space: Space) -> Array:
     >>> features(space.batch({"c": [1], "x": [[0.5, 2.0]]}), space)
     array([[0. , 1. , 0. , 0.5, 2. ]])
     """
-    columns: list[NDArray[np.float64]] = []
-    for variable in space:
-        values = batch[variable.name]
-        if variable.categories is not None:
-            values = values[..., None] == np.arange(variable.categories)
-        columns.append(values.reshape(len(batch), -1).astype(np.float64))
-    return np.concatenate(columns, axis=1)
+    return np.hstack([one_hot_columns(variable, batch) for variable in space])
 
 
 @dataclass(slots=True)

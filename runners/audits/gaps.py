@@ -6,6 +6,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
+from ...agents.models.encoding import one_hot_width
 from ...games import Batch, Space
 from ...games.data.partition.private_rows import by_variables
 
@@ -85,7 +86,7 @@ class MaskedRows:
         if self.present.all():
             return self.batch
         space = self.batch.space
-        mask, candidates = np.repeat(self.present, encoded_widths(space), axis=1), encode(donors)
+        mask, candidates = np.repeat(self.present, list(map(one_hot_width, space)), axis=1), encode(donors)
         rows, squares, step = encode(self.batch) * mask, candidates**2, max(1, _BLOCK // len(donors))
         nearest = np.concatenate(
             [
@@ -103,8 +104,3 @@ class MaskedRows:
 def space_of(parts: Sequence[Batch]) -> Space:
     """Returns the union of the variables of the batches, in order of first occurrence."""
     return Space(tuple({v.name: v for part in parts for v in part.space}.values()))
-
-
-def encoded_widths(space: Space) -> list[int]:
-    """Returns the number of values that encode each variable, with one-hot categories."""
-    return [v.size * ((v.categories or 1) if v.kind == "categorical" else 1) for v in space]

@@ -5,6 +5,7 @@ from typing import Any
 
 import numpy as np
 
+from ...agents.models.encoding import one_hot_width
 from ...agents.models.protocol import limited_threads
 from ...games import Batch, FleetGame, Game, Space
 from ..engines.published import PublishedBatch, read_published
@@ -14,7 +15,7 @@ from ..storage.paths import RunPath
 from .auc import FEWEST_ROWS, AucTest, RowScores, auc_test
 from .calibrated_distance import calibrated_distance, reference_messages
 from .findings import ATTACKS, LEVEL
-from .gaps import MaskedRows, encoded_widths
+from .gaps import MaskedRows
 from .groups import by_group, few_of_each_group, numbered
 from .least_squares import least_squares
 from .row_attacks import MOST_ROWS, mahalanobis, nearest, thinned_rows
@@ -115,7 +116,7 @@ def _pooled_by_attack(players: Sequence[Mapping[str, RowScores]]) -> dict[str, A
 
 def _width(space: Space) -> int:
     """Returns the number of values in an encoded row."""
-    return sum(encoded_widths(space))
+    return sum(map(one_hot_width, space))
 
 
 def _samples(victim: Victim, space: Space, most: int) -> tuple[MaskedRows, MaskedRows]:

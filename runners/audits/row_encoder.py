@@ -3,9 +3,9 @@
 from typing import final
 
 import numpy as np
-from numpy.typing import NDArray
 
-from ...games import Batch, ExponentialFamily, Space
+from ...agents.models.encoding import one_hot_columns
+from ...games import Batch, ExponentialFamily, Space, Variable
 from .table_attacks import Matrix, units_of
 
 _BLOCK = 4_000
@@ -32,22 +32,15 @@ class RowEncoder:
         self._units = {}
         for v in space:
             if v.kind in ("real", "count"):
-                self._units[v.name] = units_of(_floats(v.kind, scale[v.name].reshape(len(scale), -1)))
+                self._units[v.name] = units_of(_floats(v, scale))
         statistics = self.statistics(scale)
         self._centre, self._spread = statistics.mean(axis=0), statistics.var(axis=0)
         self._spread = self._spread + 0.01 * max(float(self._spread.mean()), 1e-12)
 
     def encode(self, batch: Batch) -> Matrix:
         """Returns the coordinates in which distances between rows are measured, `[n, d]`."""
-        columns = []
-        for v in self.space:
-            values = batch[v.name].reshape(len(batch), -1)
-            if v.kind == "categorical":
-                hot = values[:, :, None] == np.arange(v.categories or 1)
-                columns.append(hot.reshape(len(batch), -1).astype(np.float64))
-            else:
-                columns.append(_floats(v.kind, values) / self._units.get(v.name, 1.0))  # binary values have no unit
-        return np.concatenate(columns, axis=1)
+        # Bits and categories have no unit.
+        return np.hstack([_floats(v, batch) / self._units.get(v.name, 1.0) for v in self.space])
 
     def statistics(self, batch: Batch) -> Matrix:
         """Returns the sufficient statistics of each row, `[n, s]`.
@@ -82,6 +75,6 @@ class RowEncoder:
         return np.asarray((self.statistics(rows) - self._centre) @ shift)
 
 
-def _floats(kind: str, values: NDArray[np.generic]) -> Matrix:
-    floats = values.astype(np.float64)
-    return np.log1p(floats) if kind == "count" else floats
+def _floats(variable: Variable, batch: Batch) -> Matrix:
+    floats = one_hot_columns(variable, batch)
+    return np.log1p(floats) if variable.kind == "count" else floats

@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 from ....games.folds import deal, independent_rows
 from ....games.space import Groups
 from ..protocol import Array
-from ..sampling import allocate
+from ..sampling import allocated_indices
 from .members import Forest, Matrix, Network
 from .perceptron import train_perceptron
 from .scaling import Scaling
@@ -204,7 +204,7 @@ def _network(x: Matrix, y: NDArray[Any], weights: Array, classes: int, rng: np.r
 
 def _drawn(y: NDArray[Any], weights: Array, classes: int, n: int, rng: np.random.Generator) -> NDArray[np.int64]:
     """Draws n rows by their weights, in random order. Every class is among them, so that all members have the same."""
-    rows = rng.permutation(np.repeat(np.arange(len(y)), allocate(weights.tolist(), n, rng)))
+    rows = rng.permutation(allocated_indices(weights, n, rng))
     if classes:
         first_rows = np.unique(y, return_index=True)[1]
         rows[: len(first_rows)] = first_rows

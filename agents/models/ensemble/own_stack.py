@@ -13,7 +13,7 @@ from typing import Any, final
 import numpy as np
 
 from ..protocol import Array
-from ..sampling import allocate
+from ..sampling import allocated_indices
 from .committee import Committee
 from .discriminant import Rows
 from .members import Matrix
@@ -161,7 +161,7 @@ class OwnStack:
 def _sample(rows: Rows, most: int, axes: Matrix | None, rng: np.random.Generator) -> Rows:
     """Draws rows by their weights, and reduces them to the axes. Few rows of equal weight are all kept."""
     count = min(most, len(rows.y))
-    chosen = np.repeat(np.arange(len(rows.y)), allocate(rows.weights.tolist(), count, rng))
+    chosen = allocated_indices(rows.weights, count, rng)
     drawn = rows.select(chosen)
     return drawn._replace(x=drawn.x if axes is None else drawn.x @ axes, weights=np.full(count, 1 / count))
 

@@ -8,6 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, Variable
+from ..encoding import standardising
 from ..protocol import Array, State
 from .tails import Tails
 
@@ -61,8 +62,7 @@ class Scale:
         levels = np.array([0.0, 1.0]) if variable.kind == "binary" else np.unique(sample)
         discrete = variable.kind == "binary" or len(levels) <= min(CODES, max(1, sample.size // 4))
         if by_value and not discrete and (len(variable.shape) < 2 or len(levels) > 0.9 * sample.size):
-            centres, spreads = sample.mean(axis=0), sample.std(axis=0)
-            return Scale(centres, np.where(spreads <= 1e-12 * np.abs(centres), 1.0, spreads), np.empty(0))
+            return Scale(*standardising(sample), np.empty(0))
         spread = float(np.sqrt(sample.var(axis=0).mean()))
         constant = spread <= 1e-12 * np.abs(levels).max()
         return Scale(float(sample.mean()), 1.0 if constant else spread, levels if discrete else np.empty(0))

@@ -23,12 +23,11 @@ from ..protocol import (
     require_at_least,
     require_choice,
 )
-from ..sampling import MessageNoise
+from ..sampling import MessageNoise, has_label_skew
 from .class_rows import MAX_CLUSTERS
 from .columns import Columns, Indices, Scale
 from .description import DESCRIPTION
 from .discriminant import Discriminant
-from .label_skew import has_label_skew
 from .mixture import ANY_CLASS, FEWEST_SHARING, Mixture, no_variables
 from .parts import mixture_parts, read_mixture
 from .private.pool import Pool

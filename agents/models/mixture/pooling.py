@@ -9,6 +9,7 @@ from scipy.linalg import block_diag, solve_triangular
 from scipy.special import softmax
 
 from ..protocol import Array, Source
+from ..sampling import row_weights
 from .clustering import effective_rows, principal_factors
 from .columns import Columns, Indices, Matrix
 from .component import Component
@@ -170,7 +171,7 @@ def _principal_basis(
         axes = np.zeros((0, variable.size))
         if having:
             x = np.concatenate([x for _, x in having])
-            weights = np.concatenate([np.full(len(x), s.weight / len(x)) for s, x in having])
+            weights = row_weights([s for s, _ in having])
             varies = np.ptp(x, axis=0) > 0
             axes = np.eye(variable.size)[varies] if varies.sum() <= _DIMENSIONS else _leading(x, weights, rng)
         bases.append(axes)
@@ -203,7 +204,7 @@ def _groups(
     groups = []
     for (own, names), chosen in positions.items():
         x, y = (np.concatenate([arrays[k] for k in chosen]) for arrays in (matrices, labels))
-        weights = np.concatenate([np.full(len(labels[k]), sources[k].weight / len(labels[k])) for k in chosen])
+        weights = row_weights([sources[k] for k in chosen])
         held = columns.mask(names)
         seen = np.asarray(basis[:, held].any(axis=1))
         member = (y[:, None] == classes).astype(np.float64) if y[0] in classes else None

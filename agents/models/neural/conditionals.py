@@ -10,6 +10,7 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from ....games import Variable
+from ..encoding import one_hot_width
 from .tensors import (
     HALF_LOG_TAU,
     Rows,
@@ -135,7 +136,7 @@ class FlatConditional(nn.Module):
     ) -> None:
         super().__init__()
         self._target, self._categories, self.inputs = target, target.categories or 1, Inputs(others)
-        out = _width(target) * (2 if target.kind == "real" else 1)
+        out = one_hot_width(target) * (2 if target.kind == "real" else 1)
         self.body = _Predictor(self.inputs, sizes, out, depth) if body is None else body(self.inputs, out)
 
     def logits(self, rows: Rows, seen: Seen) -> Tensor:
@@ -243,7 +244,7 @@ class Inputs(nn.Module):
         super().__init__()
         self._flat = [v for v in variables if not is_image(v)]
         self.images = [v for v in variables if is_image(v)]
-        self.size = sum(_width(v) for v in self._flat) + max(len(variables), 1)
+        self.size = sum(one_hot_width(v) for v in self._flat) + max(len(variables), 1)
         self.planes = sum(channels_of(v) for v in self.images)
 
     def forward(self, rows: Rows, seen: Seen) -> tuple[Tensor, Tensor | None]:
@@ -378,11 +379,6 @@ def _fold(planes: Tensor) -> Tensor:
 def channels_of(variable: Variable) -> int:
     """Returns the number of channels of an image."""
     return variable.shape[0] if len(variable.shape) == 3 else 1
-
-
-def _width(variable: Variable) -> int:
-    """Returns the number of values that encode a variable, with categories one-hot encoded."""
-    return variable.size * (variable.categories or 1)
 
 
 def gaussian_divergence(mean: Tensor, log_variance: Tensor, prior_mean: Tensor, prior_log_variance: Tensor) -> Tensor:

@@ -12,6 +12,7 @@ from torch import Tensor, nn
 
 from ....games import Batch, Space, SpaceError, Variable
 from ....games.model_traits import ModelTags
+from ..encoding import Encoding, by_moments
 from ..protocol import require_at_least, require_choice
 from .conditionals import (
     Conditional,
@@ -23,7 +24,6 @@ from .conditionals import (
 )
 from .inverting import InvertingConditionals
 from .modes import inference
-from .scales import Scales
 from .steps import RowLosses, SourceRows, has_secret_gaps, use_threads
 from .tensors import (
     Rows,
@@ -144,7 +144,7 @@ class DependencyNetwork(TorchModel["Gibbs"]):
             parts={name: (f"networks.{space.names.index(name)}.",) for name in taught},  # as `Gibbs` names them
             **training,
         )
-        self._unit_scales = Scales(space)
+        self._row_encoding = Encoding(space, by_moments)
 
     @classmethod
     def from_options(
@@ -241,7 +241,7 @@ class DependencyNetwork(TorchModel["Gibbs"]):
         for v in filter(is_image, self.space):
             planes = whole[v.name]
             whole[v.name] = (planes.movedim(1, -1) if _channels_last(v) else planes).reshape(-1, *v.shape)
-        drawn = to_batch(self.space, self._unit_scales.to_data(whole))
+        drawn = to_batch(self.space, self._row_encoding, whole)
         kept = {} if given is None else {name: given[name] for name in rows}  # not rounded to float32
         return self.space.batch({**drawn.arrays, **kept})
 

@@ -10,8 +10,8 @@ from torch import Tensor, nn
 
 from ....games import Space, SpaceError
 from ....games.model_traits import ModelTags
+from ..encoding import Encoding, by_range
 from .pretrained import PretrainedError, loading
-from .scales import Scales, by_range
 from .steps import RowLosses, SourceRows
 from .tensors import Rows, chunk_sizes, draw_classes, is_image, joined, normal, stratify_by
 from .training import TorchModel, refuse_privacy, whole_rows
@@ -100,7 +100,7 @@ class DiffusionModel(TorchModel["_Denoiser"]):
             space, lambda: _Denoiser(model, shape, count), **{"batch": 64, "steps": 100, "chunk": 100, **training}
         )
         if pixels is None:
-            self._unit_scales = Scales(images, by_range)
+            self._row_encoding = Encoding(images, by_range)
 
     @classmethod
     def from_options(cls, space: Space, *, label: bool = False, **options: Any) -> Self:

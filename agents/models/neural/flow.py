@@ -12,7 +12,9 @@ from ....games import Batch, Space
 from ....games.model_traits import ModelTags
 from ....games.privacy import PrivacyError
 from ....games.space import from_matrix, require_real, to_matrix
-from ..protocol import Source, not_learned, require_at_least
+from ..encoding import standardising
+from ..protocol import not_learned, require_at_least
+from ..sampling import row_weights
 from .steps import RowLosses, SourceRows, use_threads
 from .tensors import chunk_sizes, normal, to_float64, torch_stream
 from .training import TorchModel, whole_rows
@@ -94,7 +96,9 @@ class FlowModel(TorchModel["_ScaledFlow"]):
         standardises its input.
         """
         if not self.network.is_scaled:
-            self.network.scale_by(*_moments(self.space, [part.source for part in minibatch]))
+            sources = [part.source for part in minibatch]
+            values = np.concatenate([to_matrix(self.space, source.batch) for source in sources])
+            self.network.scale_by(*standardising(values, row_weights(sources)))
         rows = whole_rows(self.space, minibatch)
         x = torch.cat([rows[v.name].reshape(-1, v.size) for v in self.space], dim=1)
         yield RowLosses(lambda rows: -self.network.log_density(rows["x"]), {"x": x})
@@ -174,12 +178,3 @@ class _ScaledFlow(nn.Module):
         """Samples n rows, `[n, d]`."""
         inner: Tensor = self.flow().transform.inv(normal((n, self.size), stream))
         return self.mean + self.scale * inner
-
-
-def _moments(space: Space, sources: Sequence[Source]) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
-    """Returns the mean and standard deviation of the weighted sources, each `[d]`. Constant columns get the scale 1."""
-    weighted = [(source.weight, to_matrix(space, source.batch)) for source in sources]
-    mean = np.sum([weight * x.mean(axis=0) for weight, x in weighted], axis=0)
-    square = np.sum([weight * ((x - mean) ** 2).mean(axis=0) for weight, x in weighted], axis=0)
-    spread = np.sqrt(square)
-    return mean, np.where(spread > 0, spread, 1.0)

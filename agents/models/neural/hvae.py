@@ -15,6 +15,7 @@ from torch.nn import functional
 from ....games import Batch, Space, SpaceError, Variable
 from ....games.model_traits import ModelTags
 from ....games.space import describe_variables
+from ..encoding import Encoding, by_moments
 from ..protocol import UnsuitableDataError, require_at_least, require_choice
 from .hvae_networks import (
     ARCHITECTURES,
@@ -23,7 +24,6 @@ from .hvae_networks import (
     _Autoregressive,
 )
 from .modes import inference
-from .scales import Scales
 from .steps import RowLosses, SourceRows, has_secret_gaps, use_threads
 from .tensors import (
     HALF_LOG_TAU,
@@ -164,7 +164,7 @@ class HVAE(TorchModel["Hierarchy"]):
             parts=parts,
             **{"chunk": 125, **training},
         )
-        self._unit_scales = Scales([image])
+        self._row_encoding = Encoding([image], by_moments)
 
     @classmethod
     def from_options(
@@ -251,7 +251,7 @@ class HVAE(TorchModel["Hierarchy"]):
         if not batch:
             return self.space.empty()
         parts = self._in_chunks(batch, lambda rows: self.network.complete(rows, stream, self.chunk, self._sweeps))
-        whole = to_batch(self.space, self._unit_scales.to_data(joined(parts)))
+        whole = to_batch(self.space, self._row_encoding, joined(parts))
         return self.space.batch({**whole.arrays, **batch.arrays})  # the original values, not rounded to float32
 
     def log_density(self, batch: Batch) -> NDArray[np.float64]:
@@ -273,7 +273,7 @@ class HVAE(TorchModel["Hierarchy"]):
             weights = torch.stack([self.network.propose(rows, stream)[1] for _ in range(draws)])
             return torch.logsumexp(weights, 0) - float(np.log(draws))
 
-        return to_float64(torch.cat(self._in_chunks(batch, estimate))) - self._unit_scales.log_volume(batch)
+        return to_float64(torch.cat(self._in_chunks(batch, estimate))) - self._row_encoding.log_volume(batch)
 
     def class_probabilities(self, batch: Batch) -> NDArray[np.float64]:
         """Returns the class probabilities q(c | x) of each row, `[n, classes]`.
@@ -296,7 +296,7 @@ class HVAE(TorchModel["Hierarchy"]):
         if self.network.log_sigma is None:
             flips = uniform(image.shape, stream) < self._corruption
             return {**rows, self._image: torch.where(flips, 1 - image, image)}
-        deviation = self._corruption / self._unit_scales.scale_of(self._image)
+        deviation = self._corruption / self._row_encoding.scale_of(self._image)
         return {**rows, self._image: image + deviation * normal(image.shape, stream)}
 
     def _in_chunks(self, batch: Batch, function: Callable[[Rows], Result]) -> list[Result]:

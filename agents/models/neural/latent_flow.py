@@ -11,7 +11,8 @@ from torch import Tensor, nn
 from ....games import Batch, Space, SpaceError
 from ....games.model_traits import ModelTags
 from ....games.space import describe_variables, require_count
-from ..protocol import Array, Source, not_learned
+from ..protocol import Array, not_learned
+from ..sampling import class_weights
 from .steps import RowLosses, SourceRows, use_threads
 from .tensors import draw_classes, normal, one_hot, perceptron, to_batch, to_float64, torch_stream, uniform
 from .training import TorchModel, refuse_privacy, whole_rows
@@ -93,12 +94,12 @@ class LatentFlowModel(TorchModel["_Networks"]):
             SpaceError: the rows lack the image or the class.
         """
         rows, network = whole_rows(self.space, minibatch), self.network
-        sources = [part.source for part in minibatch if len(part.source.batch)]
         x = rows[self._image.name].flatten(1)
         if not network.has_learned:
             network.scale_by(x)
         network.widen_range(x)
-        network.shares.copy_(torch.as_tensor(self._shares_in(sources)))
+        label = None if self._label is None else self._label.name
+        network.shares.copy_(torch.as_tensor(class_weights([part.source for part in minibatch], label)))
         code = len(x), network.latent
         examples = {
             "x": x,
@@ -146,22 +147,16 @@ class LatentFlowModel(TorchModel["_Networks"]):
             raise SpaceError("this flow has no class variable, so it cannot generate rows of given classes")
         return self._label.name
 
-    def _shares_in(self, sources: Sequence[Source]) -> Array:
-        if self._label is None:
-            return np.ones(1)
-        name, classes = self._label.name, len(self.network.shares)
-        shares = [s.weight * np.bincount(s.batch[name], minlength=classes) / len(s.batch) for s in sources]
-        return np.asarray(np.sum(shares, axis=0))
-
     def _images_of(self, classes: Tensor, stream: torch.Generator) -> Batch:
         if not len(classes):
             return self.space.empty()
         use_threads(self.threads)
         with torch.no_grad():
             x = torch.cat([self.network.draw(part, stream) for part in torch.split(classes, _CHUNK)])
-        # A bound that float32 cannot represent may be rounded outwards.
-        rows = {self._image.name: x.cpu().double().clamp(*self._image.bounds).reshape(-1, *self._image.shape)}
-        return to_batch(self.space, rows if self._label is None else {**rows, self._label.name: classes})
+        rows = {self._image.name: x.reshape(-1, *self._image.shape)}
+        if self._label is not None:
+            rows[self._label.name] = classes
+        return to_batch(self.space, self._row_encoding, rows)
 
 
 class _Networks(nn.Module):

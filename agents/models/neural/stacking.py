@@ -1,7 +1,7 @@
 """Trains or samples several instances of a `TorchModel` as one stacked network."""
 
 import logging
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from functools import partial
 from typing import Any, NamedTuple, TypeAlias
 
@@ -13,7 +13,7 @@ from torch import Tensor
 from ..protocol import ModelError, Source
 from ..sampling import minibatches
 from .steps import LossError, SourceRows, use_threads
-from .tensors import Rows, Stack, TorchStream, joined, length, to_batch, to_tensors, torch_stream
+from .tensors import Rows, Stack, TorchStream, joined, length, to_batch, torch_stream
 
 _LOG = logging.getLogger(__name__)
 
@@ -69,19 +69,16 @@ def _learn_stacked(models: Sequence[_Model], requests: _Requests) -> list[tuple[
     first, trainers = models[0], [model._trainer for model in models]
     steps = first._next_steps
     for model, (sources, _) in zip(models, requests, strict=True):
-        model._unit_scales.fit(sources)
+        model._row_encoding.fit(sources)
     streams = [torch_stream(rng, first.device) for _, rng in requests]
     picks = [list(minibatches(sources, first.batch, steps, rng)) for sources, rng in requests]
-    batches = {id(source.batch): source.batch for sources, _ in requests for source in sources}
-    tensors = {key: to_tensors(first.space, batch, first.device) for key, batch in batches.items()}
     stack = Stack([model.network for model in models], [trainer.optimizer for trainer in trainers], streams)
     total = torch.zeros((), device=first.device)
     for k in range(steps):
         groups: dict[tuple[_Part, ...], dict[int, list[Rows]]] = {}
         for player, (sources, _) in enumerate(requests):
-            parts = _parts(sources, picks[player][k], tensors)
-            scaled = map(models[player]._unit_scales.to_network, parts.values())
-            groups.setdefault(tuple(parts), {})[player] = list(scaled)
+            parts = _parts(models[player], sources, picks[player][k])
+            groups.setdefault(tuple(parts), {})[player] = list(parts.values())
         for kinds, parts_of in groups.items():
             players = list(parts_of)
             rows = [_stacked(part) for part in zip(*parts_of.values(), strict=True)]
@@ -98,16 +95,13 @@ def _learn_stacked(models: Sequence[_Model], requests: _Requests) -> list[tuple[
     return [(None,)] * len(models)
 
 
-def _parts(
-    sources: Sequence[Source], picks: Sequence[NDArray[np.int64]], tensors: Mapping[int, Rows]
-) -> dict[_Part, Rows]:
+def _parts(model: _Model, sources: Sequence[Source], picks: Sequence[NDArray[np.int64]]) -> dict[_Part, Rows]:
     """Groups the selected rows of the sources by whether they are private, and by their variables."""
     groups: dict[tuple[bool, tuple[str, ...]], list[Rows]] = {}
     for source, pick in zip(sources, picks, strict=True):
-        rows = tensors[id(source.batch)]
         if len(pick):
-            at = torch.from_numpy(pick).to(next(iter(rows.values())).device)
-            groups.setdefault((source.own, tuple(rows)), []).append({name: v[at] for name, v in rows.items()})
+            rows = model._scaled_tensors(source.batch, pick)
+            groups.setdefault((source.own, tuple(rows)), []).append(rows)
     whole = {kind: joined(parts) for kind, parts in groups.items()}
     return {_Part(own, names, length(rows)): rows for (own, names), rows in whole.items()}
 
@@ -143,6 +137,6 @@ def _generate_stacked(models: Sequence[_Model], requests: _Requests) -> list[tup
         drawn = stack.compute(lambda rows, stream: first.draw(n, stream), [])
     answers: list[tuple[Any] | None] = []
     for k, (model, (_, rng)) in enumerate(zip(models, requests, strict=True)):
-        own = model._unit_scales.to_data({name: values[k] for name, values in drawn.items()})
-        answers.append((to_batch(model.space, own, rng),))
+        own = {name: values[k] for name, values in drawn.items()}
+        answers.append((to_batch(model.space, model._row_encoding, own, rng),))
     return answers

@@ -18,7 +18,7 @@ from ..accounting import PrivacyPlan
 from ..protocol import Source, State, took_step
 from ..sampling import PrivateMinibatches
 from ..schedule_accounting import StepAccountant
-from .tensors import Rows, call_with_weights, cut, length, torch_stream
+from .tensors import Rows, as_array, call_with_weights, cut, length, torch_stream
 
 
 class LossError(RuntimeError):
@@ -222,12 +222,6 @@ def is_out_of_memory(error: Exception) -> bool:
 
 
 # --- weights as plain arrays ------------------------------------------------------------------------------------------
-
-
-def as_array(tensor: Tensor) -> NDArray[Any]:
-    """Returns a NumPy copy of a tensor. bfloat16, which NumPy lacks, is converted to float32."""
-    wide = tensor.float() if tensor.dtype == torch.bfloat16 else tensor
-    return wide.detach().cpu().numpy().copy()
 
 
 def as_arrays(module: nn.Module) -> dict[str, NDArray[Any]]:

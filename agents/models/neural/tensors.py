@@ -13,8 +13,9 @@ from numpy.typing import NDArray
 from torch import Tensor, nn
 from torch.func import functional_call, stack_module_state, vmap
 
-from ....games import Batch, BatchError, Space, Variable
+from ....games import Batch, Space, Variable
 from ....games.messages.stratified import Stratified
+from ..encoding import Encoding
 from ..seeding import seeded_globals
 
 # --- rows -------------------------------------------------------------------------------------------------------------
@@ -28,46 +29,15 @@ def is_image(variable: Variable) -> bool:
     return variable.kind in ("binary", "real") and len(variable.shape) in (2, 3)
 
 
-def to_tensors(space: Space, batch: Batch, device: torch.device, pick: NDArray[np.int64] | slice = slice(None)) -> Rows:
-    """Converts the selected rows of a batch to tensors, omitting the variables that are not in `space`."""
-    rows = {}
-    for v in batch.space:
-        if v.name in space:
-            values = torch.from_numpy(np.array(batch[v.name][pick])).to(device)
-            rows[v.name] = values.to(torch.int64 if v.kind == "categorical" else torch.float32)
-    return rows
+def to_batch(space: Space, encoding: Encoding, rows: Rows, rng: np.random.Generator | None = None) -> Batch:
+    """Converts the output of a network to a batch over `space`; see `Encoding.decode`."""
+    return encoding.decode(space, {name: as_array(rows[name]) for name in space.names}, rng)
 
 
-def to_batch(space: Space, rows: Rows, rng: np.random.Generator | None = None) -> Batch:
-    """Converts tensors to a batch over `space`.
-
-    Floats are clipped to the range of their variable, and are rounded if it is discrete. With `rng`, bits and counts
-    are rounded at random, which keeps their mean: 0.3 becomes 1 with the probability 0.3.
-
-    Raises:
-        BatchError: a value is not valid for its variable, such as NaN.
-    """
-    arrays = {}
-    for v in space:
-        values = rows[v.name].detach().cpu()
-        if not values.is_floating_point():
-            arrays[v.name] = values.numpy().astype(v.dtype)
-        elif v.kind == "real":
-            arrays[v.name] = values.double().numpy().clip(*v.bounds).astype(v.dtype)
-        else:
-            arrays[v.name] = _rounded(v, values.double().numpy(), rng).astype(v.dtype)
-    return space.batch(arrays)
-
-
-def _rounded(variable: Variable, values: NDArray[np.float64], rng: np.random.Generator | None) -> NDArray[np.float64]:
-    if not np.isfinite(values).all():
-        raise BatchError("finite", f"variable {variable.name!r} holds NaN or an infinity")
-    values = values.clip(*variable.bounds)
-    nearest = values.round()
-    if rng is None or variable.kind == "categorical" or np.array_equal(nearest, values):
-        return nearest
-    lower = np.floor(values)
-    return np.asarray(lower + (rng.random(values.shape) < values - lower))
+def as_array(tensor: Tensor) -> NDArray[Any]:
+    """Returns a NumPy copy of a tensor. bfloat16, which NumPy lacks, is converted to float32."""
+    wide = tensor.float() if tensor.dtype == torch.bfloat16 else tensor
+    return wide.detach().cpu().numpy().copy()
 
 
 def to_float64(values: Tensor) -> NDArray[np.float64]:

@@ -20,6 +20,7 @@ from ....topology import named, require_name
 from ....topology._support.machine_limits import usable_cpus
 from ....topology._support.plugins import Reference, split_reference
 from ..accounting import PrivacyPlan
+from ..encoding import Encoding
 from ..protocol import Source, State, require_at_least, require_whole
 from ..sampling import PrivateMinibatches, minibatches
 from ..schedule_accounting import ScheduleAccountant, StepAccountant, dp_sgd_accountant
@@ -27,7 +28,6 @@ from .adapting.attributes import Path, Snapshot, layer_settings
 from .adapting.side_effects import is_pure, require_no_side_channel, require_rows_apart
 from .devices import choose_device
 from .modes import TrainingMode
-from .scales import Scales
 from .stacking import ALONE, run_stacked
 from .steps import (
     MemoryLimitError,
@@ -35,12 +35,11 @@ from .steps import (
     RowLosses,
     SourceRows,
     Trainer,
-    as_array,
     is_out_of_memory,
     learned_tensors,
     use_threads,
 )
-from .tensors import Rows, TorchStream, initial_weights, joined, to_batch, to_tensors, torch_stream
+from .tensors import Rows, TorchStream, as_array, initial_weights, joined, to_batch, torch_stream
 
 Net = TypeVar("Net", bound=nn.Module)
 
@@ -59,7 +58,7 @@ _INTERNAL = {
     "_query",
     "_stands_for_others",
     "_requested_device",
-    "_unit_scales",
+    "_row_encoding",
     "_untrained_values",
     "_harmless_paths",
 }
@@ -209,7 +208,7 @@ class TorchModel(ABC, Generic[Net]):
         self._first, self._epochs = self._trainer.state() if anew else None, epochs
         self.accountant: StepAccountant | None = None
         self._private: PrivateSteps | None = None
-        self._unit_scales = Scales()
+        self._row_encoding = Encoding()
         self._harmless_paths: set[Path] | None = None
         self._mode = TrainingMode(self.network, type(self))
         if privacy is not None:
@@ -253,7 +252,7 @@ class TorchModel(ABC, Generic[Net]):
             return self.space.empty()
         try:
             with torch.no_grad(), self._mode.seeded(stream):
-                return to_batch(self.space, self._unit_scales.to_data(self.draw(n, stream)), rng)
+                return to_batch(self.space, self._row_encoding, self.draw(n, stream), rng)
         except Exception as error:
             if not is_out_of_memory(error):
                 raise
@@ -298,8 +297,8 @@ class TorchModel(ABC, Generic[Net]):
         before = self._other_state()
         try:
             if self.accountant is not None:
-                self._unit_scales.disable("under a privacy budget")
-            self._unit_scales.fit(sources)
+                self._row_encoding.disable("under a privacy budget")
+            self._row_encoding.fit(sources)
             if self._private is not None and self.accountant is not None and any(source.own for source in sources):
                 self._learn_privately(self._private, sources, rng)
             else:
@@ -346,7 +345,7 @@ class TorchModel(ABC, Generic[Net]):
 
     def set_parameters(self, parameters: Mapping[str, NDArray[Any]]) -> None:
         """Sets the parameters, given in the form that `get_parameters` returns."""
-        self._unit_scales.disable("if players exchange parameters")  # Each player would have other units.
+        self._row_encoding.disable("if players exchange parameters")  # Each player would have other units.
         own = self.network.state_dict()  # its tensors share memory with the network
         with torch.no_grad():
             for name, values in parameters.items():
@@ -450,7 +449,7 @@ class TorchModel(ABC, Generic[Net]):
     def _other_state(self) -> State:
         """Returns the parts of the state that the trainer and the accountant lack. Empty parts are left out."""
         attributes = self._untrained_values.saved_changes(self, self._may_store)
-        parts = {"attributes": attributes, "scales": self._unit_scales.state()}
+        parts = {"attributes": attributes, "scales": self._row_encoding.state()}
         return {name: part for name, part in parts.items() if part}
 
     def _may_store(self, path: Path) -> bool:
@@ -463,7 +462,7 @@ class TorchModel(ABC, Generic[Net]):
     def _load_other_state(self, state: State) -> None:
         self._untrained_values.load_changes(self, state.get("attributes", ()), self._may_store)
         # Earlier versions stored no scales, and trained on the unchanged values.
-        self._unit_scales.load(state.get("scales", None if state.get("steps") else {}))
+        self._row_encoding.load(state.get("scales", None if state.get("steps") else {}))
 
     def _learn_privately(self, private: PrivateSteps, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Takes DP-SGD steps. They are charged to the budget in advance, and a failed step is not refunded."""
@@ -507,8 +506,13 @@ class TorchModel(ABC, Generic[Net]):
         return minibatch
 
     def _scaled_tensors(self, batch: Batch, pick: NDArray[np.int64] | slice = slice(None)) -> Rows:
-        """Returns the selected rows on the device and the scale of the network."""
-        return self._unit_scales.to_network(to_tensors(self.space, batch, self.device, pick))
+        """Returns the selected rows on the device and the scale of the network, without variables that it lacks."""
+        arrays = {name: np.array(batch[name][pick]) for name in batch.space.names if name in self.space}
+        rows = {}
+        for name, values in self._row_encoding.encode(arrays).items():
+            dtype = torch.int64 if batch.space[name].kind == "categorical" else torch.float32
+            rows[name] = torch.from_numpy(values).to(self.device, dtype)
+        return rows
 
     def _trial_losses(self, rows: Batch, stream: torch.Generator) -> Iterator[RowLosses]:
         """Yields the losses of a minibatch that consists of these rows, as if they were private."""

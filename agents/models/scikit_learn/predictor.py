@@ -15,7 +15,7 @@ from ....games.metadata.columns import Column
 from ....topology._support.phrases import abridged
 from ..classifiers import Inputs, not_trained
 from ..protocol import Source, State, require_at_least
-from ..sampling import allocate
+from ..sampling import allocated_indices
 from .fitting import Fit, Training
 from .frames import Layout, layouts_of
 from .parameters import expectations_of
@@ -166,7 +166,7 @@ class SklearnPredictor(ABC, Generic[FitType]):
         n = len(targets)
         # The order of the two draws keeps the results that a seed has always given.
         seed = int(rng.integers(2**31)) if self._takes_weights(n) else None
-        chosen = np.repeat(np.arange(n), allocate(weights.tolist(), min(n, self.rows), rng))
+        chosen = allocated_indices(weights, min(n, self.rows), rng)
         if seed is None:
             seed = int(rng.integers(2**31))
         return Training(inputs.reshape(n, -1), targets, weights * n, seed), chosen

@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 from ....games.metadata.grid import PRESENT, UNKNOWN, Cells, Grid
 from ..narrow_types import narrowed
 from ..protocol import Array, Source
+from ..sampling import row_weights
 
 _RECEIVED = 2.0
 """The largest relative increase of the effective number of rows, which applies if all rows were received.
@@ -30,8 +31,7 @@ class WeightedRows:
     @staticmethod
     def of(grid: Grid, sources: Sequence[Source]) -> "WeightedRows":
         """Joins sources, and divides the weight of each among its rows."""
-        weights = np.repeat([s.weight / len(s.batch) for s in sources], [len(s.batch) for s in sources])
-        return WeightedRows(grid.cells([s.batch for s in sources]), weights.astype(np.float64))
+        return WeightedRows(grid.cells([s.batch for s in sources]), row_weights(sources))
 
     def __len__(self) -> int:
         return len(self.weights)

@@ -8,6 +8,7 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
+from ....agents.models.encoding import one_hot_width
 from ....agents.weighting.guard import energy_test, features
 from ....games import Batch, Game, Space
 from ....games.game import specs_of
@@ -87,7 +88,7 @@ class RealRows:
         for part in parts[1:]:
             space = None if space is None else space.intersection(part.space)
         variables = tuple(v for v in space or () if v.gap_of is None)
-        if not variables or sum(v.size * (v.categories or 1) for v in variables) > _MOST_FEATURES:
+        if not variables or sum(map(one_hot_width, variables)) > _MOST_FEATURES:
             return None
         space = Space(variables)
         rng = np.random.default_rng(0)
@@ -96,7 +97,7 @@ class RealRows:
             part.restrict(space).select(rng.integers(len(part), size=count))
             for part, count in zip(parts, rng.multinomial(COMPARED_ROWS, sizes / sizes.sum()), strict=True)
         ]
-        ends = np.cumsum([v.size * (v.categories or 1) for v in variables]).tolist()
+        ends = np.cumsum(list(map(one_hot_width, variables))).tolist()
         places = [slice(end - v.size, end) for v, end in zip(variables, ends, strict=True)]
         images = [place for v, place in zip(variables, places, strict=True) if v.kind == "real" and len(v.shape) > 1]
         return RealRows(features(Batch.concatenate(drawn), space), partial(_features_over, space), classes, images)

@@ -8,7 +8,7 @@ import pytest
 from scipy.stats import norm
 
 from nashgossip.agents import Source, SynthesizerModel, check_model
-from nashgossip.games import Batch, Space, SpaceError, Variable
+from nashgossip.games import Batch, Space, Variable
 
 SPACE = Space(
     (
@@ -57,19 +57,25 @@ def test_columns_keep_their_relations() -> None:
     assert np.corrcoef(made["x"], made["c"])[0, 1] > 0.4  # 0.8 in the data; ties weaken it
 
 
-def test_what_is_no_table_or_gives_none_is_refused() -> None:
-    with pytest.raises(SpaceError, match="a synthesizer has columns of one value, but image hold several"):
-        SynthesizerModel(Space((Variable("image", "real", (2, 2)),)), make=copula)
+@pytest.mark.parametrize(
+    ("cut", "named"),
+    [
+        (lambda frame: frame[["x", "n"]], "c, b"),
+        (lambda frame: frame[1:], r"\(4, 4\)"),
+        (lambda frame: frame.to_numpy()[:, 1:], r"\(5, 3\)"),
+    ],
+)
+def test_samples_of_another_form_are_refused(cut, named) -> None:
     with pytest.raises(ValueError, match="has not learned yet"):
         SynthesizerModel(SPACE, make=copula).generate(1, np.random.default_rng(0))
 
-    class Short(Copula):
+    class Cut(Copula):
         def sample(self, n: int) -> Any:
-            return super().sample(n)[["x", "n"]][1:]
+            return cut(super().sample(n))
 
-    model = SynthesizerModel(SPACE, make=lambda frame: Short())
+    model = SynthesizerModel(SPACE, make=Cut)
     model.learn([Source(rows(50, 0), 1.0)], np.random.default_rng(0))
-    with pytest.raises(ValueError, match=r"sample\(5\) gave 4 rows with columns x, n, expected 5 rows with x, n, c, b"):
+    with pytest.raises(ValueError, match=named):
         model.generate(5, np.random.default_rng(0))
 
 

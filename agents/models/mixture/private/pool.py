@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 from .....games import Batch, Space
 from .....games.space import holds_integers
 from ...protocol import Array, Source, State
-from ...sampling import allocate
+from ...sampling import allocate, allocated_indices, class_weights
 from ..columns import Indices
 from ..mixture import ANY_CLASS, Mixture, no_variables
 
@@ -42,10 +42,7 @@ class Pool:
         classes = 1 if label is None else space[label].categories or 1
         labels = [_classes_of(source.batch, label) for source in received]
         of_release = weight * np.bincount(release.labels.clip(min=0), release.shares, classes)
-        of_sources = [
-            s.weight * np.bincount(y, minlength=classes) / len(y) for s, y in zip(received, labels, strict=True)
-        ]
-        masses = of_release + np.sum(of_sources, axis=0)
+        masses = of_release + class_weights(received, label)
         total = max(_FEWEST_ROWS, sum(map(len, labels)) // 2)
         size = max(total // int(np.count_nonzero(masses)), _FEWEST_PER_CLASS)
 
@@ -68,8 +65,7 @@ class Pool:
         if isinstance(wanted, Batch):
             labels = _classes_of(wanted, self.label)
         else:
-            counts = allocate(self.shares.tolist(), wanted, rng)
-            labels = rng.permutation(np.repeat(np.arange(len(counts)), counts))
+            labels = rng.permutation(allocated_indices(self.shares, wanted, rng))
         own = _classes_of(self.rows, self.label)
         chosen = np.empty(len(labels), np.int64)
         for c in np.unique(labels):

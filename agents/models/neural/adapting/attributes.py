@@ -15,7 +15,8 @@ from .....topology._support.ignored import warn_caller
 from .....topology._support.user_code.ownership import is_users
 from ....plugin_state import decode, encode
 from ...protocol import State
-from ..steps import ArchitectureError, as_array
+from ..steps import ArchitectureError
+from ..tensors import as_array
 
 Path: TypeAlias = tuple[str, ...]
 """The attribute names, keys and indices that lead from a model to a value."""

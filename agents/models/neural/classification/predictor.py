@@ -16,7 +16,7 @@ from .....games.space import require_count
 from .....topology._support.ignored import warn_caller
 from ...classifiers import Inputs
 from ...protocol import Array, Source, State, note_activity, took_step
-from ...sampling import allocate
+from ...sampling import allocated_indices
 from ...seeding import seeded_globals
 from ..adapting.outputs import OutputError
 from ..adapting.rehearsal import changed_buffers, copied_buffers, rehearse
@@ -143,8 +143,8 @@ class TorchPredictor(ABC):
             ValueError: no row has a label, or training diverged.
         """
         inputs, targets, weights = self.inputs.fit(sources)
-        counts = allocate(weights.tolist(), self._steps * self._batch, rng)
-        batches = rng.permutation(np.repeat(np.arange(len(targets)), counts)).reshape(self._steps, self._batch)
+        chosen = allocated_indices(weights, self._steps * self._batch, rng)
+        batches = rng.permutation(chosen).reshape(self._steps, self._batch)
         with self._mode.training(), seeded_globals(int(rng.integers(2**63))), torch.enable_grad():
             for step, rows in enumerate(batches):
                 took_step(step, self._steps)

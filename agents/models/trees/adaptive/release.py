@@ -19,7 +19,7 @@ from ...estimation.frame import Frame
 from ...estimation.moments import rows_per_class, warn_of_small_classes
 from ...estimation.sums import share_for
 from ...protocol import Array
-from ...sampling import allocate
+from ...sampling import allocated_indices
 from .conditionals import noisy_conditionals, normal_scores
 from .copula import Margin, noisy_correlations
 from .histograms import Histogram, noisy_histogram
@@ -131,7 +131,7 @@ def _warn_of_rare_classes(counts: Array, needed: int) -> None:
 
 
 def _draw(margins: Sequence[Margin], correlations: Array, weights: Array, n: int, rng: np.random.Generator) -> Cells:
-    groups = np.repeat(np.arange(len(weights)), allocate((weights / weights.sum()).tolist(), n, rng))
+    groups = allocated_indices(weights / weights.sum(), n, rng)
     latent = rng.standard_normal((n, len(margins))) @ np.linalg.cholesky(correlations).T
     values, states = np.zeros((n, len(margins))), np.zeros((n, len(margins)), np.int64)
     for j, margin in enumerate(margins):

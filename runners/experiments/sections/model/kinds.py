@@ -200,7 +200,7 @@ def _synthesizer_factory(make: Any) -> Any:
     """Returns the factory function for a class with `fit(frame)` and `sample(n)`, which takes the other options."""
 
     def build(space: Space, *, rows: int = 1000, **options: Any) -> Any:
-        return agents.SynthesizerModel(space, make=lambda frame: make(**options), rows=rows)
+        return agents.SynthesizerModel(space, make=lambda frame: make(**options), rows=rows, standardise=True)
 
     vars(build)["model_tags"] = ModelTags(label=True, few_exchanges=True)
     return build

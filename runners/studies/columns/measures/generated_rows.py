@@ -5,6 +5,7 @@ from collections.abc import Hashable, Mapping
 import numpy as np
 from numpy.typing import NDArray
 
+from .....agents.models.encoding import one_hot_width
 from .....agents.weighting.guard import features
 from .....games import Batch, Game, Space
 from ..curves import mean_or_none
@@ -36,7 +37,7 @@ def compare_rows(game: Game, generated: Mapping[Hashable, Batch | None]) -> tupl
             low, high = np.quantile(rows.matrix(numeric), [_TAIL, 1 - _TAIL], axis=0)
             real = np.concatenate([part.matrix(numeric) for part in parts])
             coverages.append(float(((low <= real) & (real <= high)).mean()))
-        if sum(v.size for v in shared) > 1 and sum(v.size * (v.categories or 1) for v in shared) <= _MOST_FEATURES:
+        if sum(v.size for v in shared) > 1 and sum(map(one_hot_width, shared)) <= _MOST_FEATURES:
             space = Space(tuple(shared))
             real = np.concatenate([features(part, space) for part in parts])
             errors.append(float(np.sqrt(((_correlations(features(rows, space)) - _correlations(real)) ** 2).mean())))

@@ -11,7 +11,6 @@ from numpy.typing import NDArray
 
 from nashgossip.agents import Source, check_model
 from nashgossip.agents.models.neural import HVAE, ArchitectureError, Fast, LossError, PaperDigits, PaperFashion
-from nashgossip.agents.models.neural.tensors import to_tensors
 from nashgossip.agents.models.neural.training import SourceRows
 from nashgossip.games import Batch, Game, GameError, PlayerSpec, Space, SpaceError, Variable, family_for
 from nashgossip.games.theory import total_variation
@@ -241,7 +240,7 @@ def test_no_factor_learns_from_a_value_that_it_has_drawn_itself() -> None:
         teach(alone, unlabelled, 1)
     model = small(label=LABEL)
     white = Space((IMAGE,)).batch({"x": np.ones((50, 8, 8), int)})
-    rows = to_tensors(model.space, white, model.device)
+    rows = {"x": torch.ones(50, 8, 8)}
     for losses in model.losses([SourceRows(Source(white, 1.0, own=True), rows, 50, private=False)], torch.Generator()):
         assert bool(losses.rows["x"].flatten(1).all(1).any()) == (losses.part == "decoder")
 

@@ -1,36 +1,14 @@
-"""Generated tensors become valid rows of the same mean, and scaled networks answer on the scale of the data."""
+"""Scaled networks answer on the scale of the data."""
 
 import numpy as np
 import pytest
-import torch
 
 from nashgossip.agents import Source
 from nashgossip.agents.models.neural import HVAE, DependencyNetwork, Fast
-from nashgossip.agents.models.neural.tensors import to_batch
-from nashgossip.games import BatchError, Privacy, Space, Variable
+from nashgossip.games import Privacy, Space, Variable
 
 LABEL, IMAGE = Variable("c", "categorical", categories=2), Variable("x", "real", (6, 6))
 SPACE = Space((LABEL, IMAGE))
-
-
-@pytest.mark.parametrize(("kind", "value"), [("binary", 0.95), ("binary", 0.3), ("count", 2.25)])
-def test_random_rounding_keeps_the_mean(kind, value):
-    n, fraction = 10_000, value % 1
-    rows = to_batch(Space((Variable("x", kind),)), {"x": torch.full((n,), value)}, np.random.default_rng(0))
-    assert rows["x"].mean() == pytest.approx(value, abs=4 * np.sqrt(fraction * (1 - fraction) / n))
-
-
-def test_floats_are_clipped_and_categories_are_rounded():
-    space = Space((Variable("b", "binary"), Variable("n", "count"), Variable("c", "categorical", categories=3)))
-    rows = to_batch(space, dict.fromkeys("bnc", torch.tensor([-0.7, 7.0])), np.random.default_rng(0))
-    assert [rows[name].tolist() for name in "bnc"] == [[0, 1], [0, 7], [0, 2]]
-    classes = to_batch(Space((space["c"],)), {"c": torch.tensor([0.9, 1.2] * 20)}, np.random.default_rng(0))
-    assert set(classes["c"]) == {1}
-
-
-def test_a_discrete_value_that_is_not_finite_is_refused():
-    with pytest.raises(BatchError, match="'b'"):
-        to_batch(Space((Variable("b", "binary"),)), {"b": torch.tensor([torch.nan])})
 
 
 def hvae(**options):

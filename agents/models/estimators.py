@@ -160,7 +160,7 @@ class SynthesizerModel(_Refitted):
     A missing value is imputed from a near row of the fit that has one, so the synthesizer sees no NaN.
 
     Arguments:
-        space: the variables, which are the columns of the table. An array `x` has the columns `x[0]`, `x[1]`, ….
+        space: the variables, which are the columns of the table. An array `x` has the columns `x 0`, `x 1`, ….
         make: a factory that is called with the training rows as a pandas frame, in which categories are integers. The
             factory returns an object with `fit(frame)` and `sample(n)`. The method `sample` must return a frame with
             the same columns, or an array with the same number of columns. A class is also accepted if its constructor
@@ -170,7 +170,8 @@ class SynthesizerModel(_Refitted):
             True by default in an experiment. The real columns of a table keep the scale that all players share.
 
     A model of counts, such as a Poisson distribution, cannot learn standardised values. It either raises an error, or
-    generates only whole or only non-negative numbers. The model then warns, and stops standardising.
+    generates only whole or only non-negative numbers. Each fit is therefore followed by a trial sample. If
+    either fails in this way, the model warns, and stops standardising.
 
     Synthesizer libraries use the global random generators of Python, NumPy and torch. These generators are seeded from
     the player's own stream during each call, and restored afterwards. `state()` holds the rows and the seed of the last
@@ -276,7 +277,7 @@ class _Synthesizer:
         encoded = self.encoding.encode(rows.arrays)
 
         def fit() -> Any:
-            frame = _frame(encoded)
+            frame = _frame(rows.space, encoded)
             fitted = make(frame) if _takes_rows(make) else make()
             fitted.fit(frame)
             return fitted
@@ -300,7 +301,7 @@ class _Synthesizer:
             frame = rng.permutation(frame[0])  # A mixture returns rows sorted by component, and their components.
         if is_instance(frame, "torch", "Tensor"):
             frame = frame.detach().cpu()
-        names = _column_names(self._space.empty().arrays)
+        names = _column_names(self._space)
         if hasattr(frame, "columns"):
             if missing := [name for name in names if name not in frame]:
                 raise ValueError(f"sample({n}) lacks the columns {first_names(missing, 6)}, which `fit` received")
@@ -324,17 +325,17 @@ def _could_be_counts(values: NDArray[Any]) -> bool:
     return not values.min() < 0 or np.array_equal(values, values.round())
 
 
-def _frame(arrays: Arrays) -> Any:
+def _frame(space: Space, arrays: Arrays) -> Any:
     """Returns a pandas frame with one column for each value of a row."""
     import pandas as pd  # imported late, as it takes half a second
 
-    columns = [column for values in arrays.values() for column in values.reshape(len(values), -1).T]
-    return pd.DataFrame(dict(zip(_column_names(arrays), columns, strict=True)))
+    columns = [column for v in space for column in arrays[v.name].reshape(-1, v.size).T]
+    return pd.DataFrame(dict(zip(_column_names(space), columns, strict=True)))
 
 
-def _column_names(arrays: Arrays) -> list[str]:
-    """Returns the names of scalar variables, and names such as `x[0, 1]` for the values of the other variables."""
-    return [f"{name}{list(at) or ''}" for name, values in arrays.items() for at in np.ndindex(values.shape[1:])]
+def _column_names(space: Space) -> list[str]:
+    """Returns the names of the columns of a frame. The values of an array are numbered as in `Synthetic.table`."""
+    return [f"{v.name} {k}" if v.shape else v.name for v in space for k in range(v.size)]
 
 
 def _takes_rows(make: Callable[..., Any]) -> bool:
@@ -499,8 +500,8 @@ def _hot_deck(parts: Sequence[Batch], space: Space, rng: np.random.Generator) ->
         return Batch.concatenate([part.restrict(space) for part in parts])
     from sklearn.impute import KNNImputer
 
-    names = _column_names(space.empty().arrays)
-    table = np.concatenate([_frame(part.arrays).reindex(columns=names).to_numpy(np.float64) for part in parts])
+    frames = [_frame(part.space, part.arrays).reindex(columns=_column_names(space)) for part in parts]
+    table = np.concatenate([frame.to_numpy(np.float64) for frame in frames])
     tie_breaker = rng.random(len(table))  # Otherwise equal rows would all have the same donor.
     filled = KNNImputer(n_neighbors=1, keep_empty_features=True).fit_transform(np.c_[table, tie_breaker])
     return Encoding().decode(space, split_matrix(space, filled[:, :-1]))

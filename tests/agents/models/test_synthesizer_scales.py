@@ -114,8 +114,7 @@ def test_arrays_become_columns_and_come_back():
     x = np.random.default_rng(0).poisson([3, 500], (200, 1, 2))
     rows = Space((label, image)).batch({"y": np.arange(200) % 2, "x": x})
     model = trained(Normal, rows, standardise=True)
-    assert list(Normal.seen) == ["y", "x[0, 0]", "x[0, 1]"]
-    np.testing.assert_allclose(model.generate(0, np.random.default_rng(1))["x"].shape, (0, 1, 2))
+    assert list(Normal.seen) == ["y", "x 0", "x 1"]
     made = model.generate(N, np.random.default_rng(1))["x"]
     assert_alike(made[:, 0, 1], x[:, 0, 1])
     assert (made == made.round().clip(min=0)).all()

@@ -60,6 +60,7 @@ class LatentFlowModel(TorchModel["_Networks"]):
     Sources: Xiao, Yan & Amit, *Generative Latent Flow*, 2019; Lipman et al., *Flow Matching for Generative Modeling*,
     2023.
 
+    >>> from nashgossip.agents import Source
     >>> from nashgossip.games import Variable
     >>> space = Space((Variable("c", "categorical", categories=3), Variable("x", "real", (4, 4))))
     >>> model, rng = LatentFlowModel(space, latent=2, width=8, warmup=5), np.random.default_rng(0)

@@ -52,10 +52,10 @@ from .reports.plots.graph import draw_graph as draw_graph
 from .reports.plots.matrices import draw_influence as draw_influence
 from .reports.plots.mixtures import draw_mixtures as draw_mixtures
 from .reports.plots.samples import draw_samples as draw_samples
+from .running import run_experiment as run_experiment
 from .runs.record_tables.records import read_records as read_records
 from .runs.run import Run as Run
 from .runs.run import read_run as read_run
-from .runs.session import run_experiment as run_experiment
 from .runs.trained.classify import classify as classify
 from .runs.trained.classify import predict as predict
 from .runs.trained.generate import generate as generate

@@ -160,3 +160,8 @@ def _graph_files(file: Any) -> list[Any]:
 def _tell(sentence: str) -> None:
     """Logs a warning once per process."""
     logging.getLogger(__name__).warning("%s", sentence)
+
+
+def with_steps_of_its_run(content: dict[str, Any]) -> dict[str, Any]:
+    """Completes a file that `nashgossip run PATH` wrote before the key `after_play`, with the steps of that command."""
+    return {"after_play": ["plots", "leak", "report"], **content}

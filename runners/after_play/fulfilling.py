@@ -10,14 +10,22 @@ from ..runs.driver_scores import keep_pooled_scores
 from ..runs.progress import Progress
 from ..runs.requests import Request
 from ..runs.run import Run, read_run
+from ..runs.session import Session
 from ..runs.writer import RunWriter, unwritten
 from ..storage.paths import RunPath
 from .price_of_privacy import WithoutBudget
 
 
 class Fulfilled(NamedTuple):
-    """The paths of the plots and the report, the result of the attack, and whether the storage accepted every file."""
+    """The outcome of a run, and the results of the steps that followed its play.
 
+    Arguments:
+        pictures, report: the paths of the plots and of the report.
+        leak: the result of the attack.
+        written: whether the storage accepted every file.
+    """
+
+    outcome: Outcome
     pictures: Sequence[Any]
     report: RunPath | None
     leak: dict[str, Any] | None
@@ -25,32 +33,29 @@ class Fulfilled(NamedTuple):
 
 
 def fulfil(
-    outcome: Outcome,
-    ready: Prepared,
-    run: Run,
-    progress: Progress,
-    requests: Collection[Request],
-    without_budget: WithoutBudget | None,
+    outcome: Outcome, session: Session, requests: Collection[Request], without_budget: WithoutBudget | None = None
 ) -> Fulfilled:
-    """Takes the requested steps in a locked run directory. A step that fails causes a warning."""
+    """Takes the requested steps in the run directory of a session. A step that fails causes a warning."""
+    ready, run, progress = session.ready, session.run, session.progress
     report = None
     leak = None
-    # The plots come first, because an outcome that is rebuilt after a stop has no samples to draw.
-    pictures, written = _draw(outcome, run, progress)
-    written &= run.ended
-    if Request.POOLED in requests:
-        written &= _add_pooled(outcome, ready, run, progress)
-    if without_budget is not None:
-        written &= without_budget.add_scores(ready, run, progress)
-    if Request.LEAK in requests:
-        leak, accepted = _measure_leak(ready, run, progress)
-        written &= accepted
-    if Request.REPORT in requests and written:
-        report, written = _write_report(run, progress)
-    if written:
-        RunWriter(run).mark_fulfilled()
-        RunWriter(run).save()
-    return Fulfilled(pictures, report, leak, written)
+    with progress.finishing():
+        # The plots come first, because an outcome that is rebuilt after a stop has no samples to draw.
+        pictures, written = _draw(outcome, run, progress) if Request.PLOTS in requests else ((), True)
+        written &= run.ended
+        if Request.POOLED in requests:
+            written &= _add_pooled(outcome, ready, run, progress)
+        if without_budget is not None:
+            written &= without_budget.add_scores(ready, run, progress)
+        if Request.LEAK in requests:
+            leak, accepted = _measure_leak(ready, run, progress)
+            written &= accepted
+        if Request.REPORT in requests and written:
+            report, written = _write_report(run, progress)
+        if written:
+            RunWriter(run).mark_fulfilled()
+            RunWriter(run).save()
+    return Fulfilled(outcome, pictures, report, leak, written)
 
 
 def _add_pooled(outcome: Outcome, ready: Prepared, run: Run, progress: Progress) -> bool:

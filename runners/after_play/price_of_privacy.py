@@ -1,4 +1,4 @@
-"""The score without a privacy budget, which `nashgossip run` adds to a run with `privacy.recipe`."""
+"""The score without a privacy budget, with which a run with `privacy.recipe` is compared."""
 
 import shlex
 from collections.abc import Sequence
@@ -10,7 +10,7 @@ from ...topology._support.phrases import Detail
 from ..evaluation.answer.content import Answer
 from ..experiments.experiment import Experiment
 from ..experiments.prepare import Prepared
-from ..experiments.without_budget import COMPARABLE_METRICS, has_comparable_scores, is_cheap, settings_without_budget
+from ..experiments.without_budget import COMPARABLE_METRICS, is_cheap, settings_without_budget
 from ..plain_values import finite
 from ..runs.driver_scores import keep_scores_without_budget
 from ..runs.progress import Progress
@@ -28,22 +28,17 @@ class WithoutBudget:
     """
 
     experiment: Experiment
-    command: str | None
+    command: str | None = None
 
-    @staticmethod
-    def of(experiment: Experiment, ready: Prepared, file: str | None, changes: Sequence[str]) -> "WithoutBudget | None":
-        """Returns the game, given the file of the experiment and the settings that change it, or None if it is moot."""
-        if not has_comparable_scores(ready):
-            return None
-        if file is None:
-            return WithoutBudget(experiment, None)
+    def with_command(self, ready: Prepared, file: str, changes: Sequence[str]) -> "WithoutBudget":
+        """Returns the game with its command, given the file of the experiment and the settings that change it."""
         words = ["nashgossip", "run", file]
         kept = [setting for setting in changes if not setting.startswith("privacy.")]
         for setting in (*kept, *settings_without_budget(ready)):
             words += ["--set", setting]
         for module in trusted():
             words += ["--trust", module]
-        return WithoutBudget(experiment, without_credentials(shlex.join(words)))
+        return WithoutBudget(self.experiment, without_credentials(shlex.join(words)))
 
     def add_scores(self, ready: Prepared, run: Run, progress: Progress) -> bool:
         """Stores the scores of the game if it is cheap, and returns False if the storage refused them.

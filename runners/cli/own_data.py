@@ -1,26 +1,14 @@
 """The steps that `nashgossip run` adds when it plays a data file or folder."""
 
 import shlex
-from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from ..experiments.drafting.draft import Draft, draft_experiment
+from ..experiments.drafting.draft import Draft
 from ..experiments.files.input_record import record_unchecked
 from ..experiments.prepare import Prepared
-from ..own_data.run import require_outside_data
-from ..runs.progress import Progress
 from ..runs.run import Run
 from .terminal import Terminal
-
-
-def announce_draft(path: str, settings: Sequence[str], out: str | None, progress: Progress) -> Draft:
-    """Drafts an experiment for the data, and prints what was found and assumed."""
-    draft = draft_experiment(Path(path).expanduser(), settings)
-    require_outside_data(draft, out)
-    for note in draft.notes:
-        progress.say(note)
-    return draft
 
 
 def save_draft(draft: Draft, run: Run, term: Terminal) -> str | None:

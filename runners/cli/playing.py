@@ -3,7 +3,7 @@
 import contextlib
 import logging
 import os
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -15,27 +15,12 @@ from .options import overrides
 from .terminal import INTERRUPTED, Terminal
 
 if TYPE_CHECKING:
+    from ..after_play.fulfilling import Fulfilled
     from ..after_play.price_of_privacy import WithoutBudget
     from ..evaluation.answer.content import Answer
     from ..evaluation.outcome import Outcome
-    from ..experiments.experiment import Experiment
     from ..experiments.prepare import Prepared
-    from ..runs.requests import Request
     from ..runs.run import Run
-    from ..runs.session import Session
-
-
-def prepare_run(stack: contextlib.ExitStack, experiment: "Experiment", out: str | None = None) -> "Prepared":
-    """Prepares an experiment for a run, and returns it as a `Prepared` object.
-
-    If a Ray session is opened, it stays open until `stack` is closed. `out` is the directory of a new run.
-    """
-    from ..experiments.prepare import prepare, reading
-    from ..runs.trackers import require_observers
-    from ..storage.paths import run_path
-
-    require_observers(experiment.observe, None if out is None else run_path(out))
-    return prepare(experiment, stack.enter_context(reading(experiment)))
 
 
 def play_run(
@@ -61,24 +46,24 @@ def play_run(
     """
     from ...agents.garbage import space_out_collections
     from ...games import Game
+    from ..running import play_experiment
     from ..runs.progress import ProgressDisplay
     from ..runs.requests import Request, requests_in
     from ..runs.session import Session
 
     if isinstance(ready.game, Game):
         space_out_collections(len(ready.game.specs))
-    requests = requests_in(directory.about)
-    if details:
-        requests |= {Request.DETAILS}
-    with ProgressDisplay(term.console, details=Request.DETAILS in requests) as progress:
+    details = details or Request.DETAILS in requests_in(directory.about)
+    with ProgressDisplay(term.console, details=details) as progress:
         abandon = partial(_abandon, directory, term)
         session = Session(ready, directory, progress, abandon, prints_answer=not term.as_json)
         if resumed:
             with term.request():
                 session.restore(changed=changed)
-            requests |= requests_in(directory.about)  # The upgrade of an earlier format may have added some.
-        outcome = _play_or_exit(session, directory, term)
-    _finish_run(outcome, ready, directory, term, requests, without_budget=without_budget)
+            details |= Request.DETAILS in requests_in(directory.about)  # The upgrade of an earlier format may add it.
+        with _exiting_on_failure(directory, term):
+            fulfilled = play_experiment(session, without_budget, [Request.PLOTS])
+    _print_ending(fulfilled, ready, directory, term, details=details, without_budget=without_budget)
 
 
 def conclude_run(
@@ -94,7 +79,9 @@ def conclude_run(
 
     The keyword arguments are the options of `nashgossip conclude`.
     """
+    from ..after_play.fulfilling import fulfil
     from ..experiments.files.loading import load_stored
+    from ..running import prepare_run
     from ..runs.driver_scores import require_pooling
     from ..runs.progress import ProgressDisplay
     from ..runs.requests import Request, requests_in
@@ -107,47 +94,42 @@ def conclude_run(
         if pooled:
             require_pooling(ready)
         had_ended = directory.ended
-        with ProgressDisplay(term.console) as progress:
-            outcome = Session(ready, directory, progress).conclude()
+        with ProgressDisplay(term.console, details=details) as progress:
+            session = Session(ready, directory, progress)
+            outcome = session.conclude()
         if had_ended:  # Its rows were checked for copies then, and the stored results say so.
             outcome = replace(outcome, copying=None)
         if pooled:
             RunWriter(directory).add_request(Request.POOLED)
-        requests = requests_in(directory.about) - {Request.DETAILS}
+        requests = requests_in(directory.about) | {Request.PLOTS}
         if not pooled and any(score.training == "pooled" for score in directory._driver_scores):
             requests -= {Request.POOLED}
-    if details:
-        requests |= {Request.DETAILS}
-    _finish_run(outcome, ready, directory, term, requests, rebuilt=True)
+    with _exiting_on_failure(directory, term):
+        fulfilled = fulfil(outcome, session, requests)
+    _print_ending(fulfilled, ready, directory, term, details=details, rebuilt=True)
 
 
-def _finish_run(
-    outcome: "Outcome",
+def _print_ending(
+    fulfilled: "Fulfilled",
     ready: "Prepared",
     directory: "Run",
     term: Terminal,
-    requests: Collection["Request"],
     *,
+    details: bool,
     rebuilt: bool = False,
     without_budget: "WithoutBudget | None" = None,
 ) -> None:
-    """Fulfils the requests of a played run, and prints its results. The program then fails if a file was refused.
+    """Prints the results of a run, and names its files. The program then fails if a file was refused.
 
     An outcome that was `rebuilt` from the records lacks the spent privacy budget, so the answer then comes from the
     stored results.
     """
-    from ..after_play.fulfilling import fulfil
     from ..after_play.price_of_privacy import price_of_privacy
     from ..runs.progress import ProgressDisplay
-    from ..runs.requests import Request
 
-    details = Request.DETAILS in requests
+    outcome, pictures, report, leak, written = fulfilled
     progress = ProgressDisplay(term.console, details=details)
-    with term.request(), term.console.status("finishing", spinner="line"):
-        try:
-            pictures, report, leak, written = fulfil(outcome, ready, directory, progress, requests, without_budget)
-        except KeyboardInterrupt:
-            term.fail(f"interrupted{_how_to_resume(directory)}", INTERRUPTED)
+    with term.request():
         stored = directory._answer() if rebuilt and directory.ended else None
         answer = stored or outcome._answer(directory._driver_scores)  # A full disk may have refused the results.
 
@@ -208,8 +190,9 @@ def _print_results(
     term.answer(summary, parts)
 
 
-def _play_or_exit(session: "Session", directory: "Run", term: Terminal) -> "Outcome":
-    """Plays a session. If it fails, the program exits with the message and the status of that kind of failure."""
+@contextlib.contextmanager
+def _exiting_on_failure(directory: "Run", term: Terminal) -> Iterator[None]:
+    """If the run fails in the block, the program exits with the message and the status of that kind of failure."""
     from ...agents import ModelError
     from ..engines.cluster.errors import StartError, TooLargeError
     from ..runs.checkpointing import Interrupted
@@ -219,7 +202,7 @@ def _play_or_exit(session: "Session", directory: "Run", term: Terminal) -> "Outc
     from ..storage.paths import StorageError
 
     try:
-        return session.play()
+        yield
     except ModelError as error:
         for note in getattr(error, "__notes__", ()):
             term.say(without_credentials(note), "dim")

@@ -1,7 +1,7 @@
 """The schema of an experiment file."""
 
 from collections.abc import Callable
-from typing import Any, Self
+from typing import Any, Literal, Self
 
 from pydantic import PrivateAttr, model_validator
 
@@ -32,7 +32,7 @@ from .sections.section import Section, key
 from .sections.topology.keys import AlphaSection, TopologySection
 from .sections.verifier.keys import VerifierSection
 
-DESCRIPTIVE_KEYS = ("description", "cares_about")
+DESCRIPTIVE_KEYS = ("description", "cares_about", "after_play")
 """The keys that affect neither play nor scores. Experiments that differ in these alone have the same results."""
 
 
@@ -70,6 +70,11 @@ class Experiment(Section):
     )
     observe: ObserveSection = ObserveSection()
     audit: AuditSection = AuditSection()
+    after_play: list[Literal["plots", "leak", "report"]] = key(
+        [],
+        "The [steps that follow the play](commands.md#steps-after-play) of a run. The command always adds `plots`. "
+        "The trials of a study take none.",
+    )
     variants: dict[str, dict[str, dict[str, Any]]] = key(
         {},
         "Named groups of settings. Given `{scale: {paper: {play.moves: 1000}}}`, `--set scale=paper` selects one. "

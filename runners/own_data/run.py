@@ -1,27 +1,20 @@
 """Plays a game on a user's data."""
 
 import contextlib
-from collections.abc import Hashable
+from collections.abc import Hashable, Sequence
 from pathlib import Path
 from typing import Any
 
 from ...games.data.readers.parsed_files import parsing_once
-from ..after_play.fulfilling import fulfil
-from ..after_play.price_of_privacy import WithoutBudget
 from ..experiments.drafting.draft import Draft, draft_experiment
 from ..experiments.files.python_values import Settings, setting_texts
-from ..experiments.parallel.choice import with_chosen_engine, with_parallel_advice
-from ..experiments.parallel.division import Machine
-from ..experiments.prepare import Prepared, prepare, reading
+from ..running import finished, play_experiment, start_run
 from ..runs.progress import optional_display
-from ..runs.requests import Request
 from ..runs.run import Run
-from ..runs.session import Session, finished, new_run
+from ..runs.session import Session
 from ..storage.paths import RunPath, run_path
 from .arguments import explaining_options, path_and_settings, tell_assumptions
 from .options import recipe_settings, with_options
-
-_REQUESTS = (Request.PLOTS, Request.LEAK, Request.REPORT)
 
 
 def run_data(
@@ -69,16 +62,19 @@ def run_data(
     with contextlib.ExitStack() as stack:
         with explaining_options(), parsing_once():
             path, given = path_and_settings(data, label, player, graph)
-            draft = draft_experiment(path, with_options([*recipe_settings(epsilon), *given], setting_texts(settings)))
-            require_outside_data(draft, out)
+            draft = draft_run(path, with_options([*recipe_settings(epsilon), *given], setting_texts(settings)), out)
             tell_assumptions(draft.notes)
-            experiment = draft.experiment()
-            ready = prepare(experiment, stack.enter_context(reading(experiment)))
-            ready, _ = with_engine(ready, draft, out)
-        with new_run(ready, out, _REQUESTS) as run, optional_display(wanted=progress, logs_notes=True) as display:
-            outcome = Session(ready, run, display).play()
-            fulfil(outcome, ready, run, display, _REQUESTS, WithoutBudget.of(experiment, ready, None, ()))
+            ready, run, _, without_budget = start_run(stack, draft, out)
+        with optional_display(wanted=progress, logs_notes=True) as display:
+            play_experiment(Session(ready, run, display), without_budget)
     return finished(run)
+
+
+def draft_run(path: Path, settings: Sequence[str], out: RunPath | str | None) -> Draft:
+    """Drafts the experiment of a single run. Unlike that of a study, it names the steps that follow play."""
+    draft = draft_experiment(path, ["after_play=[plots, leak, report]", *settings])
+    require_outside_data(draft, out)
+    return draft
 
 
 def require_outside_data(draft: Draft, out: RunPath | str | None) -> None:
@@ -86,15 +82,3 @@ def require_outside_data(draft: Draft, out: RunPath | str | None) -> None:
     for output in (Path(), run_path(out or "runs")):
         if isinstance(output, Path):
             draft.require_outside(output)
-
-
-def with_engine(ready: Prepared, draft: Draft | None, out: RunPath | str | None) -> tuple[Prepared, Draft | None]:
-    """Chooses the engine of a draft that leaves it open, and adds the keys to it. Any other run only gets advice.
-
-    A run at a URL is not moved, because the actors may have no access to its storage.
-    """
-    machine = Machine.here()
-    if draft is None or not draft.leaves_engine_open or not isinstance(run_path(out or "runs"), Path):
-        return with_parallel_advice(ready, machine), draft
-    ready, keys = with_chosen_engine(ready, machine)
-    return ready, draft.with_keys(keys)

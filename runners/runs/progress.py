@@ -59,6 +59,9 @@ class Progress(Protocol):
     def say(self, sentence: str, *, warning: bool = False) -> None:
         """Reports a message that stays visible, and is not overwritten by later progress updates."""
 
+    def finishing(self) -> contextlib.AbstractContextManager[Any]:
+        """Ends the progress updates, and returns a context manager for the remaining work, whose length is unknown."""
+
 
 @final
 class ProgressDisplay:
@@ -126,6 +129,11 @@ class ProgressDisplay:
         if text:
             self._console.print(without_credentials(text), style=style, soft_wrap=True)
 
+    def finishing(self) -> contextlib.AbstractContextManager[Any]:
+        """Stops the bar, and returns a context manager that shows a spinner in its place."""
+        self._bar.stop()
+        return self._console.status("finishing", spinner="line") if self._drawn else contextlib.nullcontext()
+
     def _line_is_due(self) -> bool:
         """Returns whether a log gets a line now. If so, the wait for the next line begins."""
         if self._drawn or self._clock() - self._last < _SECONDS:
@@ -161,6 +169,9 @@ class _Silent:
 
     def status(self, share: float, line: str) -> None:
         pass
+
+    def finishing(self) -> contextlib.AbstractContextManager[Any]:
+        return contextlib.nullcontext()
 
     def say(self, sentence: str, *, warning: bool = False) -> None:
         if (warning or self._logs_notes) and (text := briefly(sentence)):

@@ -1,4 +1,4 @@
-"""What `nashgossip run` was asked for beside the results of the experiment.
+"""The steps that follow the play of a run: those of the experiment's `after_play`, and those of the command's options.
 
 Requests are stored before play, so that a resumed run fulfils them too.
 """

@@ -1,7 +1,7 @@
 """Plays an experiment in its run directory, and writes its records and results."""
 
 import contextlib
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -9,7 +9,6 @@ from typing import Any
 from ...agents.personal.trial_fit import require_fit
 from ...agents.saved_rows import sharing_rows
 from ...games import Game, Prediction
-from ...games.data.readers.parsed_files import parsing_once
 from ...games.privacy import PrivacyError
 from .._compat.upgrade import upgrade_run
 from ..engines.base import BaseEngine
@@ -22,20 +21,16 @@ from ..evaluation.reference.choice import judged_without_equilibrium
 from ..evaluation.reference.costs import has_hostile, has_private
 from ..evaluation.reference.prediction import simulate_run
 from ..evaluation.trace import Record
-from ..experiments.derived.notice import tell_caller
 from ..experiments.experiment import Experiment, inputs_of, releases_folder
 from ..experiments.files.code_record import recording_code
 from ..experiments.files.encoder_record import record_encoders
 from ..experiments.files.input_record import record_inputs, record_unchecked
 from ..experiments.files.loading import (
     dump_experiment,
-    load_experiment,
 )
 from ..experiments.files.overwriting import check_directory, module_files
-from ..experiments.files.python_values import Settings
 from ..experiments.parallel.threads import threads_as_in_actors
-from ..experiments.prepare import Prepared, prepare, reading
-from ..experiments.sections.data.task import target_notice
+from ..experiments.prepare import Prepared
 from ..experiments.sections.model.devices import require_devices
 from ..playing import Playthrough
 from ..storage.atomic import write_whole
@@ -49,7 +44,7 @@ from .interruption import interruptible
 from .introduction import introduce
 from .leaks.first_messages import first_messages, measures_leak
 from .length import position_of
-from .progress import Progress, ProgressDisplay, optional_display
+from .progress import Progress
 from .record_tables.record_writer import RecordWriter
 from .record_tables.records import read_measurements, read_trace
 from .requests import Request
@@ -71,52 +66,6 @@ The limit exists because the expected errors are slow to compute.
 
 _MOST_MEANS = 100_000
 """The largest number of mean parameters, of all players together, that a record without errors stores."""
-
-
-def run_experiment(
-    source: "str | RunPath | Mapping[str, Any] | Experiment",
-    settings: Settings = (),
-    *,
-    out: RunPath | str | None = None,
-    progress: bool = True,
-) -> Run:
-    """Plays an experiment and stores it in a run directory, as `nashgossip run` does.
-
-    It returns the finished `Run`, in the form that `read_run` returns. If settings that the experiment leaves out are
-    derived, they are shown with the progress, or else logged as a warning, once per process. `Run.experiment` has them.
-
-    Arguments:
-        source: the name of a built-in experiment, the path of a YAML file, its content as a dictionary, or an
-            `Experiment`. In a dictionary, a function, a class or a dataclass instance may stand in place of
-            `my_module:Name`. `data.source` and `data.test` may be a `Dataset` of torch or Hugging Face, a pair of
-            arrays `(x, label)` or a dictionary of arrays. `topology` may be a networkx graph, and a model may be a
-            torch or scikit-learn object. These are saved in the user's cache; see
-            docs/reference/methods.md#python-objects.
-        settings: overrides, as a dictionary or as strings `key=value`; see `load_experiment`.
-        out: the run directory. The default is a new directory in `runs`.
-        progress: whether to show progress in a terminal or a notebook.
-
-    Raises:
-        ValueError: the experiment cannot be played. The message gives a remedy.
-        ModelError: a model failed.
-        OSError: a part of the run cannot be written, for example on a full disk. The run can be resumed later.
-    """
-    with contextlib.ExitStack() as stack:
-        with parsing_once():  # The default model may depend on the columns of a table.
-            experiment = load_experiment(source, settings)
-            ready = prepare(experiment, stack.enter_context(reading(experiment)))
-        with new_run(ready, out) as run, optional_display(wanted=progress) as display:
-            if not isinstance(display, ProgressDisplay):  # A display shows them with the other notes.
-                tell_caller([*target_notice(ready.preprocessors), *ready.derived.notes()])
-            Session(ready, run, display).play()
-    return finished(run)
-
-
-def finished(run: Run) -> Run:
-    """Loads a played run for a caller in Python, or raises OSError if the storage has refused a part of it."""
-    if run._incomplete or run._unfulfilled:
-        raise OSError(f"not all results are stored; free disk space, then run: nashgossip resume {run.path}")
-    return run._load()
 
 
 @contextlib.contextmanager
@@ -178,13 +127,13 @@ class Session:
         *,
         prints_answer: bool = False,
     ) -> None:
-        self._ready = ready
+        self.ready = ready
         self._experiment = ready.experiment
         self._game = ready.game
         self._traits = ready.engine.traits
-        self._run = run
+        self.run = run
         self._files = RunWriter(run)
-        self._progress = progress
+        self.progress = progress
         self._abandon = abandon
         self._prints_answer = prints_answer
         self._steps: Playthrough | None = None  # The run, while it is played.
@@ -209,20 +158,20 @@ class Session:
         self._require_stored_releases()
         if self._traits.in_process:
             require_devices(self._experiment)
-        folder = self._run.folder
+        folder = self.run.folder
         check_directory(folder, inputs_of(self._experiment).entries)
         for note in upgrade_run(folder):
-            self._progress.say(note)
-        self._run._clear_cache()  # The upgrade may have added requests.
+            self.progress.say(note)
+        self.run._clear_cache()  # The upgrade may have added requests.
         if self._checkpointing is not None:
-            self._resume = self._checkpointing.restore(partial(self._progress.say, warning=True))
+            self._resume = self._checkpointing.restore(partial(self.progress.say, warning=True))
         if self._resume is None:
-            self._progress.say("there is no checkpoint to resume from, so the run starts from the beginning")
+            self.progress.say("there is no checkpoint to resume from, so the run starts from the beginning")
         if changed:
             self._files.mark_incomplete()  # Otherwise a stop here would leave the old results for the new length.
             write_whole(folder / "experiment.yaml", without_credentials(dump_experiment(self._experiment)).encode())
         write_consent(folder)
-        _record_inputs(self._run, self._experiment)
+        _record_inputs(self.run, self._experiment)
 
     def play(self) -> Outcome:
         """Plays the run to its end, and writes its results.
@@ -248,9 +197,9 @@ class Session:
 
             writer = stack.enter_context(self._record_writer())
             saves = self._checkpointing is not None
-            stop_requested = stack.enter_context(interruptible(self._progress.say, saves=saves, abandon=self._abandon))
+            stop_requested = stack.enter_context(interruptible(self.progress.say, saves=saves, abandon=self._abandon))
             if writer.dropped:
-                self._progress.say(f"dropped {writer.dropped} rows of players whose record is incomplete")
+                self.progress.say(f"dropped {writer.dropped} rows of players whose record is incomplete")
 
             engine = self._engine(writer, published, stop_requested)
             steps = stack.enter_context(self._playing(engine))
@@ -258,7 +207,7 @@ class Session:
 
             players = self._game.players
             metrics = self._metrics(engine, steps)
-            observers = stack.enter_context(open_observers(self._experiment, self._run.path, players, metrics))
+            observers = stack.enter_context(open_observers(self._experiment, self.run.path, players, metrics))
             show = stack.enter_context(self._showing_play())
             try:
                 with sharing_rows():  # The final states need no copies of messages, as only their models are stored.
@@ -283,24 +232,24 @@ class Session:
             RecordsError: the records end before the run does.
         """
         self._require_stored_releases()
-        check_directory(self._run.folder, inputs_of(self._experiment).entries)
-        steps = self._playthrough(self._ready.engine, resumed=True)
+        check_directory(self.run.folder, inputs_of(self._experiment).entries)
+        steps = self._playthrough(self.ready.engine, resumed=True)
         if not steps.ended:
-            where = self._run.path
+            where = self.run.path
             raise RecordsError(
                 f"the records in {where} end before the run does; continue with: nashgossip resume {where}"
             )
         outcome = self._write_results(steps)
         self._files.save()
-        if self._run._incomplete:
-            remedy = f"nashgossip resume {self._run.path}"
-            self._progress.say(f"the records hold no models or generated rows; if any are missing, run: {remedy}")
+        if self.run._incomplete:
+            remedy = f"nashgossip resume {self.run.path}"
+            self.progress.say(f"the records hold no models or generated rows; if any are missing, run: {remedy}")
         return outcome
 
     def _require_stored_releases(self) -> None:
-        if self._experiment.privacy.secret and releases_folder(self._experiment) != self._run.folder.absolute():
+        if self._experiment.privacy.secret and releases_folder(self._experiment) != self.run.folder.absolute():
             raise PrivacyError(
-                f"the run in {self._run.path} has privacy.secret, but its experiment was prepared with new releases; "
+                f"the run in {self.run.path} has privacy.secret, but its experiment was prepared with new releases; "
                 "prepare `Run.experiment` instead"
             )
 
@@ -308,26 +257,26 @@ class Session:
         """Makes the directory ready for play, and introduces the experiment to the user."""
         self._files.mark_incomplete()
         self._files.reopen(anew=self._resume is None)
-        if self._ready.schema_draft is not None:
-            self._files.write_schema_draft(self._ready.schema_draft.text)
+        if self.ready.schema_draft is not None:
+            self._files.write_schema_draft(self.ready.schema_draft.text)
         introduce(
-            self._ready,
-            self._run.path,
-            self._progress,
-            measures_leak=measures_leak(self._run, self._experiment),
+            self.ready,
+            self.run.path,
+            self.progress,
+            measures_leak=measures_leak(self.run, self._experiment),
             prints_answer=self._prints_answer,
         )
-        keep_preprocessors(self._run.folder, self._ready.preprocessors, self._game)
+        keep_preprocessors(self.run.folder, self.ready.preprocessors, self._game)
 
     def _showing_play(self) -> contextlib.AbstractContextManager[Callable[[float, str], None]]:
-        return showing_play(self._progress, self._experiment.play, len(self._game.players))
+        return showing_play(self.progress, self._experiment.play, len(self._game.players))
 
     def _record_writer(self) -> RecordWriter:
         """Opens the record tables. For a resumed run, the checkpoint determines which rows they keep."""
         position = dict(self._resume or {})
         position.pop("evaluation", None)
         return RecordWriter(
-            self._run.records,
+            self.run.records,
             self._game.players,
             timed=self._traits.wall_clock,
             hostile=has_hostile(self._game),
@@ -344,12 +293,12 @@ class Session:
 
         def flush() -> dict[str, int]:
             if published is not None:
-                published.save(self._run.folder)
+                published.save(self.run.folder)
             return writer.flush()
 
         checkpointing = self._checkpointing
-        engine = self._ready.engine if checkpointing is None else checkpointing.engine(flush, stop_requested)
-        return engine.with_outputs(published, self._progress.say)
+        engine = self.ready.engine if checkpointing is None else checkpointing.engine(flush, stop_requested)
+        return engine.with_outputs(published, self.progress.say)
 
     @contextlib.contextmanager
     def _playing(self, engine: BaseEngine) -> Iterator[Playthrough]:
@@ -370,14 +319,14 @@ class Session:
 
         def history() -> Iterator[Record]:
             with contextlib.suppress(FileNotFoundError):  # The run was killed before its first record.
-                yield from read_trace(self._run.records, [str(player) for player in self._game.players])
+                yield from read_trace(self.run.records, [str(player) for player in self._game.players])
 
         in_checkpoint = "trace" in self._saved_evaluation()
-        return replace(self._ready, engine=engine).playthrough(
-            measurements=measurements_for(self._ready, self._run.path),
+        return replace(self.ready, engine=engine).playthrough(
+            measurements=measurements_for(self.ready, self.run.path),
             keep_states=self._traits.has_states and self._experiment.data.where == "driver",
             history=history() if resumed and not in_checkpoint else (),
-            earlier_measurements=read_measurements(self._run.records) if resumed else (),
+            earlier_measurements=read_measurements(self.run.records) if resumed else (),
         )
 
     def _evaluation(self) -> dict[str, Any]:
@@ -411,7 +360,7 @@ class Session:
         if isinstance(game, Game) and in_real_time and len(game.players) <= _FEW:
             # This must not run in a thread while Ray starts, because OpenBLAS hangs if its process forks meanwhile.
             with self._optional("the live page will show no band of expected errors"):
-                expected = simulate_run(self._ready.engine, game, moves=self._experiment.play.moves, known=prediction)
+                expected = simulate_run(self.ready.engine, game, moves=self._experiment.play.moves, known=prediction)
                 if expected is not None and expected.replay is not None:
                     self._files.write_expected_errors(expected.replay, game.players)
 
@@ -421,15 +370,15 @@ class Session:
         """Plays the steps, writes their records, images and texts, and returns the last observation."""
         if steps.ended and self._checkpointing is not None:
             return self._repeat_end(steps)
-        animation = AnimationRecorder(self._game, self._ready.examiner, self._experiment.play.moves, self._run.folder)
+        animation = AnimationRecorder(self._game, self.ready.examiner, self._experiment.play.moves, self.run.folder)
         observed = None
-        clock = Clock.of(self._ready.engine)
+        clock = Clock.of(self.ready.engine)
         changing_weights = isinstance(self._game, Game) and judged_without_equilibrium(self._game)
         for step in steps._steps():
             observed = step.observed
             self._write_failed = False  # Resuming cannot restore the images of earlier steps.
             for change in step.changes:
-                self._progress.say(change.sentence)
+                self.progress.say(change.sentence)
             writer.write(step.record, means=changing_weights or self._stores_means(step.record))
             if step.measurement is not None:
                 writer.write_measurement(step.measurement)
@@ -451,10 +400,10 @@ class Session:
 
     def _keep_samples(self, observed: Observation) -> None:
         """Writes the images and texts that players generated for a measurement."""
-        examiner = self._ready.examiner
+        examiner = self.ready.examiner
         with self._optional(f"the sheet of samples at time {observed.time:g} is missing"):
             if (sheet := draw_sheet(observed.time, observed.samples, examiner)) is not None:
-                write_sheet(sheet, self._run.folder)
+                write_sheet(sheet, self.run.folder)
         with self._optional("the generated texts were not saved"):
             self._files.keep_written(observed.time, observed.samples, examiner)
         if observed.time == 0:
@@ -464,23 +413,23 @@ class Session:
     def _keep_published(self, published: PublishedBatches | None) -> None:
         if published is not None:
             with self._optional("the published batches are lost"):
-                published.save(self._run.folder)
+                published.save(self.run.folder)
 
     def _keep_models(self, last: Observation | None) -> None:
         if last is None or self._experiment.data.where != "driver":  # Remote models may hold private rows.
             return
         with self._optional("no rows can be generated from the models of this run"):
-            keep_models(self._run.folder, self._game, last)
+            keep_models(self.run.folder, self._game, last)
         with self._optional("the personal models of this run cannot be loaded"):
-            keep_personal(self._run.folder, self._game, last)
+            keep_personal(self.run.folder, self._game, last)
         with self._optional("the accuracy on held-out rows is missing"):
-            keep_held_out_accuracies(self._run, self._ready, last)
+            keep_held_out_accuracies(self.run, self.ready, last)
 
     def _write_results(self, steps: Playthrough) -> Outcome:
         outcome = steps.outcome()
         for name, error in self._files.write_results(outcome).items():
             self._write_failed |= isinstance(error, OSError)
-            self._progress.say(unwritten(name, error), warning=True)
+            self.progress.say(unwritten(name, error), warning=True)
         return outcome
 
     @contextlib.contextmanager
@@ -493,7 +442,7 @@ class Session:
             yield
         except Exception as error:
             self._write_failed |= isinstance(error, OSError)
-            self._progress.say(f"{lack}: {type(error).__name__}: {error}", warning=True)
+            self.progress.say(f"{lack}: {type(error).__name__}: {error}", warning=True)
 
     def _published(self) -> PublishedBatches | None:
         """Returns the archive that collects published batches for an audit, or None if the run keeps no batches.
@@ -505,13 +454,13 @@ class Session:
             return None
         if settings.batches:
             published = PublishedBatches.of(self._game, settings.batches, settings.stride)
-        elif measures_leak(self._run, self._experiment):
-            published = first_messages(self._game, partial(self._progress.say, warning=True))
+        elif measures_leak(self.run, self._experiment):
+            published = first_messages(self._game, partial(self.progress.say, warning=True))
         else:
             return None
         if self._resume is not None:
             with contextlib.suppress(NoBatchesError):
-                published.merge(read_published(self._run.folder, self._game))
+                published.merge(read_published(self.run.folder, self._game))
         return published
 
     def _metrics(self, engine: BaseEngine, steps: Playthrough) -> list[Observer]:

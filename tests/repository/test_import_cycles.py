@@ -96,6 +96,7 @@ ORDER = {
         "reports",
         "audits",
         "after_play",
+        "running",
         "studies",
         "exports",
         "own_data",

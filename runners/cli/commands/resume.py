@@ -13,7 +13,7 @@ from ..options import (
     Trusted,
     overrides,
 )
-from ..playing import conclude_run, play_run, prepare_run
+from ..playing import conclude_run, play_run
 from ..terminal import terminal
 
 if TYPE_CHECKING:
@@ -49,6 +49,7 @@ def resume(
     """
     from ...evaluation.wording import outcome_label
     from ...experiments.files.loading import load_stored
+    from ...running import prepare_run
     from ...runs.requests import Request, requests_in
     from ...runs.run import Run
     from ...runs.writer import RunWriter

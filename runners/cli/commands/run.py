@@ -1,6 +1,7 @@
 """The command `nashgossip run`."""
 
 import contextlib
+from pathlib import Path
 from typing import Annotated
 
 import typer
@@ -19,7 +20,7 @@ from ..options import (
     overrides,
     run_keys,
 )
-from ..playing import play_run, prepare_run
+from ..playing import play_run
 from ..terminal import terminal
 
 
@@ -73,42 +74,35 @@ def run(
     For data, the command also writes a report, and a short experiment file that you can edit.
     """
     from ....games.data.readers.parsed_files import parsing_once
-    from ...after_play.price_of_privacy import WithoutBudget
+    from ...experiments.drafting.draft import Draft
     from ...experiments.drafting.file_kinds import names_data
+    from ...experiments.experiment import Experiment
     from ...experiments.files.loading import load_experiment
-    from ...experiments.files.written_file import is_written_file
-    from ...own_data.run import with_engine
-    from ...runs.driver_scores import require_pooling
+    from ...own_data.run import draft_run
+    from ...running import start_run
     from ...runs.progress import ProgressDisplay
     from ...runs.requests import Request
-    from ...runs.session import new_run
-    from ...storage.paths import run_path
-    from ..own_data import announce_draft, save_draft, with_schema_file
+    from ..own_data import save_draft, with_schema_file
 
     with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
         with term.request(), parsing_once():
             keys = run_keys(runner, seed, moves, address) | data_keys(label, player, drop, group)
             changes = with_options(recipe_settings(epsilon), overrides(settings, keys))
-            draft = None
+            source: Experiment | Draft
             if names_data(experiment):
-                draft = announce_draft(experiment, changes, out, ProgressDisplay(term.console, details=details))
-                requested = draft.experiment()
+                source = draft_run(Path(experiment).expanduser(), changes, out)
+                for note in source.notes:
+                    ProgressDisplay(term.console, details=details).say(note)
             else:
-                requested = load_experiment(experiment, changes)
-            ready = prepare_run(stack, requested, out)
-            ready, draft = with_engine(ready, draft, out)
-            if pooled:
-                require_pooling(ready)
-            report = report or bool(draft)
+                source = load_experiment(experiment, changes)
             asked = {Request.POOLED: pooled, Request.PLOTS: True, Request.REPORT: report, Request.DETAILS: details}
-            requests = [request for request, wanted in asked.items() if wanted]
-            # Playing such a file again for an audit would spend ε again.
-            if draft or (requested.privacy.uses_recipe and is_written_file(run_path(experiment))):
-                requests.append(Request.LEAK)
-            directory = stack.enter_context(new_run(ready, out, requests))
+            added = [request for request, wanted in asked.items() if wanted]
+            ready, directory, draft, without_budget = start_run(stack, source, out, added)
         file: str | None = experiment
         if draft:
             file = save_draft(draft, directory, term)
             changes = []  # The file has them.
             ready = with_schema_file(ready, draft, term)
-        play_run(ready, directory, term, without_budget=WithoutBudget.of(requested, ready, file, changes))
+        if without_budget and file:
+            without_budget = without_budget.with_command(ready, file, changes)
+        play_run(ready, directory, term, without_budget=without_budget)

@@ -15,7 +15,7 @@ from pydantic import TypeAdapter, ValidationError
 from ....topology import UnknownNameError
 from ....topology._support.ignored import warn_ignored
 from ..._compat.default_models import with_implied_default
-from ..._compat.old_keys import is_whole_of_format_1, renewed
+from ..._compat.old_keys import is_whole_of_format_1, renewed, with_steps_of_its_run
 from ..._compat.stored_settings import as_run_was_stored
 from ...engines.capabilities import ENGINE_KEYS, runner_uses
 from ...storage.cache_references import with_cache_paths, with_cache_references
@@ -36,7 +36,7 @@ from .overrides import given_by, override, put_key, unknown_key, with_settings
 from .plain_yaml import YamlError, dump_yaml, read_yaml
 from .python_values import Settings, plain_settings, setting_texts
 from .replaced_graph import with_replaced_graph
-from .written_file import is_stored_file, paths_in_settings, pinned_inputs
+from .written_file import is_stored_file, is_written_file, paths_in_settings, pinned_inputs
 
 _SEARCH_TYPE = TypeAdapter(Search)
 
@@ -147,6 +147,8 @@ def _load_file(where: RunPath, settings: list[str] | None, search: Search, *, to
     content: dict[str, Any] = {"name": file_name(where), **_read_mapping(text, source, stored=stored)}
     if stored:
         content = as_run_was_stored(content, where.parent)
+    elif is_written_file(where):
+        content = with_steps_of_its_run(content)
     content[SEARCH] = vars(search)
     experiment = experiment_of(content, source, settings)
     if to_play:

@@ -1,0 +1,137 @@
+"""The one way from an experiment to a finished run, for the commands and for Python.
+
+A caller loads or drafts the experiment, and passes it to `start_run`. `play_experiment` then plays the run, and takes
+the steps that the run has stored as its requests. Callers differ only in how they show notes, errors and results.
+"""
+
+import contextlib
+from collections.abc import Collection, Mapping
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from ..games.data.readers.parsed_files import parsing_once
+from .after_play.fulfilling import Fulfilled, fulfil
+from .after_play.price_of_privacy import WithoutBudget
+from .experiments.derived.notice import tell_caller
+from .experiments.drafting.draft import Draft
+from .experiments.experiment import Experiment
+from .experiments.files.loading import load_experiment
+from .experiments.files.python_values import Settings
+from .experiments.parallel.choice import with_chosen_engine, with_parallel_advice
+from .experiments.parallel.division import Machine
+from .experiments.prepare import Prepared, prepare, reading
+from .experiments.sections.data.task import target_notice
+from .experiments.without_budget import has_comparable_scores
+from .runs.driver_scores import require_pooling
+from .runs.progress import ProgressDisplay, optional_display
+from .runs.requests import Request, requests_in
+from .runs.run import Run
+from .runs.session import Session, new_run
+from .runs.trackers import require_observers
+from .storage.paths import RunPath, run_path
+
+
+def run_experiment(
+    source: "str | RunPath | Mapping[str, Any] | Experiment",
+    settings: Settings = (),
+    *,
+    out: RunPath | str | None = None,
+    progress: bool = True,
+) -> Run:
+    """Plays an experiment and stores it in a run directory, as `nashgossip run` does.
+
+    It returns the finished `Run`, in the form that `read_run` returns. If settings that the experiment leaves out are
+    derived, they are shown with the progress, or else logged as a warning, once per process. `Run.experiment` has them.
+    The steps in the experiment's `after_play`, such as the report, follow the play.
+
+    Arguments:
+        source: the name of a built-in experiment, the path of a YAML file, its content as a dictionary, or an
+            `Experiment`. In a dictionary, a function, a class or a dataclass instance may stand in place of
+            `my_module:Name`. `data.source` and `data.test` may be a `Dataset` of torch or Hugging Face, a pair of
+            arrays `(x, label)` or a dictionary of arrays. `topology` may be a networkx graph, and a model may be a
+            torch or scikit-learn object. These are saved in the user's cache; see
+            docs/reference/methods.md#python-objects.
+        settings: overrides, as a dictionary or as strings `key=value`; see `load_experiment`.
+        out: the run directory. The default is a new directory in `runs`.
+        progress: whether to show progress in a terminal or a notebook.
+
+    Raises:
+        ValueError: the experiment cannot be played. The message gives a remedy.
+        ModelError: a model failed.
+        OSError: a part of the run cannot be written, for example on a full disk. The run can be resumed later.
+    """
+    with contextlib.ExitStack() as stack:
+        with parsing_once():  # The default model may depend on the columns of a table.
+            ready, run, _, without_budget = start_run(stack, load_experiment(source, settings), out)
+        with optional_display(wanted=progress) as display:
+            if not isinstance(display, ProgressDisplay):  # A display shows them with the other notes.
+                tell_caller([*target_notice(ready.preprocessors), *ready.derived.notes()])
+            play_experiment(Session(ready, run, display), without_budget)
+    return finished(run)
+
+
+class Started(NamedTuple):
+    """A run that has its directory, and has not been played yet.
+
+    Arguments:
+        draft: the draft with the keys of the chosen engine, or None if the run has no draft.
+        without_budget: the game with which a run under `privacy.recipe` is compared, if any step follows its play.
+    """
+
+    ready: Prepared
+    run: Run
+    draft: Draft | None
+    without_budget: WithoutBudget | None
+
+
+def start_run(
+    stack: contextlib.ExitStack, source: Experiment | Draft, out: RunPath | str | None, added: Collection[Request] = ()
+) -> Started:
+    """Prepares an experiment, and creates its run directory, which stays locked until `stack` is closed.
+
+    The run stores the steps of the experiment's `after_play` as its requests, with those that a command has `added`.
+    """
+    if isinstance(source, Draft):
+        draft, experiment = source, source.experiment()
+    else:
+        draft, experiment = None, source
+    ready = prepare_run(stack, experiment, out)
+    # A run at a URL is not moved to Ray, because the actors may have no access to its storage.
+    if draft and draft.leaves_engine_open and isinstance(run_path(out or "runs"), Path):
+        ready, keys = with_chosen_engine(ready, Machine.here())
+        draft = draft.with_keys(keys)
+    else:
+        ready = with_parallel_advice(ready, Machine.here())
+
+    requests = {*map(Request, experiment.after_play), *added}
+    if Request.POOLED in requests:
+        require_pooling(ready)
+    without_budget = WithoutBudget(experiment) if requests and has_comparable_scores(ready) else None
+    return Started(ready, stack.enter_context(new_run(ready, out, requests)), draft, without_budget)
+
+
+def prepare_run(stack: contextlib.ExitStack, experiment: Experiment, out: RunPath | str | None = None) -> Prepared:
+    """Prepares an experiment for a new run in the directory `out`, or for a stored run.
+
+    If a Ray session is opened, it stays open until `stack` is closed.
+    """
+    require_observers(experiment.observe, None if out is None else run_path(out))
+    return prepare(experiment, stack.enter_context(reading(experiment)))
+
+
+def play_experiment(
+    session: Session, without_budget: WithoutBudget | None, added: Collection[Request] = ()
+) -> Fulfilled:
+    """Plays a new or restored run to its end, and fulfils its stored requests and those that are `added` this once.
+
+    It raises the errors of `Session.play`.
+    """
+    outcome = session.play()
+    return fulfil(outcome, session, requests_in(session.run.about).union(added), without_budget)
+
+
+def finished(run: Run) -> Run:
+    """Loads a played run for a caller in Python, or raises OSError if the storage has refused a part of it."""
+    if run._incomplete or run._unfulfilled:
+        raise OSError(f"not all results are stored; free disk space, then run: nashgossip resume {run.path}")
+    return run._load()

@@ -502,7 +502,7 @@ class ByClassifier:
                 "a verifier by classifier needs messages with one label, and a model that predicts classes; use "
                 "another kind of verifier, or set model.options.label"
             )
-        shown = rows.restrict(Space(tuple(v for v in rows.space if v.name != labels[0])))
+        shown = rows.restrict(rows.space._without(labels[0]))
         shares = model.class_probabilities(shown)
         return np.asarray(np.log(np.maximum(shares[np.arange(len(rows)), rows[labels[0]]], 1e-300)), np.float64)
 

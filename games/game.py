@@ -276,9 +276,13 @@ class Game:
                     "make the fan-out smaller, or None for all"
                 )
 
+    def _has_receiver(self, player: Hashable) -> bool:
+        """Returns whether another player gives weight to the messages of this one."""
+        return any(i != player and edge["alpha"] > 0 for i, edge in self.graph.succ[player].items())
+
     def _check_role(self, player: Hashable) -> None:
         spec, conduct = self.specs[player], self.specs[player].conduct
-        if spec.commons and not any(i != player and edge["alpha"] > 0 for i, edge in self.graph.succ[player].items()):
+        if spec.commons and not self._has_receiver(player):
             raise GameError(f"player {player} is a commons, but has no receiver; give it an outgoing edge or a model")
         if isinstance(conduct, Poisoner) and conduct.how == "flip" and not spec.variables.labels:
             raise GameError(

@@ -16,6 +16,7 @@ from numpy.typing import NDArray
 
 from ..topology._support.extras import is_instance
 from .errors import GameError
+from .model_hooks import RequestsDevice, implements
 from .privacy import Privacy
 from .space import Space
 from .step_size import StepSize
@@ -221,7 +222,7 @@ class ModelTraits:
             table=model if isinstance(model, Tabulated) else None,
             budget=getattr(getattr(model, "accountant", None), "budget", None),
             stratifies=bool(getattr(model, "stratifies", False)),
-            device=getattr(model, "_requested_device", None),
+            device=model._requested_device if implements(model, RequestsDevice) else None,
             lacks_parameters=not (hasattr(model, "get_parameters") and hasattr(model, "set_parameters")),
             class_variable=class_variable_of(model),
             forgets=isinstance(step := getattr(model, "step", None), StepSize) and step == StepSize(),

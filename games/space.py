@@ -3,7 +3,7 @@
 import math
 import weakref
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Container, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from hashlib import blake2b
@@ -293,6 +293,14 @@ class Space:
             if mine is not theirs and mine != theirs:
                 raise SpaceError(f"variable {mine.name!r} is {mine} here and {theirs} there; rename one of them")
         return Space(tuple(shared)) if shared else None
+
+    def _only(self, names: Container[str]) -> "Space":
+        """Returns the space of the variables with these names, in their present order."""
+        return Space(tuple(v for v in self if v.name in names))
+
+    def _without(self, name: str | None) -> "Space":
+        """Returns the space of all other variables."""
+        return Space(tuple(v for v in self if v.name != name))
 
     def batch(self, arrays: Mapping[str, Any]) -> "Batch":
         """Validates a mapping from variable names to arrays `[n, *shape]`, and returns it as a batch.

@@ -11,6 +11,7 @@ from ...games import Batch, PlayerSpec
 from ...games.checks.balancing import balanced_classes
 from ...games.embedding.features import FEATURES, Embedding, FeatureMap
 from ...games.messages.balanced import ClassWeights
+from ...games.model_hooks import DrawsMessages, MayHaveDependentRows, MayStartAnew, implements
 from ...games.model_traits import tags_of
 from ...topology._support.extras import is_instance
 from ..deferred_calls import when_done
@@ -62,7 +63,7 @@ class Embedder:
         if len(messages) > 1:
             repeated, _ = self._features.of_message(*messages[1])
             variance = ((mean - repeated) ** 2).mean() / 2
-        elif hasattr(type(self._model), "_message_noise"):
+        elif implements(type(self._model), DrawsMessages):
             factor, own = self._model._message_noise(len(rows))
             if self._first is not None and own < 1:  # A fixed share removes the variance between own and other rows.
                 variance -= own / (1 - own) * ((mean - self._first) ** 2).mean() / len(rows)
@@ -75,7 +76,7 @@ class Embedder:
     def _is_gradual(self) -> bool:
         """Whether the model is or holds a torch network, and does not declare that one move completes its fit."""
         tags = tags_of(type(self._model))
-        if tags.refits or tags.few_exchanges or getattr(self._model, "_starts_anew", False):
+        if tags.refits or tags.few_exchanges or (implements(self._model, MayStartAnew) and self._model._starts_anew):
             return False
         parts = [self._model, *getattr(self._model, "__dict__", {}).values()]
         return any(_is_trainable(part) or tags_of(type(part)).privacy == "steps" for part in parts)
@@ -87,7 +88,7 @@ def _has_known_noise(model: GenerativeModel, spec: PlayerSpec) -> bool:
         return False
     if spec.balanced:
         return spec.samples >= 2 * balanced_classes(spec)
-    return spec.samples >= 2 and not getattr(model, "_has_dependent_rows", False)
+    return spec.samples >= 2 and not (implements(model, MayHaveDependentRows) and model._has_dependent_rows)
 
 
 def _is_trainable(part: object) -> bool:

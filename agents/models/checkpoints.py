@@ -1,13 +1,14 @@
 """Saves and restores the model of a player.
 
 A model that postpones a fit would have to carry it out for every checkpoint, or else store its private rows. With the
-methods `_state_given` and `_load_given`, it does neither, because the player supplies these rows again.
+methods of `PostponesFits`, it does neither, because the player supplies these rows again.
 """
 
 from collections.abc import Sequence
 from typing import Any
 
 from ...games import Batch
+from ...games.model_hooks import PostponesFits
 from .protocol import State
 
 
@@ -27,4 +28,4 @@ def restore(model: Any, state: State, private: Sequence[Batch]) -> None:
 
 def _postpones(model: Any) -> bool:
     """Inherited methods do not count, because a subclass may add to `state`."""
-    return "_state_given" in vars(type(model))
+    return PostponesFits._state_given.__name__ in vars(type(model))

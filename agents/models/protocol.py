@@ -15,6 +15,7 @@ from numpy.typing import NDArray
 from threadpoolctl import ThreadpoolController
 
 from ...games import Batch, BatchError, Privacy, Space, SpaceError
+from ...games.model_hooks import CompletesMessages, DrawsMessages, HasDecisionRule, implements
 from ...games.privacy import PrivacySpent
 from ...games.space import is_numeric_scalar
 from ...topology._compat.adapters import released
@@ -135,8 +136,9 @@ def predicted_classes(model: HasClasses, batch: Batch, probabilities: Array) -> 
 
     It is the most probable class, unless the model wraps an estimator with a decision rule of its own.
     """
-    decide = getattr(model, "_predicted_classes", None)
-    return np.asarray(probabilities.argmax(axis=1) if decide is None else decide(batch))
+    if implements(model, HasDecisionRule):
+        return model._predicted_classes(batch)
+    return np.asarray(probabilities.argmax(axis=1))
 
 
 @runtime_checkable
@@ -297,8 +299,7 @@ class Request(NamedTuple):
         threads: the maximum number of threads (see `limited_threads`); None for the defaults of the libraries.
         rounding: a function that rounds generated rows to the precision of the message encoding, or None for no
             rounding.
-        for_message: whether generated rows will be sent. A model's `_generate_message` or `_complete_message` then
-            takes the place of the method.
+        for_message: whether generated rows will be sent; see `DrawsMessages` and `CompletesMessages`.
     """
 
     player: Hashable
@@ -323,8 +324,11 @@ class Request(NamedTuple):
         try:
             with seeded(self.model, self.rng), WaitingFor(lambda: [self.player], self.model):
                 call = getattr(self.model, self.method)
-                if self.for_message and hasattr(type(self.model), f"_{self.method}_message"):
-                    call = getattr(self.model, f"_{self.method}_message")
+                # The class is asked, because a wrapper must not be bypassed.
+                if self.for_message and self.method == "generate" and implements(type(self.model), DrawsMessages):
+                    call = self.model._generate_message
+                elif self.for_message and self.method == "complete" and implements(type(self.model), CompletesMessages):
+                    call = self.model._complete_message
                 answer = (call if limit is None else limited_threads(limit)(call))(self.what, self.rng)
         except Exception as error:
             raise ModelError.of(self.player, self.move, self.method, error) from error

@@ -114,7 +114,7 @@ class JointTable(ExponentialFamilyModel):
         total = joint.sum(axis=1, keepdims=True)
         return np.where(total > 0, joint / np.where(total > 0, total, 1.0), 1 / classes)
 
-    def _class_prior(self) -> Array | None:
+    def _classifier_prior(self) -> Array | None:
         """Returns p(c), `[classes]`, or None if the model has no label."""
         if self._label is None:
             return None
@@ -173,7 +173,7 @@ class TableFamily(PartialFamily):
         this table. The first array, `[cells]`, has one index for each cell of the joint table. The second array, `[n]`,
         has one index for each row.
         """
-        held = Space(tuple(v for v in self.space if v.name in batch.space))
+        held = self.space._only(batch.space)
         if held.names not in self._parts:
             self._parts[held.names] = self.cells.part(held), Cells(held)
         index, marginal = self._parts[held.names]

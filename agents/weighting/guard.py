@@ -155,7 +155,7 @@ class Guard:
         if heard not in self._references:
             overlapping = [part for part in self._data if any(v.name in heard for v in part.space)]
             part = max(overlapping, key=lambda part: (sum(v.name in heard for v in part.space), len(part)))
-            space = Space(tuple(v for v in part.space if v.name in heard))
+            space = part.space._only(heard)
             rows = features(part, space)
             chosen = keyed_stream(*self._key).permutation(len(rows))[: self._settings.rows]
             scale = rows.std(axis=0)

@@ -21,4 +21,4 @@ def personal_variables(spec: PlayerSpec) -> tuple[Space, str | None]:
     label = personal_label(spec)
     held = {name for part in row_spaces(spec) for name in part.names} if spec.rows else set(space.names)
     names = {label, *held.intersection(personal.variables or space.names)}
-    return Space(tuple(v for v in space if v.name in names)), label
+    return space._only(names), label

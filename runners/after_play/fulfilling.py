@@ -3,15 +3,17 @@
 from collections.abc import Collection, Sequence
 from typing import Any, NamedTuple
 
+from ...topology._support.phrases import Detail
 from ..evaluation.outcome import Outcome
 from ..experiments.prepare import Prepared
+from ..experiments.without_budget import is_cheap
 from ..runs.directory import RunDirectoryError
-from ..runs.driver_scores import keep_pooled_scores
-from ..runs.progress import Progress
+from ..runs.driver_scores import keep_pooled_scores, keep_scores_without_budget
+from ..runs.optional_steps import OptionalSteps
 from ..runs.requests import Request
 from ..runs.run import Run, read_run
 from ..runs.session import Session
-from ..runs.writer import RunWriter, unwritten
+from ..runs.writer import RunWriter
 from ..storage.paths import RunPath
 from .price_of_privacy import WithoutBudget
 
@@ -22,14 +24,14 @@ class Fulfilled(NamedTuple):
     Arguments:
         pictures, report: the paths of the plots and of the report.
         leak: the result of the attack.
-        written: whether the storage accepted every file.
+        refused: whether the storage refused a file.
     """
 
     outcome: Outcome
     pictures: Sequence[Any]
     report: RunPath | None
     leak: dict[str, Any] | None
-    written: bool
+    refused: bool
 
 
 def fulfil(
@@ -37,77 +39,50 @@ def fulfil(
 ) -> Fulfilled:
     """Takes the requested steps in the run directory of a session. A step that fails causes a warning."""
     ready, run, progress = session.ready, session.run, session.progress
+    optional = OptionalSteps(progress, refused=not run.ended)
+    pictures: Sequence[Any] = ()
     report = None
     leak = None
     with progress.finishing():
         # The plots come first, because an outcome that is rebuilt after a stop has no samples to draw.
-        pictures, written = _draw(outcome, run, progress) if Request.PLOTS in requests else ((), True)
-        written &= run.ended
+        if Request.PLOTS in requests:
+            from ..reports.figures import draw_run  # Each step imports slow modules that other runs do not need.
+
+            with optional.attempt("no figure"):
+                pictures = draw_run(outcome, run.path)
         if Request.POOLED in requests:
-            written &= _add_pooled(outcome, ready, run, progress)
-        if without_budget is not None:
-            written &= without_budget.add_scores(ready, run, progress)
+            progress.say("training one model on the rows of all players")
+            with optional.attempt("no pooled result"):
+                keep_pooled_scores(run, ready, outcome)
+        if without_budget is not None and is_cheap(ready):
+            progress.say(Detail("playing the same game without a privacy budget, for its scores only"))
+            with optional.attempt("no score without a budget"):
+                keep_scores_without_budget(run, without_budget.experiment, ready)
         if Request.LEAK in requests:
-            leak, accepted = _measure_leak(ready, run, progress)
-            written &= accepted
-        if Request.REPORT in requests and written:
-            report, written = _write_report(run, progress)
-        if written:
+            leak = _measure_leak(ready, run, optional)
+        if Request.REPORT in requests and not optional.refused:
+            from ..reports.run_page import MOST_POINTS, write_run_report
+
+            with optional.attempt("no report", RunDirectoryError):
+                report = write_run_report(read_run(run.path, MOST_POINTS))
+        if not optional.refused:
             RunWriter(run).mark_fulfilled()
             RunWriter(run).save()
-    return Fulfilled(outcome, pictures, report, leak, written)
+    return Fulfilled(outcome, pictures, report, leak, optional.refused)
 
 
-def _add_pooled(outcome: Outcome, ready: Prepared, run: Run, progress: Progress) -> bool:
-    """Adds the pooled result, and returns False if the storage refused it.
-
-    Any other failure is only a warning, because the game has its results.
-    """
-    progress.say("training one model on the rows of all players")
-    try:
-        keep_pooled_scores(run, ready, outcome)
-    except Exception as error:
-        progress.say(f"no pooled result: {type(error).__name__}: {error}", warning=True)
-        return not isinstance(error, OSError)
-    return True
-
-
-def _measure_leak(ready: Prepared, run: Run, progress: Progress) -> tuple[dict[str, Any] | None, bool]:
-    """Attacks the first messages, and returns the result and whether the storage accepted it."""
+def _measure_leak(ready: Prepared, run: Run, optional: OptionalSteps) -> dict[str, Any] | None:
+    """Attacks the first messages, and stores and returns the result."""
     from ..audits.quick_leak import quick_leak, unmeasured
 
-    if stored := (run.summary or {}).get("leak"):
-        return stored, True
+    leak: dict[str, Any] | None
+    if leak := (run.summary or {}).get("leak"):
+        return leak
     try:
         leak = quick_leak(ready.experiment, ready.game, run.folder)
     except Exception as error:  # The results must still be printed.
         leak = unmeasured(f"the attack failed ({type(error).__name__}: {error})")
-    try:
-        if leak is not None:
+    if leak is not None:
+        with optional.attempt("the leak is missing from summary.json"):
             RunWriter(run).write_leak(leak)
-    except OSError as error:
-        progress.say(unwritten("summary.json", error), warning=True)
-        return leak, False
-    return leak, True
-
-
-def _draw(outcome: Outcome, run: Run, progress: Progress) -> tuple[Sequence[Any], bool]:
-    """Writes the plots, and returns their paths and whether the storage accepted them."""
-    from ..reports.figures import draw_run
-
-    try:
-        return draw_run(outcome, run.path), True
-    except Exception as error:  # A plot that cannot be drawn is only a warning.
-        progress.say(f"no figure: {type(error).__name__}: {error}", warning=True)
-        return (), not isinstance(error, OSError)
-
-
-def _write_report(run: Run, progress: Progress) -> tuple[RunPath | None, bool]:
-    """Writes the report, and returns its path and whether the storage accepted it."""
-    from ..reports.run_page import MOST_POINTS, write_run_report  # Other runs do not need these slow imports.
-
-    try:
-        return write_run_report(read_run(run.path, MOST_POINTS)), True
-    except Exception as error:  # The results must still be printed.
-        progress.say(f"no report: {type(error).__name__}: {error}", warning=True)
-        return None, not isinstance(error, OSError | RunDirectoryError)
+    return leak

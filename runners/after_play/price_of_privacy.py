@@ -6,15 +6,11 @@ from dataclasses import dataclass
 from typing import Any
 
 from ...topology._support.names import trusted
-from ...topology._support.phrases import Detail
 from ..evaluation.answer.content import Answer
 from ..experiments.experiment import Experiment
 from ..experiments.prepare import Prepared
-from ..experiments.without_budget import COMPARABLE_METRICS, is_cheap, settings_without_budget
+from ..experiments.without_budget import COMPARABLE_METRICS, settings_without_budget
 from ..plain_values import finite
-from ..runs.driver_scores import keep_scores_without_budget
-from ..runs.progress import Progress
-from ..runs.run import Run
 from ..storage.credentials import without_credentials
 
 
@@ -39,21 +35,6 @@ class WithoutBudget:
         for module in trusted():
             words += ["--trust", module]
         return WithoutBudget(self.experiment, without_credentials(shlex.join(words)))
-
-    def add_scores(self, ready: Prepared, run: Run, progress: Progress) -> bool:
-        """Stores the scores of the game if it is cheap, and returns False if the storage refused them.
-
-        Any other failure is only a warning, because the run has its results.
-        """
-        if not is_cheap(ready):
-            return True
-        progress.say(Detail("playing the same game without a privacy budget, for its scores only"))
-        try:
-            keep_scores_without_budget(run, self.experiment, ready)
-        except Exception as error:
-            progress.say(f"no score without a budget: {type(error).__name__}: {error}", warning=True)
-            return not isinstance(error, OSError)
-        return True
 
     def closing_lines(self, answer: Answer) -> list[str]:
         """Returns a list with the line that gives the command, unless the answer has the score."""

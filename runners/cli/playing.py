@@ -1,4 +1,7 @@
-"""Plays an experiment for the commands `run`, `resume` and `conclude`, and prints its results."""
+"""Plays an experiment for the commands `run`, `resume` and `conclude`, and prints its results.
+
+The commands import this module only when they run, so that their help appears quickly.
+"""
 
 import contextlib
 import logging
@@ -6,32 +9,51 @@ import os
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import typer
 
+from ...agents import ModelError
+from ...agents.garbage import space_out_collections
+from ...games import Game
+from ...topology._support.names import trusted
 from ...topology._support.phrases import Detail
+from ..after_play.fulfilling import Fulfilled, fulfil
+from ..after_play.price_of_privacy import WithoutBudget, price_of_privacy
+from ..engines.cluster.errors import StartError, TooLargeError
+from ..evaluation.answer.content import Answer
+from ..evaluation.outcome import Outcome
+from ..experiments.files.loading import load_stored
+from ..experiments.prepare import Prepared
+from ..running import play_experiment, prepare_run
+from ..runs.checkpointing import Interrupted
+from ..runs.driver_scores import require_pooling
+from ..runs.leaks.first_messages import measures_leak
+from ..runs.progress import ProgressDisplay
+from ..runs.requests import Request, requests_in
+from ..runs.run import Run
+from ..runs.session import Session
+from ..runs.writer import RunWriter
+from ..storage.checkpoints import CheckpointError
+from ..storage.credentials import without_credentials
+from ..storage.growing_table import RecordsError
+from ..storage.paths import StorageError
 from .options import overrides
+from .output.answer import short_summary
+from .output.players import player_table
+from .output.summary import run_summary
 from .terminal import INTERRUPTED, Terminal
-
-if TYPE_CHECKING:
-    from ..after_play.fulfilling import Fulfilled
-    from ..after_play.price_of_privacy import WithoutBudget
-    from ..evaluation.answer.content import Answer
-    from ..evaluation.outcome import Outcome
-    from ..experiments.prepare import Prepared
-    from ..runs.run import Run
 
 
 def play_run(
-    ready: "Prepared",
-    directory: "Run",
+    ready: Prepared,
+    directory: Run,
     term: Terminal,
     *,
     resumed: bool = False,
     changed: bool = False,
     details: bool = False,
-    without_budget: "WithoutBudget | None" = None,
+    without_budget: WithoutBudget | None = None,
 ) -> None:
     """Plays an experiment to its end, fulfils the requests of its run, and prints the results.
 
@@ -44,12 +66,6 @@ def play_run(
         details: whether to print the results in full, even if the run has no such request.
         without_budget: the game with which a run under `privacy.recipe` is compared.
     """
-    from ...agents.garbage import space_out_collections
-    from ...games import Game
-    from ..running import play_experiment
-    from ..runs.progress import ProgressDisplay
-    from ..runs.requests import Request, requests_in
-    from ..runs.session import Session
 
     if isinstance(ready.game, Game):
         space_out_collections(len(ready.game.specs))
@@ -68,7 +84,7 @@ def play_run(
 
 def conclude_run(
     stack: contextlib.ExitStack,
-    directory: "Run",
+    directory: Run,
     term: Terminal,
     *,
     address: str | None,
@@ -79,14 +95,6 @@ def conclude_run(
 
     The keyword arguments are the options of `nashgossip conclude`.
     """
-    from ..after_play.fulfilling import fulfil
-    from ..experiments.files.loading import load_stored
-    from ..running import prepare_run
-    from ..runs.driver_scores import require_pooling
-    from ..runs.progress import ProgressDisplay
-    from ..runs.requests import Request, requests_in
-    from ..runs.session import Session
-    from ..runs.writer import RunWriter
 
     with term.request():
         changes = overrides(["observe={}"], {"cluster.address": address})  # no trackers
@@ -110,24 +118,22 @@ def conclude_run(
 
 
 def _print_ending(
-    fulfilled: "Fulfilled",
-    ready: "Prepared",
-    directory: "Run",
+    fulfilled: Fulfilled,
+    ready: Prepared,
+    directory: Run,
     term: Terminal,
     *,
     details: bool,
     rebuilt: bool = False,
-    without_budget: "WithoutBudget | None" = None,
+    without_budget: WithoutBudget | None = None,
 ) -> None:
     """Prints the results of a run, and names its files. The program then fails if a file was refused.
 
     An outcome that was `rebuilt` from the records lacks the spent privacy budget, so the answer then comes from the
     stored results.
     """
-    from ..after_play.price_of_privacy import price_of_privacy
-    from ..runs.progress import ProgressDisplay
 
-    outcome, pictures, report, leak, written = fulfilled
+    outcome, pictures, report, leak, refused = fulfilled
     progress = ProgressDisplay(term.console, details=details)
     with term.request():
         stored = directory._answer() if rebuilt and directory.ended else None
@@ -149,13 +155,12 @@ def _print_ending(
         progress.say(line)
     if report is not None:
         term.say(f"report: {report}")
-    if not written:
+    if refused:
         term.fail(f"free disk space, then run: nashgossip conclude {directory.path}", 1)
 
 
-def _closing_lines(ready: "Prepared", directory: "Run", pictures: Sequence[Any], *, has_report: bool) -> list[str]:
+def _closing_lines(ready: Prepared, directory: Run, pictures: Sequence[Any], *, has_report: bool) -> list[str]:
     """Returns the lines that name the files of a run, and the next commands."""
-    from ..runs.leaks.first_messages import measures_leak
 
     written = f"written to {directory.path}"
     command = "audit" if measures_leak(directory, ready.experiment) else "report"
@@ -174,11 +179,8 @@ def _closing_lines(ready: "Prepared", directory: "Run", pictures: Sequence[Any],
 
 
 def _print_results(
-    outcome: "Outcome", answer: "Answer", summary: Mapping[str, Any], term: Terminal, *, details: bool
+    outcome: Outcome, answer: Answer, summary: Mapping[str, Any], term: Terminal, *, details: bool
 ) -> None:
-    from .output.answer import short_summary
-    from .output.players import player_table
-    from .output.summary import run_summary
 
     parts: list[Any]
     if details:
@@ -191,15 +193,8 @@ def _print_results(
 
 
 @contextlib.contextmanager
-def _exiting_on_failure(directory: "Run", term: Terminal) -> Iterator[None]:
+def _exiting_on_failure(directory: Run, term: Terminal) -> Iterator[None]:
     """If the run fails in the block, the program exits with the message and the status of that kind of failure."""
-    from ...agents import ModelError
-    from ..engines.cluster.errors import StartError, TooLargeError
-    from ..runs.checkpointing import Interrupted
-    from ..storage.checkpoints import CheckpointError
-    from ..storage.credentials import without_credentials
-    from ..storage.growing_table import RecordsError
-    from ..storage.paths import StorageError
 
     try:
         yield
@@ -225,7 +220,7 @@ def _exiting_on_failure(directory: "Run", term: Terminal) -> Iterator[None]:
         term.fail(f"the run failed: {cause}{_how_to_resume(directory)}", 1)
 
 
-def _abandon(directory: "Run", term: Terminal) -> None:
+def _abandon(directory: Run, term: Terminal) -> None:
     """Ends the process at once, because a model blocks it after a stop signal."""
     term.console.show_cursor()  # the progress bar hides it
     with contextlib.suppress(typer.Exit):
@@ -233,7 +228,7 @@ def _abandon(directory: "Run", term: Terminal) -> None:
     os._exit(INTERRUPTED)
 
 
-def _how_to_resume(directory: "Run") -> str:
+def _how_to_resume(directory: Run) -> str:
     """Returns the end of the message about a run that has stopped early."""
     if not directory.resumable:
         return " before its first record"
@@ -243,7 +238,6 @@ def _how_to_resume(directory: "Run") -> str:
     return f"; the records so far are in {directory.path}; resume with: {command}"
 
 
-def _resume_command(directory: "Run") -> str:
-    from ...topology._support.names import trusted
+def _resume_command(directory: Run) -> str:
 
     return " ".join(["nashgossip resume", str(directory.path), *(f"--trust {name}" for name in trusted())])

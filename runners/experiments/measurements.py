@@ -88,5 +88,5 @@ def _test_rows(experiment: Experiment, dataset: Dataset) -> Batch | tuple[Batch,
             f"data.test_groups needs complete test rows, but {dataset.gaps[chosen].any(axis=1).sum()} have missing "
             "values; leave it out, or name the incomplete columns in data.drop"
         )
-    others = Space(tuple(v for v in rows.space if v.name != name))
+    others = rows.space._without(name)
     return tuple(rows.select(np.flatnonzero(rows[name] == value)).restrict(others) for value in np.unique(rows[name]))

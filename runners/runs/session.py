@@ -44,6 +44,7 @@ from .interruption import interruptible
 from .introduction import introduce
 from .leaks.first_messages import first_messages, measures_leak
 from .length import position_of
+from .optional_steps import OptionalSteps
 from .progress import Progress
 from .record_tables.record_writer import RecordWriter
 from .record_tables.records import read_measurements, read_trace
@@ -139,7 +140,7 @@ class Session:
         self._steps: Playthrough | None = None  # The run, while it is played.
         self._checkpointing = checkpointing_of(ready.experiment, run, ready.engine, self._evaluation)
         self._resume: dict[str, Any] | None = None  # The result of `Checkpointing.restore`.
-        self._write_failed = False  # Whether the storage refused a file of the newest step, or a result.
+        self._optional = OptionalSteps(progress)  # It records refusals of the newest step's files, and of results.
 
     def restore(self, *, changed: bool) -> None:
         """Finds the newest intact checkpoint to resume from. If there is none, the run is played from the beginning.
@@ -208,7 +209,7 @@ class Session:
             players = self._game.players
             metrics = self._metrics(engine, steps)
             observers = stack.enter_context(open_observers(self._experiment, self.run.path, players, metrics))
-            show = stack.enter_context(self._showing_play())
+            show = stack.enter_context(showing_play(self.progress, self._experiment.play, len(players)))
             try:
                 with sharing_rows():  # The final states need no copies of messages, as only their models are stored.
                     last = self._record(steps, writer, observers, show)
@@ -217,7 +218,7 @@ class Session:
 
             self._keep_models(last)
             outcome = self._write_results(steps)
-            if not self._write_failed:
+            if not self._optional.refused:
                 self._files.mark_complete()
             observers.close(outcome)
             return outcome
@@ -267,9 +268,6 @@ class Session:
             prints_answer=self._prints_answer,
         )
         keep_preprocessors(self.run.folder, self.ready.preprocessors, self._game)
-
-    def _showing_play(self) -> contextlib.AbstractContextManager[Callable[[float, str], None]]:
-        return showing_play(self.progress, self._experiment.play, len(self._game.players))
 
     def _record_writer(self) -> RecordWriter:
         """Opens the record tables. For a resumed run, the checkpoint determines which rows they keep."""
@@ -359,7 +357,7 @@ class Session:
         in_real_time = not (self._traits.in_process or self._traits.simulated)
         if isinstance(game, Game) and in_real_time and len(game.players) <= _FEW:
             # This must not run in a thread while Ray starts, because OpenBLAS hangs if its process forks meanwhile.
-            with self._optional("the live page will show no band of expected errors"):
+            with self._optional.attempt("the live page will show no band of expected errors"):
                 expected = simulate_run(self.ready.engine, game, moves=self._experiment.play.moves, known=prediction)
                 if expected is not None and expected.replay is not None:
                     self._files.write_expected_errors(expected.replay, game.players)
@@ -376,7 +374,7 @@ class Session:
         changing_weights = isinstance(self._game, Game) and judged_without_equilibrium(self._game)
         for step in steps._steps():
             observed = step.observed
-            self._write_failed = False  # Resuming cannot restore the images of earlier steps.
+            self._optional.refused = False  # Resuming cannot restore the images of earlier steps.
             for change in step.changes:
                 self.progress.say(change.sentence)
             writer.write(step.record, means=changing_weights or self._stores_means(step.record))
@@ -385,7 +383,7 @@ class Session:
             if observed.samples:
                 self._keep_samples(observed)
             position = position_of(self._experiment.play, step.record.time, step.record.simulated_time)
-            with self._optional("a frame of the animation is missing"):
+            with self._optional.attempt("a frame of the animation is missing"):
                 animation.add(observed, last=position >= self._experiment.play.moves)
             observers.on_step(step)
             show(position, _record_line(step.record, clock))
@@ -401,48 +399,36 @@ class Session:
     def _keep_samples(self, observed: Observation) -> None:
         """Writes the images and texts that players generated for a measurement."""
         examiner = self.ready.examiner
-        with self._optional(f"the sheet of samples at time {observed.time:g} is missing"):
+        with self._optional.attempt(f"the sheet of samples at time {observed.time:g} is missing"):
             if (sheet := draw_sheet(observed.time, observed.samples, examiner)) is not None:
                 write_sheet(sheet, self.run.folder)
-        with self._optional("the generated texts were not saved"):
+        with self._optional.attempt("the generated texts were not saved"):
             self._files.keep_written(observed.time, observed.samples, examiner)
         if observed.time == 0:
-            with self._optional("the texts generated before the first move were not saved"):
+            with self._optional.attempt("the texts generated before the first move were not saved"):
                 self._files.keep_first_words(observed.samples, examiner)
 
     def _keep_published(self, published: PublishedBatches | None) -> None:
         if published is not None:
-            with self._optional("the published batches are lost"):
+            with self._optional.attempt("the published batches are lost"):
                 published.save(self.run.folder)
 
     def _keep_models(self, last: Observation | None) -> None:
         if last is None or self._experiment.data.where != "driver":  # Remote models may hold private rows.
             return
-        with self._optional("no rows can be generated from the models of this run"):
+        with self._optional.attempt("no rows can be generated from the models of this run"):
             keep_models(self.run.folder, self._game, last)
-        with self._optional("the personal models of this run cannot be loaded"):
+        with self._optional.attempt("the personal models of this run cannot be loaded"):
             keep_personal(self.run.folder, self._game, last)
-        with self._optional("the accuracy on held-out rows is missing"):
+        with self._optional.attempt("the accuracy on held-out rows is missing"):
             keep_held_out_accuracies(self.run, self.ready, last)
 
     def _write_results(self, steps: Playthrough) -> Outcome:
         outcome = steps.outcome()
         for name, error in self._files.write_results(outcome).items():
-            self._write_failed |= isinstance(error, OSError)
+            self._optional.refused |= isinstance(error, OSError)
             self.progress.say(unwritten(name, error), warning=True)
         return outcome
-
-    @contextlib.contextmanager
-    def _optional(self, lack: str) -> Iterator[None]:
-        """Catches any error in a block that is not essential to the run, and reports it as a warning.
-
-        The warning begins with the text `lack`.
-        """
-        try:
-            yield
-        except Exception as error:
-            self._write_failed |= isinstance(error, OSError)
-            self.progress.say(f"{lack}: {type(error).__name__}: {error}", warning=True)
 
     def _published(self) -> PublishedBatches | None:
         """Returns the archive that collects published batches for an audit, or None if the run keeps no batches.

@@ -37,6 +37,7 @@ ORDER = {
         "peer_sampling",
         "gossip",
         "step_size",
+        "model_hooks",
         "model_traits",
         "personal",
         "player_spec",

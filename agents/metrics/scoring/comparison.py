@@ -9,7 +9,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from ....games import Batch, BoundaryError, PlayerSpec, Space, SpaceError
+from ....games import Batch, BoundaryError, PlayerSpec, SpaceError
 from ....games.checks.personal_scope import personal_variables
 from ....games.player_spec import label_of
 from ...models.protocol import Array, GenerativeModel, HasClasses, HasLogDensity, has_numeric_target, predicted_classes
@@ -163,7 +163,7 @@ def _classify(model: GenerativeModel, parts: Sequence[Batch], label: str | None)
     labelled = [part for part in parts if label in part.space.names and len(part.space.names) > 1]
     if label is None or not labelled or not isinstance(model, HasClasses) or own_label(model) not in (None, label):
         return None
-    inputs = [part.restrict(Space(tuple(v for v in part.space if v.name != label))) for part in labelled]
+    inputs = [part.restrict(part.space._without(label)) for part in labelled]
     try:
         probabilities = [evaluated(model, "class_probabilities", rows) for rows in inputs]
     except SpaceError:  # the model was built without a label

@@ -7,6 +7,7 @@ from typing import Any, final
 import numpy as np
 
 from ....games import Batch, Space
+from ....games.model_hooks import FitsOwnPopulation, HasClassifierPrior, implements
 from ...models.protocol import Array, HasClasses
 
 _NEGLIGIBLE = 1e-12
@@ -22,13 +23,15 @@ def for_own_population(model: Any, counts: Array | None) -> Any:
     Arguments:
         counts: the player's `class_counts`, or None.
     """
-    if hasattr(model, "_for_own_population"):
+    if implements(model, FitsOwnPopulation):
         return model._for_own_population()
     if counts is None or not isinstance(model, HasClasses):
         return None
-    # Some built-in models classify with another prior than the class shares that they generate.
-    read_prior = getattr(model, "_class_prior", None) or getattr(model, "class_shares", None)
-    prior = read_prior() if callable(read_prior) else None
+    if implements(model, HasClassifierPrior):
+        prior = model._classifier_prior()
+    else:
+        read_shares = getattr(model, "class_shares", None)
+        prior = read_shares() if callable(read_shares) else None
     if prior is None or np.shape(prior) != counts.shape:
         return None
     return WithOwnPrior(model, np.asarray(prior, np.float64), counts)

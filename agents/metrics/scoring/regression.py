@@ -6,7 +6,8 @@ from typing import NamedTuple
 
 import numpy as np
 
-from ....games import Batch, Space
+from ....games import Batch
+from ....games.model_hooks import HasLabel, implements
 from ....games.space import Units
 from ...models.protocol import Array, GenerativeModel, HasValues, has_numeric_target
 
@@ -44,10 +45,10 @@ def squared_errors(model: GenerativeModel, parts: Sequence[Batch], label: str | 
     if label is None or not has_numeric_target(model.space, label) or not isinstance(model, HasValues):
         return None
     labelled = [part for part in parts if part and label in part.space and len(part.space.names) > 1]
-    if not labelled or getattr(model, "_label", None) not in (None, label):
+    if not labelled or (implements(model, HasLabel) and model._label not in (None, label)):
         return None
     truth = np.concatenate([part[label] for part in labelled]).astype(np.float64)
-    inputs = [part.restrict(Space(tuple(v for v in part.space if v.name != label))) for part in labelled]
+    inputs = [part.restrict(part.space._without(label)) for part in labelled]
     predicted = np.concatenate([model.predict_values(rows) for rows in inputs])
     if predicted.shape != truth.shape or not np.isfinite(predicted).all():
         raise ValueError(

@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, BoundaryError, Space, Variable
+from ....games.model_hooks import HasLabel, NamesLabel, implements
 from ....games.space import is_text
 from ...models.protocol import (
     GenerativeModel,
@@ -151,8 +152,11 @@ def own_label(model: GenerativeModel) -> str | None:
 
     This variable may differ from the label of the data set.
     """
-    family = getattr(model, "family", None)
-    names = (getattr(family, "label", None), getattr(model, "_label", None), getattr(model, "_label_name", None))
+    names = [getattr(getattr(model, "family", None), "label", None)]
+    if implements(model, HasLabel):
+        names.append(model._label)
+    if implements(model, NamesLabel):
+        names.append(model._label_name)
     return next((name for name in names if isinstance(name, str) and name in model.space.labels), None)
 
 
@@ -267,8 +271,7 @@ def _score_on_texts(model: HasByteDensity, rows: Batch) -> Scores:
     """Evaluates a text model on an evenly spaced subset of the texts."""
     if not len(rows):
         return Scores()
-    chosen = np.unique(np.linspace(0, len(rows) - 1, _MOST_TEXTS).astype(np.int64))
-    logs = model.byte_log_density(rows.select(chosen))
+    logs = model.byte_log_density(_evenly_spaced(rows, _MOST_TEXTS))
     return Scores(
         log_density=float(np.nansum(logs, axis=1).mean()),
         bits_per_byte=bits_per_byte(logs),

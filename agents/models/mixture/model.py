@@ -399,7 +399,7 @@ class LowRankMixtureModel:
     def _discriminates(self) -> bool:
         return self._fitted.shared is not None and len(set(self._fitted.labels)) > 1
 
-    def _class_prior(self) -> Array:
+    def _classifier_prior(self) -> Array:
         """Returns the prior of `class_probabilities` up to a factor, `[classes]`."""
         if not self._discriminates:
             return self._fitted_shares()

@@ -123,7 +123,9 @@ class LatentFlowModel(TorchModel["_Networks"]):
             SpaceError: the model has no class.
             ValueError: a row has a class whose share in `class_shares` is 0.
         """
-        classes = batch[self._label_name].astype(np.int64)
+        if self._label is None:
+            raise SpaceError("this flow has no class variable, so it cannot generate rows of given classes")
+        classes = batch[self._label.name].astype(np.int64)
         if len(unknown := classes[self.class_shares()[classes] == 0]):
             raise ValueError(
                 f"cannot generate rows of class {unknown[0]}, expected a class of the newest training rows; see "
@@ -143,10 +145,8 @@ class LatentFlowModel(TorchModel["_Networks"]):
         return self.network
 
     @property
-    def _label_name(self) -> str:
-        if self._label is None:
-            raise SpaceError("this flow has no class variable, so it cannot generate rows of given classes")
-        return self._label.name
+    def _label_name(self) -> str | None:
+        return None if self._label is None else self._label.name
 
     def _images_of(self, classes: Tensor, stream: torch.Generator) -> Batch:
         if not len(classes):

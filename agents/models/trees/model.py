@@ -254,7 +254,7 @@ class TreeModel:
             raise SpaceError("this model has no class variable; name one as its `label`")
         return self._fitted.class_probabilities(self._grid.cells([batch]), self._prior_ratios)
 
-    def _class_prior(self) -> Array | None:
+    def _classifier_prior(self) -> Array | None:
         """Returns the prior of `class_probabilities` up to a factor, `[classes]`, or None if it is unknown."""
         if self._class_weights is None or not self._class_weights.any():
             return None

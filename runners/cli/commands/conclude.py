@@ -10,7 +10,6 @@ from ..options import (
     Pooled,
     Trusted,
 )
-from ..playing import conclude_run
 from ..terminal import terminal
 
 
@@ -28,6 +27,7 @@ def conclude(
     """
     from ...runs.run import Run
     from ...runs.writer import RunWriter
+    from ..playing import conclude_run
 
     with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
         with term.request():

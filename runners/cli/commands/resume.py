@@ -13,7 +13,6 @@ from ..options import (
     Trusted,
     overrides,
 )
-from ..playing import conclude_run, play_run
 from ..terminal import terminal
 
 if TYPE_CHECKING:
@@ -53,6 +52,7 @@ def resume(
     from ...runs.requests import Request, requests_in
     from ...runs.run import Run
     from ...runs.writer import RunWriter
+    from ..playing import conclude_run, play_run
 
     with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
         with term.request():

@@ -20,7 +20,6 @@ from ..options import (
     overrides,
     run_keys,
 )
-from ..playing import play_run
 from ..terminal import terminal
 
 
@@ -83,6 +82,7 @@ def run(
     from ...runs.progress import ProgressDisplay
     from ...runs.requests import Request
     from ..own_data import save_draft, with_schema_file
+    from ..playing import play_run
 
     with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
         with term.request(), parsing_once():

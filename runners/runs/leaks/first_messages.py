@@ -43,8 +43,7 @@ def first_messages(game: Game, warn: Callable[[str], None]) -> PublishedBatches:
 def _can_be_attacked(game: Game, player: Hashable) -> bool:
     spec = game.specs[player]
     has_rows = all(sum(map(len, side)) >= 2 for side in exchangeable_rows(spec))
-    has_receiver = any(other != player and edge["alpha"] > 0 for other, edge in game.graph.succ[player].items())
-    return has_rows and has_receiver and spec.conduct is None
+    return has_rows and game._has_receiver(player) and spec.conduct is None
 
 
 def measures_leak(run: Run, experiment: Experiment) -> bool:

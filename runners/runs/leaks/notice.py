@@ -37,7 +37,7 @@ def _is_exposed(game: Game, player: Hashable) -> bool:
     if spec.private is not None or spec.commons:
         return False
     has_few_rows = 0 < spec.rows < FEWEST_ROWS_PER_VALUE * _sent_values(game, player)
-    return has_few_rows and any(i != player and edge["alpha"] > 0 for i, edge in game.graph.succ[player].items())
+    return has_few_rows and game._has_receiver(player)
 
 
 def _sent_values(game: Game, player: Hashable) -> int:

@@ -29,6 +29,7 @@ from ....games.data.preprocessing.imputation import (
 from ....games.data.spec import Preprocessing
 from ....games.data.values import batch_with_gaps
 from ....games.metadata.same_encoders import EncoderError
+from ....games.model_hooks import HasLimits, implements
 from ....games.space import Units
 from ....topology import require_name
 from ....topology.graph import first_names
@@ -283,7 +284,7 @@ def _predicted_values(predictor: _Predictor, rows: Rows) -> Any:
     values = np.empty(len(names))
     for alike, inputs in _by_variables(rows):
         values[alike] = predictor.model.predict_values(inputs)
-    limits = getattr(predictor.model, "_limits", None)
+    limits = predictor.model._limits if implements(predictor.model, HasLimits) else None
     if limits is not None and limits[0] < limits[1] and (count := np.isin(values, limits).sum()):
         _LOG.warning("%d of the predictions were clipped, because they lie far outside the training targets", count)
     units = predictor.label.units or Units()

@@ -67,7 +67,7 @@ def rows_given(model: GenerativeModel, values: Mapping[str, Any], n: int, rng: n
     """
     if lacking := [name for name in values if name not in model.space]:
         raise ValueError(f"the model does not include {abridged(lacking, 5)}")
-    over = Space(tuple(variable for variable in model.space if variable.name in values))
+    over = model.space._only(values)
     condition = over.batch({name: [value] for name, value in values.items()})
     if (generate_given := getattr(model, "generate_given", None)) is not None:
         return cast("Batch", generate_given(condition, n, rng))

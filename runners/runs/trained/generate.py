@@ -154,7 +154,7 @@ def _with_personal_models(
                 f"the personal model of player {one.title} is a classifier or regressor, which generates no rows; "
                 "use the generator"
             )
-        space = Space(tuple(v for v in one.space if v.name in model.space))
+        space = one.space._only(model.space)
         replaced.append(replace(one, space=space, new_model=partial(copy.deepcopy, model), state=model.state()))
     return replaced
 

@@ -1,0 +1,130 @@
+"""The private protocols by which built-in models tell the game more than the public interface of a model does.
+
+They are no promise to users. Their members begin with an underscore, so that they cannot collide with the public
+members of a user's subclass. Code asks for them with `implements`, and never by name.
+"""
+
+from collections.abc import Callable, Mapping, Sequence
+from functools import cache
+from inspect import get_annotations, getmembers, isfunction
+from typing import Any, Protocol, TypeGuard, TypeVar
+
+import numpy as np
+from numpy.typing import NDArray
+
+from .space import Batch
+
+Hooks = TypeVar("Hooks")
+
+
+def implements(model: object, protocol: Callable[[], Hooks]) -> TypeGuard[Hooks]:
+    """Returns whether a model has all members of a protocol. Pass its class to leave out what a wrapper delegates.
+
+    `isinstance` is much slower in Python 3.11, and since 3.12 it misses the members that `__getattr__` supplies.
+
+    >>> class Classifier:
+    ...     _label = "colour"
+    >>> implements(Classifier(), HasLabel), implements(Classifier(), HasLimits)
+    (True, False)
+    """
+    return all(hasattr(model, name) for name in _members(protocol))
+
+
+# --- predictions ------------------------------------------------------------------------------------------------------
+
+
+class HasLabel(Protocol):
+    """A model that keeps the variable that it predicts: as its name, in a form of its own, or None if it has none."""
+
+    _label: object
+
+
+class NamesLabel(Protocol):
+    """A model whose `_label` has a form of its own, and that also gives the name."""
+
+    _label_name: str | None
+
+
+class HasLimits(Protocol):
+    """A model that clips the values that it predicts to these two limits, unless they are None."""
+
+    _limits: NDArray[np.float64] | None
+
+
+class HasDecisionRule(Protocol):
+    """A classifier that does not always predict the most probable class."""
+
+    def _predicted_classes(self, batch: Batch) -> NDArray[np.int64]:
+        """Returns the predicted class of each row, `[n]`."""
+
+
+class HasClassifierPrior(Protocol):
+    """A generator that may classify with another prior than the class shares that it generates."""
+
+    def _classifier_prior(self) -> NDArray[np.float64] | None:
+        """Returns the prior of `class_probabilities` up to a factor, `[classes]`, or None if it is unknown."""
+
+
+class FitsOwnPopulation(Protocol):
+    """A predictor that has a separate fit for the population of its player."""
+
+    def _for_own_population(self) -> Any:
+        """Returns a predictor with that fit, or None if it has no such fit yet."""
+
+
+# --- messages ---------------------------------------------------------------------------------------------------------
+
+
+class DrawsMessages(Protocol):
+    """A generator whose messages are not independent rows of `generate`."""
+
+    def _generate_message(self, n: int, rng: np.random.Generator) -> Batch:
+        """Takes the place of `generate` for the rows that are sent."""
+
+    def _message_noise(self, n: int) -> tuple[float, float]:
+        """Returns the `MessageNoise` of a message of n rows."""
+
+
+class CompletesMessages(Protocol):
+    """A generator whose class-balanced messages are not independent rows of `complete`."""
+
+    def _complete_message(self, labels: Batch, rng: np.random.Generator) -> Batch:
+        """Takes the place of `complete` for the rows that are sent."""
+
+
+class MayHaveDependentRows(Protocol):
+    """A generator that says whether an unbalanced message may have less noise than independent rows."""
+
+    _has_dependent_rows: bool
+
+
+# --- training ---------------------------------------------------------------------------------------------------------
+
+
+class MayStartAnew(Protocol):
+    """A model that says whether each move completes a new fit, even if that is the fit of a network."""
+
+    _starts_anew: bool
+
+
+class PostponesFits(Protocol):
+    """A model whose checkpoints need neither a postponed fit nor private rows, because the player supplies the rows."""
+
+    def _state_given(self, private: Sequence[Batch]) -> Mapping[str, Any]:
+        """Takes the place of `state`."""
+
+    def _load_given(self, state: Mapping[str, Any], private: Sequence[Batch]) -> None:
+        """Takes the place of `load`."""
+
+
+class RequestsDevice(Protocol):
+    """A neural model that keeps its option `device` as it was given, such as `auto`."""
+
+    _requested_device: str
+
+
+@cache
+def _members(protocol: type) -> list[str]:
+    """Returns the names of the attributes and methods that a protocol declares."""
+    methods = [name for name, _ in getmembers(protocol, isfunction) if not name.startswith("__")]
+    return [*get_annotations(protocol), *methods]

@@ -23,7 +23,7 @@ value by default, parentheses give what applies instead.
 """
 
 _CHAPTERS = {
-    "General": ("name description cares_about seed variants chosen", ""),
+    "General": ("name description cares_about seed after_play variants chosen", ""),
     "Graph and weights": ("topology alpha", ""),
     "Data": ("data", "See [data formats](formats.md) for details."),
     "Model": ("model", ""),

@@ -8,6 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.special import ndtr, ndtri
 
+from ...agents.metrics.scoring.comparison import share_below
 from .table_attacks import Matrix
 
 RATES = (0.01, 0.001)
@@ -186,7 +187,7 @@ def _overlap(players: Sequence[RowScores]) -> float:
     parts = []
     for scores in (one for one in players if one.groups):
         for sign, side in ((1, scores.members), (-1, scores.others)):
-            ranks = _share_below(side, np.r_[scores.members, scores.others])
+            ranks = share_below(side, np.r_[scores.members, scores.others])
             parts.append(sign * (ranks - ranks.mean()) / len(side))
     influences = np.concatenate(parts)
     of_groups = np.bincount(np.unique(keys, return_inverse=True)[1], influences)
@@ -200,16 +201,9 @@ def _large_enough(groups: Sequence[RowScores]) -> list[RowScores]:
 def _area(scores: RowScores) -> tuple[float, float]:
     """Returns the AUC and DeLong's estimate of its variance."""
     m, n = len(scores.members), len(scores.others)
-    above = _share_below(scores.members, scores.others)
-    below = 1 - _share_below(scores.others, scores.members)
+    above = share_below(scores.members, scores.others)
+    below = 1 - share_below(scores.others, scores.members)
     return float(above.mean()), float(above.var(ddof=1) / m + below.var(ddof=1) / n)
-
-
-def _share_below(scores: Matrix, sample: Matrix) -> Matrix:
-    """Returns the share of `sample` that lies below each score. A tie counts half."""
-    ordered = np.sort(sample)
-    counts = (np.searchsorted(ordered, scores, "left") + np.searchsorted(ordered, scores, "right")) / 2
-    return np.asarray(counts / len(sample))
 
 
 def _interval(auc: float, variance: float, sizes: Sequence[tuple[int, int]], overlap: float) -> Interval:

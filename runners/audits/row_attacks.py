@@ -7,6 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...agents.metrics.scoring.copies import equal_to_any
+from ...agents.metrics.scoring.scores import evenly_spaced
 from ...games import Batch
 from .auc import RowScores
 from .gaps import Groups, MaskedRows
@@ -201,9 +202,7 @@ def copies(rows: MaskedRows, published: Sequence[Batch]) -> NDArray[np.bool_]:
 
 def thinned_rows(batch: Batch, most: int = MOST_ROWS) -> Batch:
     """Returns at most `most` evenly spaced rows of a batch."""
-    if len(batch) <= most:
-        return batch
-    return batch.select(np.linspace(0, len(batch) - 1, most).astype(np.int64))
+    return batch if len(batch) <= most else evenly_spaced(batch, most)
 
 
 def distances(rows: Matrix, others: Matrix, *, apart: bool = False, neighbours: int = 1) -> Matrix:

@@ -10,7 +10,7 @@ from ...agents.metrics.context import MetricContext
 from ...agents.metrics.measures import held_out_density
 from ...agents.models.protocol import HasClasses
 from ...agents.weighting.guard import features
-from ...games import Batch, Dataset, Space
+from ...games import Batch, Dataset
 from ..evaluation.outcome import Outcome
 
 QUALITY = "quality"
@@ -40,7 +40,7 @@ def accuracy(context: MetricContext, label: str) -> float | None:
     """
     model, rows = context.model, Batch.concatenate(context.holdout)
     if isinstance(model, HasClasses):
-        scores = model.class_probabilities(rows.restrict(_without(rows.space, label)))
+        scores = model.class_probabilities(rows.restrict(rows.space._without(label)))
     elif hasattr(model, "log_density"):
         classes = (np.full(len(rows), c) for c in range(rows.space[label].categories or 2))
         scores = np.column_stack([model.log_density(rows.space.batch({**rows.arrays, label: c})) for c in classes])
@@ -60,7 +60,7 @@ def tstr_auc(context: MetricContext, label: str) -> float:
     generated, real = context.model.generate(_GENERATED, context.rng), Batch.concatenate(context.holdout)
     if len(np.unique(generated[label])) < 2:
         return 0.5
-    inputs = _without(real.space, label)
+    inputs = real.space._without(label)
     classifier = HistGradientBoostingClassifier(max_iter=30, max_depth=4, random_state=0)
     classifier.fit(features(generated, inputs), generated[label])
     return float(roc_auc_score(real[label], classifier.predict_proba(features(real, inputs))[:, 1]))
@@ -144,7 +144,3 @@ METRICS = {
     "TSTR AUC": Metric("TSTR AUC", f"TSTR AUC on {_OWN_ROWS}", "the model was never trained", of_player=tstr_auc),
 }
 """The metrics by their names in the suite."""
-
-
-def _without(space: Space, label: str) -> Space:
-    return Space(tuple(variable for variable in space if variable.name != label))

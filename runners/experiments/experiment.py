@@ -191,7 +191,7 @@ def releases_folder(experiment: Experiment) -> RunPath | None:
     return experiment._releases
 
 
-def read_in_driver(experiment: Experiment, preprocessing: Preprocessing) -> Experiment:
+def read_in_driver(experiment: Experiment, preprocessing: Preprocessing | None) -> Experiment:
     """Returns an experiment whose rows are all read here, but with the `preprocessing` of the run that played it."""
     here = experiment.model_copy(update={"data": experiment.data.model_copy(update={"where": "driver"})})
     here._preprocessing = preprocessing

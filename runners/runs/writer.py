@@ -109,14 +109,8 @@ class RunWriter:
         facts = about(seed)
         if clock is not None:
             facts |= asdict(clock)
-        if ignored:
-            facts[IGNORED] = list(ignored)
-        if findings:
-            facts[FINDINGS] = list(findings)
-        if requests:
-            facts[REQUESTS] = sorted(requests)
-        if left_out:
-            facts[LEFT_OUT] = sorted(left_out)
+        lists = {IGNORED: ignored, FINDINGS: findings, REQUESTS: sorted(requests), LEFT_OUT: sorted(left_out)}
+        facts |= {key: list(values) for key, values in lists.items() if values}
         self._write("about.json", facts)
         write_consent(self._run.folder)
         self._write_graph(game)

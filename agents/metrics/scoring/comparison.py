@@ -16,7 +16,7 @@ from ...models.protocol import Array, GenerativeModel, HasClasses, HasLogDensity
 from ...models.sampling import rows_over
 from ..gains import ROUNDING, Gain, Gains, Rows
 from .own_population import class_counts, for_own_population
-from .regression import SquaredErrors, squared_errors
+from .regression import SquaredErrors, predictable_parts, squared_errors
 from .remembered import evaluated
 from .scores import log_odds, own_label, thinned
 
@@ -134,12 +134,6 @@ def auc_placements(scores: Array, positive: NDArray[np.bool_]) -> tuple[Array, A
     (array([0.75, 1.  ]), array([1.  , 0.75]))
     """
 
-    def share_below(values: Array, others: Array) -> Array:
-        ordered = np.sort(others)
-        return (np.searchsorted(ordered, values, "left") + np.searchsorted(ordered, values, "right")) / (
-            2 * len(others)
-        )
-
     high, low = scores[positive], scores[~positive]
     return share_below(high, low), 1 - share_below(low, high)
 
@@ -152,6 +146,13 @@ class _Classified(NamedTuple):
     predicted: NDArray[np.int64]
 
 
+def share_below(scores: Array, sample: Array) -> Array:
+    """Returns the share of `sample` that lies below each score. A tie counts half."""
+    ordered = np.sort(sample)
+    counts = (np.searchsorted(ordered, scores, "left") + np.searchsorted(ordered, scores, "right")) / 2
+    return np.asarray(counts / len(sample))
+
+
 def _classify(model: GenerativeModel, parts: Sequence[Batch], label: str | None) -> _Classified | None:
     """Returns the true classes of the labelled rows, and the model's probabilities and predictions for them.
 
@@ -160,7 +161,7 @@ def _classify(model: GenerativeModel, parts: Sequence[Batch], label: str | None)
     """
     if has_numeric_target(model.space, label):
         return None
-    labelled = [part for part in parts if label in part.space.names and len(part.space.names) > 1]
+    labelled = predictable_parts(parts, label)
     if label is None or not labelled or not isinstance(model, HasClasses) or own_label(model) not in (None, label):
         return None
     inputs = [part.restrict(part.space._without(label)) for part in labelled]

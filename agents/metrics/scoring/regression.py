@@ -44,7 +44,7 @@ def squared_errors(model: GenerativeModel, parts: Sequence[Batch], label: str | 
     """
     if label is None or not has_numeric_target(model.space, label) or not isinstance(model, HasValues):
         return None
-    labelled = [part for part in parts if part and label in part.space and len(part.space.names) > 1]
+    labelled = predictable_parts(parts, label)
     if not labelled or (implements(model, HasLabel) and model._label not in (None, label)):
         return None
     truth = np.concatenate([part[label] for part in labelled]).astype(np.float64)
@@ -58,3 +58,8 @@ def squared_errors(model: GenerativeModel, parts: Sequence[Batch], label: str | 
     deviation = (model.space[label].units or Units()).deviation
     # Subtracting one value makes the variance of equal values exactly 0.
     return SquaredErrors((deviation * (predicted - truth)) ** 2, float((deviation * (truth - truth[0])).var()))
+
+
+def predictable_parts(parts: Sequence[Batch], label: str | None) -> list[Batch]:
+    """Returns the batches that have rows with the label, and another variable from which to predict it."""
+    return [part for part in parts if part and label in part.space and len(part.space.names) > 1]

@@ -90,7 +90,7 @@ def _score_on_rows(model: GenerativeModel, parts: Sequence[Batch], label: str, h
             continue
         rows = part.restrict(Space(shown))
         dense = part.restrict(Space((part.space[label], *shown))) if has_label else rows
-        densities.append(mean_log_density(model, _evenly_spaced(dense, _MOST_DENSITIES * len(dense) / total)))
+        densities.append(mean_log_density(model, evenly_spaced(dense, _MOST_DENSITIES * len(dense) / total)))
         sizes.append(len(part))
         if has_classes and isinstance(model, HasClasses) and own_label(model) in (None, label):
             truth.append(part[label])
@@ -190,7 +190,13 @@ def thinned(parts: Sequence[Batch], most: int) -> list[Batch]:
     Each batch keeps evenly spaced rows. Their number is proportional to the size of the batch, and is at least one.
     """
     total = sum(map(len, parts))
-    return [_evenly_spaced(part, most * len(part) / total) for part in parts]
+    return [evenly_spaced(part, most * len(part) / total) for part in parts]
+
+
+def evenly_spaced(rows: Batch, count: float) -> Batch:
+    """Returns about `count` evenly spaced rows of a batch: at least one, and at most all."""
+    most = min(len(rows), max(1, round(count)))
+    return rows.select(np.linspace(0, len(rows) - 1, most).astype(np.int64))
 
 
 def bits_per_byte(logs: NDArray[Any]) -> float:
@@ -262,16 +268,11 @@ def _inputs(model: GenerativeModel, part: Batch, label: str, held: Collection[st
     return tuple(v for v in part.space if v.name != label and v.name in model.space and v.name in visible)
 
 
-def _evenly_spaced(rows: Batch, count: float) -> Batch:
-    most = min(len(rows), max(1, round(count)))
-    return rows.select(np.unique(np.linspace(0, len(rows) - 1, most).astype(np.int64)))
-
-
 def _score_on_texts(model: HasByteDensity, rows: Batch) -> Scores:
     """Evaluates a text model on an evenly spaced subset of the texts."""
     if not len(rows):
         return Scores()
-    logs = model.byte_log_density(_evenly_spaced(rows, _MOST_TEXTS))
+    logs = model.byte_log_density(evenly_spaced(rows, _MOST_TEXTS))
     return Scores(
         log_density=float(np.nansum(logs, axis=1).mean()),
         bits_per_byte=bits_per_byte(logs),

@@ -73,9 +73,7 @@ def run(
     For data, the command also writes a report, and a short experiment file that you can edit.
     """
     from ....games.data.readers.parsed_files import parsing_once
-    from ...experiments.drafting.draft import Draft
     from ...experiments.drafting.file_kinds import names_data
-    from ...experiments.experiment import Experiment
     from ...experiments.files.loading import load_experiment
     from ...own_data.run import draft_run
     from ...running import start_run
@@ -88,13 +86,12 @@ def run(
         with term.request(), parsing_once():
             keys = run_keys(runner, seed, moves, address) | data_keys(label, player, drop, group)
             changes = with_options(recipe_settings(epsilon), overrides(settings, keys))
-            source: Experiment | Draft
+            draft = None
             if names_data(experiment):
-                source = draft_run(Path(experiment).expanduser(), changes, out)
-                for note in source.notes:
+                draft = draft_run(Path(experiment).expanduser(), changes, out)
+                for note in draft.notes:
                     ProgressDisplay(term.console, details=details).say(note)
-            else:
-                source = load_experiment(experiment, changes)
+            source = draft or load_experiment(experiment, changes)
             asked = {Request.POOLED: pooled, Request.PLOTS: True, Request.REPORT: report, Request.DETAILS: details}
             added = [request for request, wanted in asked.items() if wanted]
             ready, directory, draft, without_budget = start_run(stack, source, out, added)

@@ -16,6 +16,7 @@ import numpy as np
 
 from ....agents.metrics.gains import Rows
 from ....agents.metrics.scoring.pooled_rows import pooled_held_out
+from ....agents.metrics.scoring.regression import predictable_parts
 from ....games import Batch, Game
 from ....games.checks.personal_scope import has_personal
 from ....games.player_spec import personal_label
@@ -36,7 +37,7 @@ def constant_metrics(parts: Sequence[Batch], label: str | None, training: Sequen
 
     The class is chosen on the `training` rows if any of them has a label, and otherwise on the scored rows.
     """
-    labelled = [part for part in parts if part and label in part.space.names and len(part.space.names) > 1]
+    labelled = predictable_parts(parts, label)
     if label is None or not labelled:
         return {}
     variable = labelled[0].space[label]

@@ -67,8 +67,7 @@ def game_with_rows(run: RunPath, experiment: Experiment) -> Game | FleetGame:
         RunDirectoryError: the files no longer give the categories and scales that the run has stored.
     """
     if experiment.data.source == "synthetic":
-        here = experiment.model_copy(update={"data": experiment.data.model_copy(update={"where": "driver"})})
-        return game_and_data(here)[0]
+        return game_and_data(read_in_driver(experiment, None))[0]
     players = list(topology_graph(experiment))
     stored = read_preprocessors(run, experiment, players)
     spec = stored[0].spec if stored else data_spec(experiment, players)

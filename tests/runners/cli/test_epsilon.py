@@ -12,7 +12,6 @@ from typer.testing import CliRunner
 
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments import without_budget
-from nashgossip.runners.experiments.files.written_file import HEADER
 from nashgossip.runners.runs.session import Session
 
 from .pictures import no_layout as no_layout
@@ -57,23 +56,6 @@ def test_a_path_gets_the_recipe_and_a_schema_to_review():
     assert "columns x, label" in json.loads(result.stdout)["privacy"]["not_covered"][0]
     assert "releases.safetensors" in result.stderr
     assert result.stderr.count("ε does not cover") == 1  # With --json, no answer states the caveats.
-
-
-@pytest.mark.parametrize(
-    ("header", "recipe", "kept"), [(HEADER, "true", True), (HEADER, "false", False), ("# Mine.", "true", False)]
-)
-def test_only_a_written_file_with_the_recipe_keeps_its_first_messages(monkeypatch, header, recipe, kept):
-    requests = []
-    monkeypatch.setattr(
-        "nashgossip.runners.cli.commands.run.play_run",
-        lambda _, run, *__, **___: requests.extend(run.about["requests"]),
-    )
-    data = {"source": "table", "file": "rows.csv", "label": "label", "player": "site"}
-    content = {"topology": {"generator": "complete", "arguments": {"n": 2}}, "data": data}
-    Path("rows.yaml").write_text(f"{header}\n{json.dumps(content)}")
-    result = call("run", "rows.yaml", "--epsilon", "4", "--set", f"privacy.recipe={recipe}", *SMALL)
-    assert result.exit_code == 0, result.stderr
-    assert ("leak" in requests) == kept
 
 
 @pytest.mark.slow

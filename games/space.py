@@ -294,7 +294,7 @@ class Space:
                 raise SpaceError(f"variable {mine.name!r} is {mine} here and {theirs} there; rename one of them")
         return Space(tuple(shared)) if shared else None
 
-    def _only(self, names: Container[str]) -> "Space":
+    def _only(self, names: Container[object]) -> "Space":
         """Returns the space of the variables with these names, in their present order."""
         return Space(tuple(v for v in self if v.name in names))
 

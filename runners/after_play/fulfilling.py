@@ -75,8 +75,8 @@ def _measure_leak(ready: Prepared, run: Run, optional: OptionalSteps) -> dict[st
     """Attacks the first messages, and stores and returns the result."""
     from ..audits.quick_leak import quick_leak, unmeasured
 
-    leak: dict[str, Any] | None
-    if leak := (run.summary or {}).get("leak"):
+    leak: dict[str, Any] | None = (run.summary or {}).get("leak")
+    if leak:
         return leak
     try:
         leak = quick_leak(ready.experiment, ready.game, run.folder)

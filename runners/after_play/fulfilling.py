@@ -83,6 +83,6 @@ def _measure_leak(ready: Prepared, run: Run, optional: OptionalSteps) -> dict[st
     except Exception as error:  # The results must still be printed.
         leak = unmeasured(f"the attack failed ({type(error).__name__}: {error})")
     if leak is not None:
-        with optional.attempt("the leak is missing from summary.json"):
+        with optional.attempt("summary.json cannot be written"):
             RunWriter(run).write_leak(leak)
     return leak

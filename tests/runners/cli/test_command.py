@@ -21,9 +21,8 @@ from typer.testing import CliRunner, Result
 from nashgossip.agents import ExponentialFamilyModel, Source, State
 from nashgossip.games import Batch, Game, Gaussian, PlayerSpec, Space
 from nashgossip.games.data.sets import mnist as mnist_format
-from nashgossip.runners import experiment_names, read_records, study_names
+from nashgossip.runners import experiment_names, read_records, running, study_names
 from nashgossip.runners.cli import main as command
-from nashgossip.runners.experiments import prepare as preparing
 from nashgossip.runners.runs import session
 from nashgossip.topology import attach_alpha, generate_graph
 
@@ -428,7 +427,7 @@ def test_a_family_that_a_fleet_cannot_shortcut_is_refused(desk: Path, monkeypatc
     graph, family = attach_alpha(generate_graph("ring", n=3), 0.5), Gaussian((2,))
     data = family.sample(np.zeros(2), 30, np.random.default_rng(0))
     specs = {player: PlayerSpec(model=Failing, data=data, samples=10) for player in graph}
-    monkeypatch.setattr(preparing, "prepare", partial(preparing.prepare, game=Game(graph, specs)))
+    monkeypatch.setattr(running, "prepare", partial(running.prepare, game=Game(graph, specs)))
     message = complaint(call("run", "ring", "--runner", "fleet"))
     assert "does not support a black-box model (player 0)" in message
     assert "use the runner 'virtual'" in message
@@ -605,7 +604,7 @@ def test_a_model_that_raises_ends_the_run_with_status_1(desk: Path, monkeypatch:
     data = family.sample(np.zeros(2), 30, np.random.default_rng(0))
     specs = {player: PlayerSpec(family=family, data=data, samples=10) for player in graph}
     specs[1] = PlayerSpec(model=Failing, data=data, samples=10)
-    monkeypatch.setattr(preparing, "prepare", partial(preparing.prepare, game=Game(graph, specs)))
+    monkeypatch.setattr(running, "prepare", partial(running.prepare, game=Game(graph, specs)))
     result = call("run", "ring", "--json", "--out", "run", *settings("moves=50"))
     assert result.exit_code == 1
     assert result.stdout == ""

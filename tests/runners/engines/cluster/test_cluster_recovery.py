@@ -16,14 +16,13 @@ from typer.testing import CliRunner
 
 from nashgossip.agents import ExponentialFamilyModel, ModelError, Source, State
 from nashgossip.games import Batch, Game, Gossip, Space
-from nashgossip.runners import Deployment, Measurements, Outcome, cluster, play
+from nashgossip.runners import Deployment, Measurements, Outcome, cluster, play, running
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.engines.checkpointing import Interrupted
 from nashgossip.runners.engines.cluster import PlayerLostError
 from nashgossip.runners.engines.cluster.deployment import PACKING, Persistence
 from nashgossip.runners.engines.cluster.driver.counts import Counts
 from nashgossip.runners.engines.cluster.driver.supervisor import Supervisor
-from nashgossip.runners.experiments import prepare as preparing
 from nashgossip.runners.storage import read_journal
 from nashgossip.runners.storage.checkpoints import CheckpointStore
 from nashgossip.topology import attach_alpha, generate_graph, membership
@@ -384,7 +383,7 @@ def test_restart_without_storage_is_refused() -> None:
 
 @pytest.mark.slow
 def test_the_command_says_player_move_and_traceback(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(preparing, "prepare", partial(preparing.prepare, game=ring_game(model=partial(Raises, 3))))
+    monkeypatch.setattr(running, "prepare", partial(running.prepare, game=ring_game(model=partial(Raises, 3))))
     settings = ["play.runner=ray", "play.mode=synchronous", "play.moves=20", "topology.arguments.n=4"]
     settings.append("cluster.players_per_actor=4")
     arguments = [part for setting in settings for part in ("--set", setting)]

@@ -1,7 +1,7 @@
 """Plays a game on a user's data."""
 
 import contextlib
-from collections.abc import Hashable, Sequence
+from collections.abc import Hashable
 from pathlib import Path
 from typing import Any
 
@@ -62,19 +62,13 @@ def run_data(
     with contextlib.ExitStack() as stack:
         with explaining_options(), parsing_once():
             path, given = path_and_settings(data, label, player, graph)
-            draft = draft_run(path, with_options([*recipe_settings(epsilon), *given], setting_texts(settings)), out)
+            draft = draft_experiment(path, with_options([*recipe_settings(epsilon), *given], setting_texts(settings)))
+            require_outside_data(draft, out)
             tell_assumptions(draft.notes)
             ready, run, _, without_budget = start_run(stack, draft, out)
         with optional_display(wanted=progress, logs_notes=True) as display:
             play_experiment(Session(ready, run, display), without_budget)
     return finished(run)
-
-
-def draft_run(path: Path, settings: Sequence[str], out: RunPath | str | None) -> Draft:
-    """Drafts the experiment of a single run. Unlike that of a study, it names the steps that follow play."""
-    draft = draft_experiment(path, ["after_play=[plots, leak, report]", *settings])
-    require_outside_data(draft, out)
-    return draft
 
 
 def require_outside_data(draft: Draft, out: RunPath | str | None) -> None:

@@ -73,9 +73,10 @@ def run(
     For data, the command also writes a report, and a short experiment file that you can edit.
     """
     from ....games.data.readers.parsed_files import parsing_once
+    from ...experiments.drafting.draft import draft_experiment
     from ...experiments.drafting.file_kinds import names_data
     from ...experiments.files.loading import load_experiment
-    from ...own_data.run import draft_run
+    from ...own_data.run import require_outside_data
     from ...running import start_run
     from ...runs.progress import ProgressDisplay
     from ...runs.requests import Request
@@ -88,7 +89,8 @@ def run(
             changes = with_options(recipe_settings(epsilon), overrides(settings, keys))
             draft = None
             if names_data(experiment):
-                draft = draft_run(Path(experiment).expanduser(), changes, out)
+                draft = draft_experiment(Path(experiment).expanduser(), changes)
+                require_outside_data(draft, out)
                 for note in draft.notes:
                     ProgressDisplay(term.console, details=details).say(note)
             source = draft or load_experiment(experiment, changes)

@@ -128,6 +128,7 @@ def draft_experiment(path: Path, settings: Sequence[str] = ()) -> Draft:
     content["topology"] = _topology(len(sites) or SIMULATED_SITES, given.get("topology", {}))
     if _addresses_sites(given, sites) and "file" not in content["topology"]:
         content["data"].setdefault("players", {site: {} for site in sites})  # They name the numbered nodes.
+    content.setdefault("after_play", ["plots", "leak", "report"])
     content, assumptions = with_checked_data(content, given_data)
     return Draft(with_default(content), (*notes, *assumptions), layout, _leaves_engine_open(given))
 

@@ -89,6 +89,7 @@ def draft_study(
     @cache
     def draft_with(*of_point: str) -> Draft:
         draft = draft_experiment(path, [*fixed, *of_point])
+        del draft.content["after_play"]  # Trials take no such steps.
         notes.update(dict.fromkeys(draft.notes))
         return draft
 

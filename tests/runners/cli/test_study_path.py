@@ -61,7 +61,7 @@ def test_each_point_is_the_draft_of_a_run(key, values, settings):
     for (_, trial), value in zip(points(f"{key}={values}", settings=settings), values.split(","), strict=True):
         workers = f"play.workers={trial.play.workers or 'null'}"
         run = draft_experiment(TABLE, ["data.label=ill", *settings, f"{key}={value}", workers]).experiment()
-        labels = {"variants", "chosen"}
+        labels = {"variants", "chosen", "after_play"}
         assert trial.model_dump(exclude=labels) == run.model_dump(exclude=labels)
 
 
